@@ -53,7 +53,8 @@ func (r Record) hash() string {
 	r.Hash = ""
 	b, err := json.Marshal(r)
 	if err != nil {
-		panic(fmt.Sprintf("internal error: evidence record %d has no canonical form: %v", r.Sequence, err)) // strings, ints and a time always have one
+		panic(fmt.Sprintf("cannot hash audit record %d of a run because of a bug in Tripod. Please report it: %v",
+			r.Sequence, err)) // strings, ints and a time always have one
 	}
 	return digest(b)
 }
@@ -110,7 +111,7 @@ type BadRecord struct {
 }
 
 func (e *BadRecord) Error() string {
-	return fmt.Sprintf("the evidence of run %s failed verification: record %d %s: this record or an adjacent one was edited after it was written",
+	return fmt.Sprintf("the evidence (audit trail) of run %s was altered after it was written: record %d %s. The change is in this record or an adjacent record",
 		e.Run, e.Sequence, e.Reason)
 }
 
@@ -126,14 +127,15 @@ func Verify(chain []Record, run, head string) error {
 		case r.Sequence != i+1:
 			return bad(fmt.Sprintf("is numbered %d", r.Sequence))
 		case r.Previous != previous:
-			return bad("does not name the hash of the record before it")
+			return bad("does not contain the hash of the previous record")
 		case r.Hash != r.hash():
-			return bad("does not have the hash that it states")
+			return bad("does not match its own stored hash")
 		}
 		previous = r.Hash
 	}
 	if head != "" && previous != head {
-		return &BadRecord{Run: run, Sequence: len(chain) + 1, Reason: "is missing or is not the one that was signed (head " + head + ")"}
+		return &BadRecord{Run: run, Sequence: len(chain) + 1, Reason: "is missing, " +
+			"or the last record is not the record that the hub signed (signed hash " + head + ")"}
 	}
 	return nil
 }
@@ -145,7 +147,7 @@ func Encode(chain []Record) ([]byte, error) {
 	enc.SetEscapeHTML(false)
 	for _, r := range chain {
 		if err := enc.Encode(r); err != nil {
-			return nil, fmt.Errorf("encode evidence record %d: %w", r.Sequence, err)
+			return nil, fmt.Errorf("cannot encode evidence record %d: %w", r.Sequence, err)
 		}
 	}
 	return out.Bytes(), nil
@@ -159,7 +161,7 @@ func Decode(lines []byte) ([]Record, error) {
 	for dec.More() {
 		var r Record
 		if err := dec.Decode(&r); err != nil {
-			return nil, fmt.Errorf("decode evidence record %d: %w", len(chain)+1, err)
+			return nil, fmt.Errorf("cannot decode evidence record %d: %w", len(chain)+1, err)
 		}
 		chain = append(chain, r)
 	}

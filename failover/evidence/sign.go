@@ -28,7 +28,7 @@ func Sign(key crypto.Signer, run, head string) (string, error) {
 	}
 	sig, err := key.Sign(rand.Reader, message, opts)
 	if err != nil {
-		return "", fmt.Errorf("sign evidence of run %s: %w", run, err)
+		return "", fmt.Errorf("cannot sign evidence of run %s: %w", run, err)
 	}
 	return base64.StdEncoding.EncodeToString(sig), nil
 }
@@ -37,7 +37,7 @@ func Sign(key crypto.Signer, run, head string) (string, error) {
 func VerifySignature(pub crypto.PublicKey, run, head, signature string) error {
 	sig, err := base64.StdEncoding.DecodeString(signature)
 	if err != nil {
-		return fmt.Errorf("signature of the evidence of run %s is not base64: %w", run, err)
+		return fmt.Errorf("the audit trail (evidence) of run %s cannot be verified, because its signature is not base64: %w", run, err)
 	}
 	message := signed(run, head)
 	sum := sha256.Sum256(message)
@@ -50,11 +50,11 @@ func VerifySignature(pub crypto.PublicKey, run, head, signature string) error {
 	case *rsa.PublicKey:
 		ok = rsa.VerifyPKCS1v15(k, crypto.SHA256, sum[:], sig) == nil
 	default:
-		return fmt.Errorf("a key of type %T cannot verify the signature of a run's evidence: use the hub's certificate", pub)
+		return fmt.Errorf("the signature of the run's audit trail (evidence) cannot be verified with a key of type %T. Use the hub's certificate", pub)
 	}
 	if !ok {
 		return fmt.Errorf(
-			"the signature of the evidence of run %s does not match the hash %s of its last record: the record was replaced, or another hub signed it", run, head)
+			"the audit trail (evidence) of run %s has an invalid signature. Either its last record was replaced, or another hub signed it (record hash %s)", run, head)
 	}
 	return nil
 }

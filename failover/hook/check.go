@@ -63,7 +63,7 @@ func (r *Runner) checkCall(ctx context.Context, secret, ca string) error {
 
 func (r *Runner) checkJob(ctx context.Context, plan *v1alpha1.RecoveryPlan, h v1alpha1.PlanHook, places []failover.JobPlace) error {
 	if r.cfg.Cluster == nil {
-		return errors.New("the hook is a Job, and this hub does not run Jobs")
+		return errors.New("the hook needs a Kubernetes Job, but this hub does not run Jobs, because it is configured without access to the clusters")
 	}
 	for _, p := range places {
 		if err := r.tryJob(ctx, plan, h, p); err != nil {
@@ -75,7 +75,7 @@ func (r *Runner) checkJob(ctx context.Context, plan *v1alpha1.RecoveryPlan, h v1
 
 func (r *Runner) tryJob(ctx context.Context, plan *v1alpha1.RecoveryPlan, h v1alpha1.PlanHook, p failover.JobPlace) error {
 	if v1alpha1.ReservedNamespace(p.Namespace) {
-		return fmt.Errorf("Jobs are not allowed in namespace %s, which belongs to Kubernetes or to Tripod", p.Namespace)
+		return fmt.Errorf("the hook's Job is not allowed in namespace %s, which belongs to Kubernetes or to Tripod. Use another namespace", p.Namespace)
 	}
 	client, done, err := r.cfg.Cluster(p.Cluster)
 	if err != nil {
@@ -92,7 +92,7 @@ func (r *Runner) tryJob(ctx context.Context, plan *v1alpha1.RecoveryPlan, h v1al
 		_, err = client.BatchV1().Jobs(p.Namespace).Create(ctx, job, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 	}
 	if refused(err) || apierrors.IsNotFound(err) {
-		return fmt.Errorf("the hook's Job could not be created in namespace %s of cluster %s: %w", p.Namespace, p.Cluster, err)
+		return fmt.Errorf("a dry run shows that the hook's Job could not be created in namespace %s of cluster %s: %w", p.Namespace, p.Cluster, err)
 	}
 	return nil
 }

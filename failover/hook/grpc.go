@@ -33,7 +33,7 @@ func (r *Runner) grpc(ctx context.Context, c failover.HookCall) (string, error) 
 	}
 	conn, err := grpc.NewClient("passthrough:///"+h.Address, options...)
 	if err != nil {
-		return "", fmt.Errorf("dial %s: %w", h.Address, err)
+		return "", fmt.Errorf("cannot connect to the gRPC server at %s: %w", h.Address, err)
 	}
 	defer func() { _ = conn.Close() }()
 	ctx = metadata.AppendToOutgoingContext(ctx, "idempotency-key", c.Key, "tripod-run", c.Run.Name, "tripod-hook", c.Hook.Name,

@@ -78,7 +78,7 @@ func (r *Runner) Do(ctx context.Context, c failover.HookCall) failover.Result {
 	case h.Job != nil:
 		message, err = r.job(ctx, c)
 	case c.Unselected:
-		err = fmt.Errorf("plan %s does not select application %s, so its hooks cannot change that application", c.Run.Spec.Plan, subject(c))
+		err = fmt.Errorf("the hook may only change applications of its own plan, and plan %s does not select application %s", c.Run.Spec.Plan, subject(c))
 	case h.Scale != nil:
 		message, err = r.scale(ctx, c)
 	case h.Weights != nil:

@@ -130,7 +130,7 @@ func TestAConditionIsAwaited(t *testing.T) {
 		`datasets.exists(d,`:       "condition is not valid",
 		`nobody == 1`:              "undeclared reference",
 		`"text"`:                   "is a string, want a bool",
-		`datasets[0].status.state`: "want a bool",
+		`datasets[0].status.state`: "must evaluate to true or false",
 	} {
 		if res := wait(condition, 20*time.Millisecond); res.Outcome != failover.Failed || !strings.Contains(res.Message, want) {
 			t.Errorf("%s: %+v, want %q", condition, res, want)

@@ -64,11 +64,11 @@ type request struct {
 func (r *Runner) call(ctx context.Context, c failover.HookCall, q request) (string, error) {
 	body, err := json.Marshal(account(c))
 	if err != nil {
-		return "", fmt.Errorf("encode the description of the run: %w", err)
+		return "", fmt.Errorf("cannot encode the description of the run: %w", err)
 	}
 	req, err := http.NewRequestWithContext(ctx, q.method, q.url, bytes.NewReader(body))
 	if err != nil {
-		return "", fmt.Errorf("make the request to %s: %w", q.url, err)
+		return "", fmt.Errorf("cannot make the request to %s: %w", q.url, err)
 	}
 	secret, err := r.headers(ctx, req.Header, q)
 	if err != nil {
@@ -86,7 +86,7 @@ func (r *Runner) call(ctx context.Context, c failover.HookCall, q request) (stri
 	one := &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	answer, err := one.Do(req)
 	if err != nil {
-		return "", fmt.Errorf("call %s: %w", q.url, err)
+		return "", fmt.Errorf("cannot call %s: %w", q.url, err)
 	}
 	defer func() { _ = answer.Body.Close() }()
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, answerBytes)) // what could be read is enough for a message
@@ -126,11 +126,11 @@ func (r *Runner) headers(ctx context.Context, to http.Header, q request) (map[st
 		return nil, nil
 	}
 	if r.cfg.Headers == nil {
-		return nil, errors.New("headerSecret is set, but this hub does not give hooks access to Secrets")
+		return nil, errors.New("the hook cannot read its HTTP headers from a Secret (headerSecret), because this hub does not give hooks access to Secrets")
 	}
 	secret, err := r.cfg.Headers(ctx, q.secret)
 	if err != nil {
-		return nil, fmt.Errorf("read headerSecret %s: %w", q.secret, err)
+		return nil, fmt.Errorf("cannot read the hook's request headers from Secret %s (headerSecret): %w", q.secret, err)
 	}
 	for name, value := range secret {
 		to.Set(name, value)

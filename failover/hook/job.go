@@ -42,18 +42,18 @@ func (r *Runner) job(ctx context.Context, c failover.HookCall) (string, error) {
 	}
 	job := jobOf(c)
 	if v1alpha1.ReservedNamespace(job.Namespace) {
-		return "", fmt.Errorf("Jobs are not allowed in namespace %s of cluster %s, because the namespace belongs to Kubernetes or to Tripod: use another namespace",
+		return "", fmt.Errorf("Jobs are not allowed in namespace %s of cluster %s, because the namespace belongs to Kubernetes or to Tripod. Use another namespace",
 			job.Namespace, cluster)
 	}
 	if c.Judged && c.Unselected {
 		return "", fmt.Errorf("plan %s does not select application %s, so the plan's Job hooks do not run for that application", c.Run.Spec.Plan, subject(c))
 	}
 	if r.cfg.Cluster == nil {
-		return "", errors.New("the hook is a Job, and this hub does not run Jobs")
+		return "", errors.New("the hook needs a Kubernetes Job, but this hub does not run Jobs, because it is configured without access to the clusters")
 	}
 	client, done, err := r.cfg.Cluster(cluster)
 	if err != nil {
-		return "", fmt.Errorf("reach cluster %s: %w", cluster, err)
+		return "", fmt.Errorf("cannot reach cluster %s: %w", cluster, err)
 	}
 	defer done()
 	where := fmt.Sprintf("Job %s/%s in cluster %s", job.Namespace, job.Name, cluster)
@@ -67,7 +67,7 @@ func (r *Runner) job(ctx context.Context, c failover.HookCall) (string, error) {
 	case err != nil:
 		return "", fmt.Errorf("%s: %w", where, err)
 	case ended.Type == batchv1.JobFailed:
-		return "", fmt.Errorf("%s failed: %s %s%s", where, ended.Reason, ended.Message, log)
+		return "", fmt.Errorf("%s failed (%s): %s%s", where, ended.Reason, ended.Message, log)
 	}
 	return where + " is complete" + log, nil
 }
@@ -88,7 +88,7 @@ func (r *Runner) complete(ctx context.Context, client kubernetes.Interface, job 
 				}
 			}
 		case refused(err):
-			return batchv1.JobCondition{}, fmt.Errorf("create the Job: %w", err)
+			return batchv1.JobCondition{}, fmt.Errorf("cannot create the Job: %w", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -102,7 +102,7 @@ func remove(ctx context.Context, client kubernetes.Interface, job *batchv1.Job) 
 	policy := metav1.DeletePropagationBackground
 	err := client.BatchV1().Jobs(job.Namespace).Delete(ctx, job.Name, metav1.DeleteOptions{PropagationPolicy: &policy})
 	if err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("delete the Job: %w; it stops automatically at its deadline", err)
+		return fmt.Errorf("cannot delete the Job, which keeps running until its deadline: %w", err)
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func logOf(ctx context.Context, client kubernetes.Interface, job *batchv1.Job) s
 		return fmt.Sprintf("; the Job's log cannot be read: %v", err)
 	}
 	tail := strings.ToValidUTF8(string(text[max(0, len(text)-tailBytes):]), "")
-	return "; the end of its log: " + strings.TrimSpace(tail)
+	return "; the Job's log ends with: " + strings.TrimSpace(tail)
 }
 
 // placeOf is the cluster that a place stands for in a call.
@@ -135,7 +135,8 @@ func placeOf(c failover.HookCall, in v1alpha1.HookPlace) (string, error) {
 	cluster := map[v1alpha1.HookPlace]string{v1alpha1.HookActive: active, v1alpha1.HookTarget: c.Run.Destination().Cluster,
 		v1alpha1.HookNamed: c.Hook.Site().Cluster}[in]
 	if cluster == "" {
-		return "", fmt.Errorf("the hook is set to run in the %s cluster, which is not known yet at stage %s: specify a cluster by name, or run the hook later",
+		return "", fmt.Errorf("the hook has no cluster to run in, because the run's %s cluster is not known yet at stage %s. "+
+			"Name a cluster in the hook, or move the hook to a later stage",
 			in, c.Hook.At)
 	}
 	return cluster, nil

@@ -73,7 +73,7 @@ func TestAJobIsMadeOnceAndItsEndIsTheResult(t *testing.T) {
 			m.ends(t, c, as)
 			for range 2 {
 				if got := <-results; got.Outcome != want || !strings.Contains(got.Message, "in cluster north-2") ||
-					!strings.Contains(got.Message, "the end of its log: fake logs") {
+					!strings.Contains(got.Message, "log ends with: fake logs") {
 					t.Errorf("%s: %+v", as, got)
 				}
 			}
@@ -128,9 +128,9 @@ func TestAJobThatCannotBeMadeSaysWhy(t *testing.T) {
 	reserved := jobbing(v1alpha1.HookNamed, "north-2")
 	reserved.Hook.Job.Namespace = "kube-system"
 	for want, c := range map[string]failover.HookCall{
-		"reach cluster gone: no session with it":        jobbing(v1alpha1.HookNamed, "gone"),
-		"the Target cluster, which is not known yet at": unknown,
-		"Jobs are not allowed in namespace kube-system": reserved,
+		"reach cluster gone: no session with it":       jobbing(v1alpha1.HookNamed, "gone"),
+		"the run's Target cluster is not known yet at": unknown,
+		"Job is not allowed in namespace kube-system":  reserved,
 	} {
 		if got := m.runner().Do(t.Context(), c); got.Outcome != failover.Failed || !strings.Contains(got.Message, want) {
 			t.Errorf("%+v, want %q", got, want)

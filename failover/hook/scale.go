@@ -22,8 +22,8 @@ import (
 const fieldManager = "tripod-hook"
 
 var errPlacedReplicas = errors.New(
-	"the workload's Placement manages the replica count and would revert the change: remove spec.replicas from the workload's manifest in the hub, " +
-		"or omit the hook's replicas field so that it only waits for the workload")
+	"the hook cannot scale the workload, because its Placement would revert the change. " +
+		"Either remove spec.replicas from the workload's manifest in the hub, or omit the hook's replicas field so that the hook only waits")
 
 // workload is what Deployments and StatefulSets have in common.
 type workload struct {

@@ -28,7 +28,8 @@ func (r *Runner) wait(ctx context.Context, c failover.HookCall) (string, error) 
 		return "", err
 	}
 	if r.cfg.View == nil {
-		return "", errors.New("the wait hook cannot be evaluated: this hub is not configured to provide cluster state (the CEL variable \"view\")")
+		return "", errors.New(
+			"the hook's wait condition cannot be evaluated, because this hub is not configured to give hooks the state of clusters and applications")
 	}
 	ticker := time.NewTicker(r.cfg.Pace)
 	defer ticker.Stop()
@@ -36,7 +37,7 @@ func (r *Runner) wait(ctx context.Context, c failover.HookCall) (string, error) 
 		routes.read = map[client.ObjectKey]*v1alpha1.GlobalService{}
 		met, err := r.evaluate(ctx, program, c.Run)
 		if met {
-			return "the condition is true", nil
+			return "the condition that the hook waited for is true", nil
 		}
 		select {
 		case <-ctx.Done():
@@ -53,11 +54,11 @@ func (r *Runner) evaluate(ctx context.Context, program cel.Program, begun *v1alp
 	}
 	run, err := runtime.DefaultUnstructuredConverter.ToUnstructured(now)
 	if err != nil {
-		return false, fmt.Errorf("pass the run to the condition: %w", err)
+		return false, fmt.Errorf("cannot pass the run's state to the hook's wait condition: %w", err)
 	}
 	view, err := r.cfg.View(ctx)
 	if err != nil {
-		return false, fmt.Errorf("read the view: %w", err)
+		return false, fmt.Errorf("cannot read the state of clusters and applications for the hook's wait condition: %w", err)
 	}
 	input := map[string]any{condition.Run: run}
 	for _, name := range condition.Lists {
@@ -68,11 +69,11 @@ func (r *Runner) evaluate(ctx context.Context, program cel.Program, begun *v1alp
 	}
 	value, _, err := program.ContextEval(ctx, input)
 	if err != nil {
-		return false, fmt.Errorf("evaluate the wait hook's condition: %w", err)
+		return false, fmt.Errorf("cannot evaluate the wait hook's condition: %w", err)
 	}
 	met, ok := value.Value().(bool)
 	if !ok {
-		return false, fmt.Errorf("the wait hook cannot be evaluated: the condition is a %s, want a bool", value.Type().TypeName())
+		return false, fmt.Errorf("the hook's wait condition must evaluate to true or false, but its result has the type %s", value.Type().TypeName())
 	}
 	return met, nil
 }
@@ -93,12 +94,12 @@ func (p *routeProofs) proven(ctx context.Context, hub client.Reader, namespace, 
 		key = client.ObjectKey{Namespace: namespace, Name: name}
 	}
 	if key.Namespace == "" || key.Name == "" {
-		return false, fmt.Errorf("routeProven needs the NAMESPACE/NAME of a GlobalService, not %q", service)
+		return false, fmt.Errorf("the function routeProven() in the hook's wait condition needs the NAMESPACE/NAME of a GlobalService, not %q", service)
 	}
 	if p.read[key] == nil {
 		g := &v1alpha1.GlobalService{}
 		if err := hub.Get(ctx, key, g); err != nil {
-			return false, fmt.Errorf("read GlobalService %s: %w", key, err)
+			return false, fmt.Errorf("cannot read GlobalService %s: %w", key, err)
 		}
 		p.read[key] = g
 	}

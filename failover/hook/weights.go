@@ -25,13 +25,13 @@ func (r *Runner) weights(ctx context.Context, c failover.HookCall) (string, erro
 	h, g := c.Hook.Weights, &v1alpha1.GlobalService{}
 	name := client.ObjectKey{Namespace: cmp.Or(h.Namespace, c.Application.Namespace), Name: h.Service}
 	if err := r.cfg.Hub.Get(ctx, name, g); err != nil {
-		return "", fmt.Errorf("read GlobalService %s: %w", name, err)
+		return "", fmt.Errorf("cannot read GlobalService %s: %w", name, err)
 	}
 	shift, err := planShift(c, g, wanted)
 	if err != nil {
-		return "", fmt.Errorf("%w: no weight was changed", err)
+		return "", fmt.Errorf("no weight was changed, because the traffic shift is not possible: %w", err)
 	}
-	message := fmt.Sprintf("the hook changed the weights of GlobalService %s: %s", name, describeWeights(g, shift, wanted))
+	message := fmt.Sprintf("the hook changed the traffic weights of GlobalService %s: %s", name, describeWeights(g, shift, wanted))
 	runner := trafficshift.Runner{
 		Client: client.WithFieldOwner(r.cfg.Hub, fieldManager), Interval: time.Duration(h.IntervalSeconds) * time.Second, Timeout: c.Bound,
 	}
@@ -39,7 +39,7 @@ func (r *Runner) weights(ctx context.Context, c failover.HookCall) (string, erro
 	case !g.Spec.Mode.ServesEverywhere():
 		// The run may be holding this route back, so waiting for its proof could block the run.
 		if err = runner.WriteStep(ctx, shift); h.Steps > 1 {
-			message += "; the change was made in one step, because the GlobalService's mode is ActiveOnly, which sends all traffic to the active cluster"
+			message += ". The change was made in one step instead of gradually, because the GlobalService sends all traffic to one cluster (mode ActiveOnly)"
 		}
 	case g.ClusterDriver() == "" && h.Steps <= 1:
 		err = runner.WriteStep(ctx, shift)
@@ -47,10 +47,10 @@ func (r *Runner) weights(ctx context.Context, c failover.HookCall) (string, erro
 		err = runner.Run(ctx, shift)
 	}
 	if err != nil && shift.Step == 0 {
-		return "", fmt.Errorf("set the weights of GlobalService %s: %w", name, err)
+		return "", fmt.Errorf("cannot set the traffic weights of GlobalService %s: %w", name, err)
 	}
 	if err != nil {
-		return "", fmt.Errorf("the shift stopped at step %d of %d (to undo it, run `%s`): %w", shift.Step, shift.Steps, shift.UndoCommand(), err)
+		return "", fmt.Errorf("the gradual traffic shift stopped at step %d of %d (to undo it, run `%s`): %w", shift.Step, shift.Steps, shift.UndoCommand(), err)
 	}
 	return message, nil
 }

@@ -82,24 +82,27 @@ func (c Config) Validate() error {
 	case c.Tick <= 0:
 		return fmt.Errorf("the lease tick (heartbeat interval) is %v: it must be positive, for instance 1s", c.Tick)
 	case c.TTL < 3*c.Tick:
-		return fmt.Errorf("the lease TTL is %v with a tick (heartbeat interval) of %v: the TTL must be at least three ticks, %v", c.TTL, c.Tick, 3*c.Tick)
+		return fmt.Errorf("the lease TTL (how long a primary may run without a renewal) is %v, which is too short for a tick (heartbeat interval) of %v. "+
+			"Set the TTL to at least three ticks, %v", c.TTL, c.Tick, 3*c.Tick)
 	case c.RaftElection <= 0 || c.RaftHeartbeat <= 0 || c.RaftLease <= 0:
-		return fmt.Errorf("raft timeouts are heartbeat %v, election %v, lease %v: all must be positive", c.RaftHeartbeat, c.RaftElection, c.RaftLease)
+		return fmt.Errorf("all Raft timeouts must be positive, but the heartbeat timeout is %v, the election timeout is %v, and the leader lease is %v",
+			c.RaftHeartbeat, c.RaftElection, c.RaftLease)
 	case c.TTL < 2*c.RaftElection:
-		return fmt.Errorf("the lease TTL is %v with a raft election timeout of %v: the TTL must be at least twice that, %v",
+		return fmt.Errorf("the lease TTL (how long a primary may run without a renewal) is %v, which is too short for a Raft election timeout of %v. "+
+			"Set the TTL to at least twice that timeout, %v",
 			c.TTL, c.RaftElection, 2*c.RaftElection)
 	case c.RaftLease > c.RaftHeartbeat:
 		return fmt.Errorf("the raft leader lease is %v: it must not exceed the raft heartbeat timeout, %v", c.RaftLease, c.RaftHeartbeat)
 	case c.GuardMargin <= 0 || c.GuardMargin > c.TTL-2*c.Tick:
-		return fmt.Errorf("the guard margin (how long before lease expiry a primary is stopped) is %v: it must be positive and at most %v, "+
+		return fmt.Errorf("the guard margin (how long before lease expiry a primary is stopped) is %v, but it must be positive and at most %v, "+
 			"which is the lease TTL minus two heartbeat intervals", c.GuardMargin, c.TTL-2*c.Tick)
 	case c.GuardMargin > c.Tick:
-		return fmt.Errorf("the guard margin (how long before lease expiry a primary is stopped) is %v: it must not exceed the tick (heartbeat interval) of %v, "+
-			"or primaries could stop during a hub outage", c.GuardMargin, c.Tick)
+		return fmt.Errorf("the guard margin (how long before lease expiry a primary is stopped) is %v, "+
+			"but it must not exceed the tick (heartbeat interval) of %v, or primaries could stop during a hub outage", c.GuardMargin, c.Tick)
 	case math.IsNaN(c.Drift) || c.Drift <= 0 || c.Drift > 0.2:
 		return fmt.Errorf("the tolerated clock drift is %v: it must be above 0 and at most 0.2, for instance 0.02", c.Drift)
 	case c.Short.TTL > c.TTL:
-		return fmt.Errorf("the short lease, which the Fast profile uses, is %v: it must not exceed the TTL of the regular lease, %v", c.Short.TTL, c.TTL)
+		return fmt.Errorf("the short lease TTL of the hub's timing profile \"Fast\" is %v, but it must not exceed the regular lease TTL of %v", c.Short.TTL, c.TTL)
 	case c.Short != Short{}:
 		return c.Shortest().Validate()
 	}

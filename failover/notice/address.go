@@ -44,14 +44,14 @@ func readAddress(secret *corev1.Secret, dialer *net.Dialer) *address {
 	a.client = &http.Client{Timeout: answerWithin, Transport: egress.New(trusted, dialer),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	if server, err := url.Parse(a.url); err != nil || server.Host == "" || server.Scheme != "https" && server.Scheme != "http" {
-		faults = append(faults, errors.New("the webhook's url is not https://HOST/PATH or http://HOST/PATH, in UTF-8"))
+		faults = append(faults, errors.New("the webhook's url is not valid. Write it as https://HOST/PATH or http://HOST/PATH, in UTF-8"))
 	}
 	if a.signer, err = webhooks.NewWebhook(value("key")); err != nil || len(strings.TrimPrefix(value("key"), "whsec_")) < shortestKey {
 		faults = append(faults, errors.New(
 			"the webhook's signing key must be at least 24 bytes, encoded in base64 as UTF-8 text: generate one with `head -c 32 /dev/urandom | base64`"))
 	}
 	if err := errors.Join(faults...); err != nil {
-		a.fault = fmt.Errorf("fix Secret %s/%s: %w", secret.Namespace, secret.Name, err)
+		a.fault = fmt.Errorf("no notifications can be sent until you fix Secret %s/%s: %w", secret.Namespace, secret.Name, err)
 	}
 	return a
 }

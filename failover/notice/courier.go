@@ -35,7 +35,8 @@ func (c *courier) run(ctx context.Context) {
 	defer to.client.CloseIdleConnections()
 	for going := true; going; going = rest(ctx, lookEvery) {
 		if err := c.round(ctx, to); err != nil && ctx.Err() == nil {
-			c.cfg.Log.Warn("notice delivery is waiting for the hub", "address", c.secret.Name, "error", err)
+			c.cfg.Log.Warn("webhook notifications are delayed, because the hub cannot read or save their delivery state; retrying",
+				"address", c.secret.Name, "error", err)
 		}
 	}
 }
@@ -67,7 +68,7 @@ func (c *courier) round(ctx context.Context, to *address) (err error) {
 		}
 	}
 	if problem != nil && c.receipts.stored.Data[keyProblem] == "" && ctx.Err() == nil {
-		c.cfg.Log.Warn("a receiver is not accepting its notices", "address", c.secret.Name, "error", problem)
+		c.cfg.Log.Warn("could not deliver a run's notification to a webhook, and will retry", "address", c.secret.Name, "error", problem)
 	}
 	c.failed = failed
 	c.pending.WithLabelValues(c.secret.Name).Set(float64(pending))

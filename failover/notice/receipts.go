@@ -44,7 +44,7 @@ func loadReceipts(ctx context.Context, hub kubernetes.Interface, secret *corev1.
 	switch {
 	case apierrors.IsNotFound(err):
 	case err != nil:
-		return nil, fmt.Errorf("read the record of delivered notifications: %w", err)
+		return nil, fmt.Errorf("cannot read the record of delivered notifications: %w", err)
 	case metav1.IsControlledBy(found, secret) && json.Unmarshal([]byte(found.Data[keyReceipts]), &read) == nil: // else all is sent again
 		r.Since = read.Since
 		maps.Copy(r.Taken, read.Taken)

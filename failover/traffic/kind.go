@@ -95,7 +95,7 @@ func (ks Kinds) Open(settings map[string]json.RawMessage, member Member) (List, 
 	for i, k := range ks {
 		member.Carries = func(g *v1alpha1.GlobalService) bool { return list.Carries(k.Name, g) }
 		if list[i], err = openers[i](member); err != nil {
-			return nil, fmt.Errorf("open the traffic driver %s: %w", k.Name, err)
+			return nil, fmt.Errorf("cannot start the traffic driver %s: %w", k.Name, err)
 		}
 		list[i].Name = k.Name
 	}
@@ -109,7 +109,7 @@ func (ks Kinds) configure(settings map[string]json.RawMessage) ([]Opener, error)
 		i := slices.IndexFunc(ks, func(k Kind) bool { return strings.EqualFold(k.Name, name) })
 		switch _, twice := own[i]; {
 		case i < 0:
-			wrong = append(wrong, fmt.Errorf("traffic has settings for %.63q, which is not a traffic driver of this hub: use %s", name, ks.names()))
+			wrong = append(wrong, fmt.Errorf("the section \"traffic\" has settings for %.63q, which is not a traffic driver of this hub: use %s", name, ks.names()))
 		case twice:
 			wrong = append(wrong, fmt.Errorf("traffic driver %s is configured twice: remove one of the two configurations", ks[i].Name))
 		default:

@@ -25,8 +25,8 @@ func (s *Server) Check(route traffic.Route) []string {
 	case hostFault(route.Host) != "":
 	case zone == "":
 		faults = append(faults,
-			fmt.Sprintf("spec.host %q is in none of the hub's zones (%s): choose a host in one of them, or add its zone to "+
-				"dns.zones in every hub member's hub.yaml",
+			fmt.Sprintf("the hub's DNS server cannot serve spec.host %q, which is in none of the hub's zones (%s). "+
+				"Choose a host in one of those zones, or add its zone to dns.zones in every hub member's hub.yaml",
 				route.Host, strings.Join(s.config.Zones, ", ")))
 	default:
 		if _, taken := s.nameserver(zone, name); taken {
@@ -62,7 +62,8 @@ func hostFault(host string) string {
 			return fmt.Sprintf("spec.host %+q is not ASCII: write an international name in its xn-- form", host)
 		default:
 			return fmt.Sprintf(
-				"spec.host %q is not a DNS name: write labels of up to 63 letters, digits and inner '-' between single dots, without scheme, port or space", host)
+				"spec.host %q is not a DNS name. Use a name such as app.example.com, without a scheme or port. "+
+					"Each part may have up to 63 letters, digits and inner hyphens", host)
 		}
 	}
 	return ""
@@ -72,7 +73,7 @@ func addressFault(address string) string {
 	ip, err := netip.ParseAddr(address)
 	switch {
 	case err != nil:
-		return fmt.Sprintf("spec.endpoints has the address %q: give an IPv4 or IPv6 address, without port, brackets or host name", address)
+		return fmt.Sprintf("spec.endpoints has the invalid address %q: give an IPv4 or IPv6 address, without port, brackets or host name", address)
 	case ip.Zone() != "" || ip.Unmap().IsUnspecified() || ip.IsMulticast():
 		return fmt.Sprintf("spec.endpoints has the address %q, to which no client can connect: give the address of a node or a load balancer", address)
 	}
@@ -85,7 +86,8 @@ func targetFault(cluster, host string) string {
 	case !label.MatchString(cluster):
 		return fmt.Sprintf("spec.endpoints has the cluster %q, which is not a valid cluster name: use one from `kubectl get clusters`", cluster)
 	case len(cluster)+1+len(traffic.CanonicalHost(host)) > longestName:
-		return fmt.Sprintf("spec.host %q is too long for the SRV target %s.HOST within %d characters: shorten the host", host, cluster, longestName)
+		return fmt.Sprintf("spec.host %q is too long for the SRV target name. With the prefix \"%s.\", it exceeds the DNS limit of %d characters. Shorten the host",
+			host, cluster, longestName)
 	}
 	return ""
 }

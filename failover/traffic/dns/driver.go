@@ -42,5 +42,5 @@ func (off) Withdraw(context.Context, string) error { return nil }
 func (off) Retain(context.Context, []string) error { return nil }
 
 func (off) Switch(context.Context, traffic.Route) error {
-	return fmt.Errorf("%w: set dns.listen and dns.zones in every member's hub.yaml", traffic.ErrOff)
+	return fmt.Errorf("%w. To enable it, set dns.listen and dns.zones in every hub member's hub.yaml", traffic.ErrOff)
 }

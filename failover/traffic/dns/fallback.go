@@ -117,7 +117,7 @@ func (f *Fallback) awaitHub(ctx context.Context) {
 		zones := f.zones.Load()
 		if f.hubDown.Load() && f.forward(new(dns.Msg).SetQuestion(zones.local.zones[0], dns.TypeSOA), "udp", zones.upstreams) != nil {
 			f.hubDown.Store(false)
-			f.log.Info("a hub member answers DNS queries again")
+			f.log.Info("the hub's DNS server is reachable again; forwarding queries to it instead of answering from the last known records")
 		}
 	}
 }

@@ -36,7 +36,7 @@ func (s Settings) validate() error {
 	}
 	var wrong []error
 	if _, _, err := net.SplitHostPort(s.Listen); err != nil {
-		wrong = append(wrong, fmt.Errorf("dns.listen is %q: use HOST:PORT", s.Listen))
+		wrong = append(wrong, fmt.Errorf("dns.listen is %q, which is not a valid listen address. Use HOST:PORT, for example :53", s.Listen))
 	}
 	if len(s.Zones) == 0 {
 		wrong = append(wrong, errors.New("dns.listen is set and dns.zones is empty: list the zones to serve, or remove the dns section"))

@@ -17,10 +17,10 @@ func newMetrics(registerer prometheus.Registerer) *metrics {
 			Name: "tripod_dns_queries_total", Help: "DNS queries answered, by type and response code.",
 		}, []string{"type", "rcode"}),
 		switches: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "tripod_dns_switches_total", Help: "Route changes from GlobalServices, by result: applied or refused.",
+			Name: "tripod_dns_switches_total", Help: "Number of updates to the DNS records of GlobalServices, by result: applied or refused.",
 		}, []string{"result"}),
 		hosts: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "tripod_dns_hosts", Help: "Host names answered.",
+			Name: "tripod_dns_hosts", Help: "Number of host names that this hub member's DNS server serves.",
 		}),
 	}
 	if registerer != nil {

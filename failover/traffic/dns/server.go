@@ -48,22 +48,23 @@ type Config struct {
 func (c Config) Validate() error {
 	var wrong []error
 	if _, _, err := net.SplitHostPort(c.Listen); err != nil {
-		wrong = append(wrong, fmt.Errorf("dns: listen is %q: give HOST:PORT, for instance :53", c.Listen))
+		wrong = append(wrong, fmt.Errorf("dns.listen is %q, which is not a valid listen address. Use HOST:PORT, for example :53", c.Listen))
 	}
 	if len(c.Zones) == 0 {
-		wrong = append(wrong, errors.New("dns: no zones: list the DNS zones that contain the hosts of global services, for instance example.test"))
+		wrong = append(wrong, errors.New(
+			"the hub's DNS server has no zones. In dns.zones, list the zones that contain the hosts of your GlobalServices, for instance example.test"))
 	}
 	for _, z := range c.Zones {
 		if _, ok := dns.IsDomainName(z); !ok || z == "" || z == "." {
-			wrong = append(wrong, fmt.Errorf("dns: zone %q is not a domain name", z))
+			wrong = append(wrong, fmt.Errorf("the DNS zone %q is not a domain name. Correct it in dns.zones", z))
 		}
 	}
 	if len(c.Nameservers) == 0 {
-		wrong = append(wrong, errors.New("dns: no nameservers: list the hub members and their addresses"))
+		wrong = append(wrong, errors.New("the hub's DNS server has no nameservers to publish in NS records. List the hub members and their addresses"))
 	}
 	for _, n := range c.Nameservers {
 		if !n.valid() {
-			wrong = append(wrong, fmt.Errorf("dns: nameserver %s has address %q: give an IP address or a host name", n.Name, n.Address))
+			wrong = append(wrong, fmt.Errorf("the DNS nameserver %s has the invalid address %q: give an IP address or a host name", n.Name, n.Address))
 		}
 	}
 	return errors.Join(wrong...)
@@ -107,7 +108,7 @@ func listen(address string) (net.PacketConn, net.Listener, error) {
 	for tries := 100; ; tries-- {
 		udp, err := net.ListenPacket("udp", address)
 		if err != nil {
-			return nil, nil, fmt.Errorf("listen for DNS over UDP: %w", err)
+			return nil, nil, fmt.Errorf("cannot listen for DNS over UDP: %w", err)
 		}
 		tcp, err := net.Listen("tcp", udp.LocalAddr().String())
 		if err == nil {
@@ -115,7 +116,7 @@ func listen(address string) (net.PacketConn, net.Listener, error) {
 		}
 		_ = udp.Close()
 		if tries == 0 || !strings.HasSuffix(address, ":0") {
-			return nil, nil, fmt.Errorf("listen for DNS over TCP: %w", err)
+			return nil, nil, fmt.Errorf("cannot listen for DNS over TCP: %w", err)
 		}
 	}
 }
@@ -151,7 +152,7 @@ func serveSockets(ctx context.Context, udp net.PacketConn, tcp net.Listener, han
 		running.Go(func() {
 			defer close(ended)
 			if err := server.ActivateAndServe(); err != nil && ctx.Err() == nil {
-				failed <- fmt.Errorf("serve DNS on %s: %w", udp.LocalAddr(), err)
+				failed <- fmt.Errorf("cannot serve DNS on %s: %w", udp.LocalAddr(), err)
 				cancel()
 			}
 		})

@@ -29,7 +29,7 @@ func (s *Server) followStored(ctx context.Context) {
 			led = time.Now()
 		case time.Since(led) >= leaderPatience:
 			if read := s.readStored(ctx); s.stored.Swap(read) == nil && read != nil {
-				s.config.Log.Warn("this hub member has no leader, and answers DNS queries from its local data", "hosts", len(read.hosts))
+				s.config.Log.Warn("this hub member cannot reach a hub leader, so it answers DNS queries from its local data, which may be stale", "hosts", len(read.hosts))
 			}
 		}
 		select {

@@ -52,7 +52,8 @@ func (t *Table) Switch(_ context.Context, route traffic.Route) error {
 	defer t.mu.Unlock()
 	had, known := t.services[route.Service]
 	if known && had.UID == route.UID && route.Epoch < had.Epoch {
-		return fmt.Errorf("service %s: epoch %d after %d: %w", route.Service, route.Epoch, had.Epoch, traffic.ErrOlderEpoch)
+		return fmt.Errorf("the DNS records of GlobalService %s were not changed (received route version %d, current version %d): %w",
+			route.Service, route.Epoch, had.Epoch, traffic.ErrOlderEpoch)
 	}
 	t.services[route.Service] = route
 	t.publishLocked()
@@ -62,7 +63,8 @@ func (t *Table) Switch(_ context.Context, route traffic.Route) error {
 func checkAddresses(route traffic.Route) error {
 	for _, e := range route.Endpoints {
 		if _, err := netip.ParseAddr(e.Address); err != nil {
-			return fmt.Errorf("service %s: endpoint of cluster %s has address %q: give an IPv4 or IPv6 address", route.Service, e.Cluster, e.Address)
+			return fmt.Errorf("the endpoint of GlobalService %s in cluster %s has the invalid address %q: give an IPv4 or IPv6 address",
+				route.Service, e.Cluster, e.Address)
 		}
 	}
 	return nil

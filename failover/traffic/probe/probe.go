@@ -158,7 +158,7 @@ func (p *Prober) choice(g *v1alpha1.GlobalService) []v1alpha1.ServiceEndpoint {
 func (p *Prober) target(e v1alpha1.ServiceEndpoint) (netip.AddrPort, error) {
 	target, err := netip.ParseAddrPort(e.Target())
 	if err != nil || target.Port() == 0 {
-		return target, errors.New("it needs an IP address and a port")
+		return target, errors.New("the endpoint needs an IP address and a port")
 	}
 	return target, p.config.Refusal(e.Cluster, target)
 }
@@ -180,7 +180,7 @@ func (p *Prober) Finding(g *v1alpha1.GlobalService) Finding {
 	for _, e := range p.choice(g) {
 		target, err := p.target(e)
 		if err != nil {
-			f.Unprobed = append(f.Unprobed, fmt.Sprintf("%s is not probed: %v", e.Target(), err))
+			f.Unprobed = append(f.Unprobed, fmt.Sprintf("the health of endpoint %s is not probed: %v", e.Target(), err))
 			continue
 		}
 		p.mu.Lock()
@@ -202,11 +202,12 @@ func (f Finding) Condition() (c metav1.Condition, present bool) {
 	switch {
 	case len(f.Silent) > 0:
 		c.Status, c.Reason = metav1.ConditionFalse, "Silent"
-		c.Message = "the hub's leader cannot connect to " + strings.Join(f.Silent, ", ") + ": DNS returns such an endpoint only while no other endpoint responds"
+		c.Message = "the hub's leader cannot connect to " + strings.Join(f.Silent, ", ") + ". Unreachable endpoints are left out of DNS answers, " +
+			"unless no other endpoint responds"
 	case len(f.Unprobed) > 0:
 		c.Status, c.Reason, c.Message = metav1.ConditionUnknown, "NotProbed", strings.Join(f.Unprobed, "; ")
 	case f.asked && !f.Pending:
-		c.Status, c.Reason, c.Message = metav1.ConditionTrue, "Answering", "every endpoint of the active clusters answers"
+		c.Status, c.Reason, c.Message = metav1.ConditionTrue, "Answering", "every endpoint in the clusters that receive traffic accepts connections from the hub"
 	}
 	return c, c.Reason != ""
 }

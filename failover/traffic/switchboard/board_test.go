@@ -181,11 +181,11 @@ func TestASlowDriverHoldsUpNoOtherDriverAndNoOtherService(t *testing.T) {
 		b.has(b.outside, "[n/quick:[b]]")
 		b.says("slow", "nothing")
 		pass(2 * slowAfter)
-		b.says("slow", "False DriverSlow: driver Outside")
+		b.says("slow", "False DriverSlow: traffic may still follow the previous route, because traffic driver Outside")
 		b.route("slow", "c", "Local", "Outside")
 		b.has(b.local, "[n/slow:[c]]")
 		pass(callTimeout)
-		b.says("slow", "False DriverFailed: driver Outside has failed, and will be retried: no answer within 15s")
+		b.says("slow", "False DriverFailed: traffic driver Outside could not apply the current route, and the hub will retry: the driver gave no answer within 15s")
 
 		b.outside.have(nil)
 		pass(callTimeout + longestPause)
@@ -201,7 +201,7 @@ func TestAFailingDriverIsTriedAgainWithPausesAndANewRouteAtOnce(t *testing.T) {
 		pass(time.Second)
 		b.route("web", "a", "Outside")
 		pass(time.Minute)
-		b.says("web", "False DriverFailed: driver Outside has failed, and will be retried: request")
+		b.says("web", "False DriverFailed: traffic driver Outside could not apply the current route, and the hub will retry: request")
 		if calls := b.outside.called(); calls < 10 || calls > 30 {
 			b.t.Errorf("%d calls in a minute", calls)
 		}
@@ -252,7 +252,7 @@ func TestTheYoungerOfTwoServicesWithOneHostSaysSo(t *testing.T) {
 		b.route("newer", "b")
 		b.change("newer", func(g *v1alpha1.GlobalService) { g.Spec.Host = "OLDER.test." })
 		b.says("older", "True")
-		b.says("newer", "False HostTaken: the older GlobalService n/older")
+		b.says("newer", "False HostTaken: this GlobalService receives no traffic, because the older GlobalService n/older")
 		b.remove("older")
 		b.says("newer", "True")
 	})

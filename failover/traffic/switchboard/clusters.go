@@ -55,7 +55,7 @@ func (r *reporter) clusterProgress(g *v1alpha1.GlobalService) (failed, slow []st
 	for _, cluster := range clusters {
 		switch report := g.RouteIn(cluster); {
 		case report.State == v1alpha1.RouteFailed:
-			failed = append(failed, fmt.Sprintf("cluster %s cannot apply the route: %s", cluster, report.Message))
+			failed = append(failed, fmt.Sprintf("cluster %s cannot apply the traffic route: %s", cluster, report.Message))
 		case time.Since(first.since) >= slowAfter:
 			slow = append(slow, fmt.Sprintf("cluster %s does not serve the current route yet: %s", cluster,
 				cmp.Or(report.Message, "its agent has not reported; check with `tripodctl clusters` that the agent is connected and up to date")))

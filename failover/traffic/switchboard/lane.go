@@ -142,7 +142,8 @@ func (l *lane) do(ctx context.Context, service string) bool {
 	}
 	failed := err != nil && !errors.Is(err, traffic.ErrOff)
 	if failed && before.err == nil && ctx.Err() == nil {
-		l.board.config.Log.Warn("a traffic driver failed, and will be retried", "driver", l.Name, "service", service, "epoch", route.Epoch, "error", err)
+		l.board.config.Log.Warn("a traffic driver could not update the route of a GlobalService; the hub will retry",
+			"driver", l.Name, "service", service, "epoch", route.Epoch, "error", err)
 	}
 	l.returned(service, route, err)
 	l.board.Reported(service)
@@ -215,7 +216,7 @@ func (l *lane) call(ctx context.Context, f func(context.Context) error) error {
 	defer cancel()
 	err := f(bounded)
 	if err != nil && ctx.Err() == nil && bounded.Err() != nil {
-		err = fmt.Errorf("no answer within %v: %w", callTimeout, err)
+		err = fmt.Errorf("the driver gave no answer within %v: %w", callTimeout, err)
 	}
 	l.board.metrics.called(l.Name, err)
 	return err

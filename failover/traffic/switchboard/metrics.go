@@ -16,10 +16,11 @@ type metrics struct {
 func newMetrics(registerer prometheus.Registerer) *metrics {
 	m := &metrics{
 		calls: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "tripod_traffic_calls_total", Help: "Calls of a traffic driver, by result: done or failed.",
+			Name: "tripod_traffic_calls_total", Help: "Number of route updates that the hub has requested from each traffic driver (such as DNS), by result: " +
+				"done or failed.",
 		}, []string{"driver", "result"}),
 		behind: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "tripod_traffic_routes_behind", Help: "Routes that a traffic driver has not applied or withdrawn yet.",
+			Name: "tripod_traffic_routes_behind", Help: "Number of GlobalServices whose latest routing change a traffic driver (such as DNS) has not applied yet.",
 		}, []string{"driver"}),
 	}
 	if registerer != nil {

@@ -109,7 +109,8 @@ func (r *reporter) switched(g *v1alpha1.GlobalService) (c metav1.Condition, know
 	}
 	if owner := r.owner(g); owner != "" {
 		return notSwitched("HostTaken",
-			fmt.Sprintf("the older GlobalService %s already uses the host %s: delete one of the two, or change its spec.host", owner, g.Spec.Host)), true
+			fmt.Sprintf("this GlobalService receives no traffic, because the older GlobalService %s already uses the host %s. "+
+				"Delete one of the two, or change its spec.host", owner, g.Spec.Host)), true
 	}
 	var off []string
 	failed, slow, waiting := r.clusterProgress(g)
@@ -119,12 +120,13 @@ func (r *reporter) switched(g *v1alpha1.GlobalService) (c metav1.Condition, know
 		switch behind := time.Since(p.behindSince); {
 		case !drivers.Carries(l.Name, g):
 		case errors.Is(p.err, traffic.ErrOff):
-			off = append(off, fmt.Sprintf("traffic driver %s on the hub leader: %v", l.Name, p.err))
+			off = append(off, fmt.Sprintf("traffic driver %s does not publish this route on the hub leader: %v", l.Name, p.err))
 		case p.err != nil:
-			failed = append(failed, fmt.Sprintf("driver %s has failed, and will be retried: %.300s", l.Name, p.err))
+			failed = append(failed, fmt.Sprintf("traffic driver %s could not apply the current route, and the hub will retry: %.300s", l.Name, p.err))
 		case p.has(route):
 		case !p.behindSince.IsZero() && behind >= slowAfter:
-			slow = append(slow, fmt.Sprintf("driver %s has not applied the route within %v; still waiting", l.Name, slowAfter))
+			slow = append(slow, fmt.Sprintf(
+				"traffic may still follow the previous route, because traffic driver %s has not applied the route within %v. The hub is still waiting", l.Name, slowAfter))
 		default:
 			waiting = true
 			r.queue.AddAfter(route.Service, slowAfter/4)
@@ -138,7 +140,8 @@ func (r *reporter) switched(g *v1alpha1.GlobalService) (c metav1.Condition, know
 	case len(off) > 0:
 		return metav1.Condition{Status: metav1.ConditionUnknown, Reason: "DriverOff", Message: strings.Join(off, "; ")}, !waiting
 	}
-	return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Switched", Message: "every driver has applied the route"}, !waiting
+	return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Switched", Message: "every traffic driver of this GlobalService has applied the " +
+		"current route"}, !waiting
 }
 
 func notSwitched(reason string, faults ...string) metav1.Condition {

@@ -23,7 +23,7 @@ func ServicesAt(api *rest.Config) (cache.ListerWatcher, error) {
 	config.NegotiatedSerializer = serializer.NewCodecFactory(kinds.Scheme()).WithoutConversion()
 	client, err := rest.RESTClientFor(config)
 	if err != nil {
-		return nil, fmt.Errorf("make a client of global services: %w", err)
+		return nil, fmt.Errorf("cannot create the API client for GlobalServices: %w", err)
 	}
 	return cache.NewListWatchFromClient(client, "globalservices", "", fields.Everything()), nil
 }
@@ -84,7 +84,7 @@ func (s services) follow(ctx context.Context, seen func(*v1alpha1.GlobalService)
 		if ctx.Err() != nil {
 			return nil
 		}
-		return fmt.Errorf("watch global services: %w", err)
+		return fmt.Errorf("cannot watch global services: %w", err)
 	}
 	if cache.WaitForCacheSync(ctx.Done(), registration.HasSynced) {
 		synced()

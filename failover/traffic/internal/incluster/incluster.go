@@ -27,9 +27,10 @@ func validate(driver string, g *v1alpha1.GlobalService) (faults []string) {
 	case !g.HasDriver(driver):
 		return unusedFields(driver, g)
 	case g.ClusterDriver() != driver:
-		return []string{fmt.Sprintf("spec.drivers has both %s and %s: keep one, and create another GlobalService for the other", g.ClusterDriver(), driver)}
+		return []string{fmt.Sprintf("spec.drivers has both %s and %s, but a GlobalService can use only one of these traffic drivers: keep one, "+
+			"and create another GlobalService for the other", g.ClusterDriver(), driver)}
 	case len(g.Name) > validation.LabelValueMaxLength:
-		faults = append(faults, fmt.Sprintf("metadata.name must have at most 63 characters, because the driver %s uses it as a label", driver))
+		faults = append(faults, fmt.Sprintf("metadata.name must have at most 63 characters, because the traffic driver %s uses the name as a label value", driver))
 	}
 	if driver == v1alpha1.TrafficService {
 		return append(faults, validateServices(g)...)
@@ -41,23 +42,26 @@ func validate(driver string, g *v1alpha1.GlobalService) (faults []string) {
 func unusedFields(driver string, g *v1alpha1.GlobalService) []string {
 	switch {
 	case driver == v1alpha1.TrafficService && len(g.Spec.ClusterServices) > 0:
-		return []string{"spec.clusterServices has no effect without its driver: add Service to spec.drivers"}
+		return []string{"spec.clusterServices has no effect unless the traffic driver \"Service\" is enabled: add Service to spec.drivers"}
 	case driver == v1alpha1.TrafficGateway && g.Spec.HTTP != nil && !g.HasDriver(v1alpha1.TrafficIstio):
-		return []string{"spec.http has no effect without its driver: add Gateway or Istio to spec.drivers"}
+		return []string{"spec.http has no effect unless an HTTP traffic driver is enabled: add Gateway or Istio to spec.drivers"}
 	}
 	return nil
 }
 
 func validateServices(g *v1alpha1.GlobalService) (faults []string) {
 	if len(g.Spec.ClusterServices) == 0 {
-		faults = append(faults, "the traffic driver Service needs spec.clusterServices: list the Services that should route to the application's active cluster")
+		faults = append(faults, "spec.drivers contains \"Service\", which needs spec.clusterServices. "+
+			"In that field, list the Kubernetes Services that should route to the application's active cluster")
 	}
 	if g.Spec.Mode == v1alpha1.AllHealthy {
-		faults = append(faults, "a Kubernetes Service cannot divide connections by weight: set spec.mode to ActiveOnly or Nearest")
+		faults = append(faults, "spec.mode \"AllHealthy\" splits traffic by weight, which a Kubernetes Service (the traffic driver \"Service\") cannot do. "+
+			"Set spec.mode to ActiveOnly or Nearest")
 	}
 	for _, e := range g.Spec.Endpoints {
 		if _, err := netip.ParseAddr(e.Address); err != nil || e.Port == 0 {
-			faults = append(faults, fmt.Sprintf("the driver Service needs an IP address and a port for the endpoint in cluster %s", e.Cluster))
+			faults = append(faults, fmt.Sprintf("the entry for cluster %s in spec.endpoints needs an IP address and a port, because spec.drivers contains \"Service\"",
+				e.Cluster))
 		}
 	}
 	return faults
@@ -66,10 +70,10 @@ func validateServices(g *v1alpha1.GlobalService) (faults []string) {
 func validateHTTP(driver string, g *v1alpha1.GlobalService) (faults []string) {
 	host := traffic.CanonicalHost(g.Spec.Host)
 	if _, err := netip.ParseAddr(host); err == nil || len(validation.IsDNS1123Subdomain(host)) > 0 || !strings.Contains(host, ".") {
-		faults = append(faults, fmt.Sprintf("spec.host is %q, but the driver %s needs a fully qualified DNS name without a wildcard", g.Spec.Host, driver))
+		faults = append(faults, fmt.Sprintf("spec.host is %q, but the traffic driver %s needs a fully qualified DNS name without a wildcard", g.Spec.Host, driver))
 	}
 	if g.Spec.HTTP == nil {
-		return append(faults, fmt.Sprintf("the driver %s needs spec.http: name the gateway and the backend Service", driver))
+		return append(faults, fmt.Sprintf("spec.drivers contains %q, which needs spec.http. In that field, name the gateway and the backend Service", driver))
 	}
 	for _, rule := range g.Spec.HTTP.Rules {
 		for _, cluster := range rule.Clusters {
