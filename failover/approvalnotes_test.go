@@ -12,8 +12,8 @@ import (
 func TestTheEvidenceHasEachPersonsCommentAndTheLossInWords(t *testing.T) {
 	for _, plan := range []bool{false, true} {
 		for decision, want := range map[v1alpha1.Decision]string{
-			v1alpha1.DecisionApprove: "; the approver accepts the loss that was shown: ",
-			v1alpha1.DecisionReject:  "rejected; ",
+			v1alpha1.DecisionApprove: "; the approver accepts the possible loss of recent writes, shown as ",
+			v1alpha1.DecisionReject:  "the user rejected the run; ",
 		} {
 			w := newWorld(t).steady()
 			w.lose("north-2")

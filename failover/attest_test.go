@@ -56,7 +56,8 @@ func TestTwoPeopleMayAttestThatAPrimaryHasNoPower(t *testing.T) {
 	for _, n := range w.notes {
 		said += n.Subject + ": " + n.Text + "\n"
 	}
-	for _, want := range []string{"cleo: the user attests in ", "ben: the user attests in ", "proof: Attested): users ben and cleo attest that every machine of cluster north-1"} {
+	for _, want := range []string{"cleo: the user confirmed in ", "ben: the user confirmed in ",
+		"users ben and cleo have confirmed that every machine of cluster north-1 is powered off (proof Attested"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("the evidence does not hold %q:\n%s", want, said)
 		}

@@ -45,7 +45,7 @@ func TestADrillTouchesNothingOfProduction(t *testing.T) {
 		t.Errorf("the route was changed: %s", diff)
 	}
 	last := w.app().Status.LastDrill
-	if last == nil || last.Phase != "Completed" || last.Cluster != "north-2" || !strings.Contains(last.Result, "12 rows; in 2s") {
+	if last == nil || last.Phase != "Completed" || last.Cluster != "north-2" || !strings.Contains(last.Result, "12 rows (the drill took 2s)") {
 		t.Errorf("last drill: %+v", last)
 	}
 	if w.app().Status.LastRun != nil || condition(w.app(), v1alpha1.ConditionReady).Status != metav1.ConditionTrue {
@@ -141,7 +141,7 @@ func TestADrillEndsWithTheClusterOfItsCopy(t *testing.T) {
 	}
 	w.lose("south-1")
 	if run := w.planned(); run.Status.Phase != v1alpha1.RunCleaning || run.Status.Reason != ReasonDrillFailed ||
-		!strings.Contains(run.Status.Message, "cluster south-1, where the drill of dataset ledger-db runs, is Lost") {
+		!strings.Contains(run.Status.Message, "cluster south-1, where the drill of dataset ledger-db runs, is unreachable and declared lost") {
 		t.Fatalf("the drill is %s %s: %s", run.Status.Phase, run.Status.Reason, run.Status.Message)
 	}
 	gone = false

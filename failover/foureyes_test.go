@@ -42,7 +42,7 @@ func TestTwoApprovalsStayTwoOtherPeople(t *testing.T) {
 }
 
 func TestTheEvidenceHasTheRuleAndBothNames(t *testing.T) {
-	const want = "requested by eve on behalf of ann; approvals required for each decision: 2"
+	const want = "the run was requested by eve on behalf of ann. If a step needs an approval, 2 of the authorized users must approve it"
 	if d := asked(t); !slices.ContainsFunc(d.notes, func(n Note) bool { return n.Text == want }) {
 		t.Errorf("no note says %q: %+v", want, d.notes)
 	}

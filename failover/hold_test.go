@@ -121,7 +121,7 @@ func TestARunThatAskedForAHoldGoesOnWithoutIt(t *testing.T) {
 	replace(w.s.Datasets, mark)
 	w.since["north-2"] = w.s.Uptime
 	w.lose("north-1")
-	if run := w.run(); run.Status.Phase != v1alpha1.RunAwaitingApproval || !strings.Contains(run.Status.Message, "held") {
+	if run := w.run(); run.Status.Phase != v1alpha1.RunAwaitingApproval || !strings.Contains(run.Status.Message, "excluded from automatic failover") {
 		t.Fatalf("run is %s: %s", run.Status.Phase, run.Status.Message)
 	}
 	for range 1300 {

@@ -38,7 +38,7 @@ func TestTheLossIsBoundedByWhatTheTargetSurelyHolds(t *testing.T) {
 		"one that fell silent with the copy's stream": {20 * time.Second, 20 * time.Second, func(*world) {}, 14, "up to 14 s"},
 		"one that was cut off from the copy before":   {50 * time.Second, 20 * time.Second, func(*world) {}, 44, "up to 44 s"},
 		"one that pledges may keep": {20 * time.Second, 20 * time.Second, (*world).livesOnPledges,
-			334, "up to 26 s of acknowledged writes so far, and any further writes until cluster north-1 is proven stopped"},
+			334, "up to 26 s of acknowledged writes may be lost. The loss can grow until the primary in cluster north-1 is stopped"},
 		"one that nothing guards":              {20 * time.Second, 20 * time.Second, (*world).unguarded, 334, "not every process"},
 		"a connected primary in failsafe mode": {2 * time.Second, 0, (*world).livesOnPledges, 16, "up to 16 s"},
 		"one that nobody has seen level with the target": {-1, 20 * time.Second, (*world).livesOnPledges, snapshot.UnknownLoss,

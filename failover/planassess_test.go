@@ -91,20 +91,22 @@ func TestWhatWouldStopAPlanIsNamedBeforehand(t *testing.T) {
 		"a hook of a wave that is not there": {at("BeforeWave", "later"), "Hook", "would never run"},
 		"a wave at a phase's point":          {at("BeforeFence", "data"), "Hook", "at BeforeWave or AfterWave"},
 		"a plan's Job without a cluster": {both(job(v1alpha1.JobHook{In: v1alpha1.HookActive, Namespace: "pay"}), at("BeforePlan", "")),
-			"Hook", "no Active cluster"},
+			"Hook", `"in: Active" does not identify one cluster`},
 		"a plan's Job without a namespace": {both(job(v1alpha1.JobHook{In: v1alpha1.HookNamed, Cluster: "north-1"}), at("AfterWave", "data")),
 			"Hook", "set job.namespace"},
 		"a Job at a target that is not known": {both(job(v1alpha1.JobHook{In: v1alpha1.HookTarget}), at("BeforeFence", "")),
 			"PlanReady", "request the run with --to"},
 		"groups of machines": {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Approvals.Groups = []string{"tripod:agents"} },
 			"Approvals", "groups of people"},
-		"a right that nobody has":            {people(1), "Approvals", "bind the ClusterRole tripod:approver"},
-		"more than there are":                {people(2, "ann"), "Approvals", "2 users must approve a run, but the number with permission is 1 (ann)"},
-		"as many as there are":               {people(2, "ann", "ben"), "PlanReady", "one more"},
-		"enough":                             {people(2, "ann", "ben", "cat"), "PlanReady", ""},
-		"a group, whoever is in it":          {func(w *world, _ *v1alpha1.RecoveryPlan) { w.s.Approvers = &Approvers{Groups: []string{"dr"}} }, "PlanReady", ""},
-		"more centers than there are":        {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MinActiveCenters = 3 }, "Safety", "minActiveCenters is 3"},
-		"more vantages than there are":       {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MinVantageCenters = 3 }, "Safety", "minVantageCenters is 3"},
+		"a right that nobody has":   {people(1), "Approvals", "bind the ClusterRole tripod:approver"},
+		"more than there are":       {people(2, "ann"), "Approvals", "2 users must approve it and the permission is granted to only 1 (ann)"},
+		"as many as there are":      {people(2, "ann", "ben"), "PlanReady", "one more"},
+		"enough":                    {people(2, "ann", "ben", "cat"), "PlanReady", ""},
+		"a group, whoever is in it": {func(w *world, _ *v1alpha1.RecoveryPlan) { w.s.Approvers = &Approvers{Groups: []string{"dr"}} }, "PlanReady", ""},
+		"more centers than there are": {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MinActiveCenters = 3 }, "Safety",
+			"minActiveCenters requires clusters in 3"},
+		"more vantages than there are": {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MinVantageCenters = 3 }, "Safety",
+			"minVantageCenters requires hub members in 3"},
 		"a fraction that one center exceeds": {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MaxLostFraction = "0.1" }, "Safety", "maxLostFraction"},
 		"and of no concern to one that is ordered": {func(_ *world, p *v1alpha1.RecoveryPlan) {
 			p.Spec.Use, p.Spec.Safety.MinVantageCenters = v1alpha1.PlanOrdered, 3
@@ -147,7 +149,7 @@ func TestAPlanAsksForTheRoomOfAllTogether(t *testing.T) {
 			t.Fatalf("the first alone: %s", c.Message)
 		}
 		if ready := w.assessed(city()).Conditions[0]; ready.Reason != want || want == "Capacity" &&
-			!strings.Contains(ready.Message, "north-2: after the plan moves all applications from center north-1 to this cluster, the cluster would lack 1 of cpu") {
+			!strings.Contains(ready.Message, "north-2: if the plan moved all applications from data center north-1 here, this cluster would lack 1 of cpu") {
 			t.Errorf("%s: %s", ready.Reason, ready.Message)
 		}
 	}

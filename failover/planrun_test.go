@@ -72,7 +72,7 @@ func TestAFailureHoldsWhatDependsOnItAndNothingElse(t *testing.T) {
 			t.Errorf("%s is %s (%s %s), want %s", app, a.State, a.Reason, a.Message, state)
 		}
 	}
-	if a := w.entry("out", "core"); a.Reason != ReasonDependency || !strings.Contains(a.Message, "pay/ledger, which is Stuck: Refused") {
+	if a := w.entry("out", "core"); a.Reason != ReasonDependency || !strings.Contains(a.Message, "pay/ledger, which is stuck (reason Refused)") {
 		t.Errorf("core: %s %s", a.Reason, a.Message)
 	}
 	w.answer = func(Command) (Result, bool) { return Result{Outcome: Done}, true }
@@ -187,7 +187,7 @@ func TestOneRoundOfApprovalsCoversTheApplications(t *testing.T) {
 		v1alpha1.RecoveryRunSpec{Plan: "region", Action: v1alpha1.ActionFailover, From: v1alpha1.Place{Region: "north"}, To: v1alpha1.Place{Region: "south"}})
 	run := w.until("out", v1alpha1.RunAwaitingApproval)
 	if l := run.Status.Loss; !l.Possible || l.Seconds < 7 || l.Bytes != 0 && l.Bytes < 1000 ||
-		!strings.Contains(l.Message, "2 applications may lose writes") || !strings.Contains(l.Message, "pay/core 21 s") {
+		!strings.Contains(l.Message, "2 applications may lose writes") || !strings.Contains(l.Message, "pay/core (21 s") {
 		t.Errorf("loss %+v", run.Status.Loss)
 	}
 	if a := w.entry("out", "core"); a.Loss == nil || !a.Loss.Possible || a.Target != "south-1" {
@@ -314,8 +314,8 @@ func TestWhatFailedIsTriedAgainUnderAnotherName(t *testing.T) {
 	}
 	w.start("out", spec)
 	run := w.until("out", v1alpha1.RunPaused)
-	if run.Status.Reason != ReasonSomeFailed || !strings.Contains(run.Status.Message, "pay/a is Failed: NotClosed") ||
-		!strings.Contains(run.Status.Message, "pay/b is Held") {
+	if run.Status.Reason != ReasonSomeFailed || !strings.Contains(run.Status.Message, "pay/a has failed with the reason NotClosed") ||
+		!strings.Contains(run.Status.Message, "pay/b is blocked") {
 		t.Fatalf("%s: %s", run.Status.Reason, run.Status.Message)
 	}
 	w.say("out", v1alpha1.StepRetry, v1alpha1.DecisionApprove, "ann")

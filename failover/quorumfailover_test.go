@@ -74,7 +74,7 @@ func TestAComparisonThatNeverEndsMakesTheRunAsk(t *testing.T) {
 	w := quorumWorld(t, new(false))
 	w.lose("north-1")
 	w.beats(5, "north-1")
-	if st := w.run().Status; !strings.Contains(st.Message, "waiting for cluster south-1 to stop replicating from cluster north-1") {
+	if st := w.run().Status; !strings.Contains(st.Message, "cluster south-1 to stop replicating from the old primary in cluster north-1") {
 		t.Fatalf("the run is %s: %s", st.Phase, st.Message)
 	}
 	w.pass(w.s.Config.Directive, "north-1")

@@ -65,7 +65,7 @@ func TestAResumedRunAdoptsOnlyTheFixOfAFailedHook(t *testing.T) {
 	d.word("one", snapshot.StepResume, v1alpha1.DecisionApprove)
 	d.play(3 * time.Second)
 	d.wantAt("ledger", "north-2")
-	d.wantEvidence("hook fails has failed, and was then edited or removed")
+	d.wantEvidence("hook fails failed, and was then edited or removed")
 	if !d.s.FindRun("one").WaitsForPerson() {
 		d.failf("the question went with the failed hook")
 	}
@@ -113,7 +113,7 @@ func TestBreakGlassBypassesAMandatoryPlanOnTheRecord(t *testing.T) {
 	run.Spec.Override, run.Spec.Reason, run.Spec.ChangeNumber = v1alpha1.OverrideBreakGlass, "fire in hall 2", "CHG-17"
 	d.play(5 * time.Second)
 	d.wantAt("ledger", "north-2")
-	for _, text := range []string{"break-glass", "reason: fire in hall 2", "change number: CHG-17"} {
+	for _, text := range []string{"break-glass", "reason: fire in hall 2", "change number CHG-17"} {
 		d.wantEvidence(text)
 	}
 }

@@ -13,11 +13,13 @@ func TestSafetyRulesAskAPersonBeforeAnAutomaticPlanActs(t *testing.T) {
 		rules v1alpha1.SafetyPolicy
 		want  string
 	}{
-		"within every rule":          {v1alpha1.SafetyPolicy{MaxLostFraction: "0.4", MinActiveCenters: 2, MinVantageCenters: 2}, ""},
-		"too much is lost":           {v1alpha1.SafetyPolicy{MaxLostFraction: "0.3"}, "maxLostFraction 0.3 of plan city is violated: 1 of 3 clusters are lost"},
-		"nothing may be lost":        {v1alpha1.SafetyPolicy{MaxLostFraction: "0"}, "maxLostFraction 0"},
-		"too few centers are left":   {v1alpha1.SafetyPolicy{MinActiveCenters: 3}, "minActiveCenters 3 of plan city is violated: only 2 centers"},
-		"too few centers can see it": {v1alpha1.SafetyPolicy{MinVantageCenters: 3}, "minVantageCenters 3 of plan city is violated: hub members in only 2 other centers"},
+		"within every rule":   {v1alpha1.SafetyPolicy{MaxLostFraction: "0.4", MinActiveCenters: 2, MinVantageCenters: 2}, ""},
+		"too much is lost":    {v1alpha1.SafetyPolicy{MaxLostFraction: "0.3"}, "maxLostFraction is 0.3 in plan city, but 1 of 3 clusters are lost"},
+		"nothing may be lost": {v1alpha1.SafetyPolicy{MaxLostFraction: "0"}, "maxLostFraction is 0"},
+		"too few centers are left": {v1alpha1.SafetyPolicy{MinActiveCenters: 3},
+			"3 data centers (safety rule minActiveCenters of plan city), but the hub sees them in only 2"},
+		"too few centers can see it": {v1alpha1.SafetyPolicy{MinVantageCenters: 3},
+			"3 other data centers to confirm the outage (safety rule minVantageCenters of plan city), but members in only 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newPlanWorld(t)

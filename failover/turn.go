@@ -253,7 +253,7 @@ func (t *turn) markMaintenance() {
 			c.ExpectedDown = stage == v1alpha1.MaintenanceDrained &&
 				!slices.ContainsFunc(t.Datasets, func(d *v1alpha1.Dataset) bool { return snapshot.HasPrimaryRole(d, c.Name) })
 			t.out.Maintenance[c.Name] = metav1.Condition{Type: v1alpha1.ConditionMaintenance, Status: metav1.ConditionTrue, Reason: string(stage),
-				Message: fmt.Sprintf("%s is under maintenance (run %s): see tripodctl maintenance status", detection.SiteName(run.Spec.From), run.Name)}
+				Message: fmt.Sprintf("%s is under maintenance (run %s). See tripodctl maintenance status", detection.SiteName(run.Spec.From), run.Name)}
 		}
 		return
 	}

@@ -101,7 +101,7 @@ func TestASilenceThatNobodyCanConfirmIsSaid(t *testing.T) {
 		t.Fatalf("the primary is %s with runs %+v, on the word of one center", st.Primary, w.s.Runs)
 	}
 	ready := meta.FindStatusCondition(w.app().Status.Conditions, v1alpha1.ConditionReady)
-	if ready.Reason != "NotActing" || !strings.Contains(ready.Message, "only 1 of the required 2 centers (not counting its own, north-1)") {
+	if ready.Reason != "NotActing" || !strings.Contains(ready.Message, "only 1 of the required 2 data centers outside north-1") {
 		t.Errorf("the application says %s: %s", ready.Reason, ready.Message)
 	}
 	w.s.Fleet.Members[2].Reported = 0
@@ -166,7 +166,7 @@ func TestAHeldTargetNeedsAPerson(t *testing.T) {
 		w.s.Fleet.Sightings["north-2"] = s
 		w.turn()
 	}
-	if run := w.run(); run.Status.Phase != v1alpha1.RunAwaitingApproval || !strings.Contains(run.Status.Message, "held") {
+	if run := w.run(); run.Status.Phase != v1alpha1.RunAwaitingApproval || !strings.Contains(run.Status.Message, "excluded from automatic failover") {
 		t.Fatalf("run is %s: %s", run.Status.Phase, run.Status.Message)
 	}
 }
@@ -335,7 +335,7 @@ func TestTheLossOfAnUnguardedPrimaryIsUnknown(t *testing.T) {
 	o.Guarded = v1alpha1.Unguarded
 	w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}] = o
 	if loss := EstimateLoss(&w.s, w.db(), "south-1"); loss.Seconds < snapshot.UnknownLoss ||
-		!strings.Contains(loss.Message, "may continue writing; dataset") || !strings.Contains(loss.Message, "when last observed") {
+		!strings.Contains(loss.Message, "when the cluster is cut off; if dataset") || !strings.Contains(loss.Message, "when last observed") {
 		t.Errorf("of one that is not guarded: %+v", loss)
 	}
 }

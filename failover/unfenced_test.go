@@ -46,7 +46,7 @@ func TestAFenceThatIsNoneIsWaitedForAndSaid(t *testing.T) {
 	for range 600 {
 		w.beats(1)
 		st := w.run().Status
-		for _, want := range []string{"north-1 is not proven stopped", found, "tripodctl attest ordered"} {
+		for _, want := range []string{"retrying its request to stop the old primary in cluster north-1", found, "tripodctl attest ordered"} {
 			if !strings.Contains(st.Message, want) {
 				t.Fatalf("the run is %s, and says %q, want %q", st.Phase, st.Message, want)
 			}

@@ -25,7 +25,7 @@ func TestARunSaysWhyItsTargetIsNotPromoted(t *testing.T) {
 		w.turn()
 	}
 	run := w.run()
-	if run.Status.Phase != v1alpha1.RunPromoting || !strings.Contains(run.Status.Message, "north-2 is not the primary of dataset pay/ledger-db yet") ||
+	if run.Status.Phase != v1alpha1.RunPromoting || !strings.Contains(run.Status.Message, "north-2 has not promoted its replica of dataset pay/ledger-db yet") ||
 		!strings.Contains(run.Status.Message, "no whole copy") {
 		t.Errorf("run is %s: %q", run.Status.Phase, run.Status.Message)
 	}

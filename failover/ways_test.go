@@ -111,7 +111,7 @@ func TestAQuestionSaysItsCountAndIsToldOf(t *testing.T) {
 	d.word("one", "", v1alpha1.DecisionApprove)
 	d.wantRun("one", v1alpha1.RunAwaitingApproval, ReasonApproval, "by approvers other than ann (1 of 2 agreed: bob)")
 	d.play(6 * time.Second)
-	d.wantRun("one", v1alpha1.RunAwaitingApproval, ReasonApproval, "(0 of 2 agreed; the action of user bob does not count: the approval has expired)")
+	d.wantRun("one", v1alpha1.RunAwaitingApproval, ReasonApproval, "(0 of 2 agreed; the decision of user bob does not count, because the approval has expired)")
 	if e := d.turn(); len(e.Runs) > 0 {
 		t.Error("a run that waits is written again and again")
 	}

@@ -65,14 +65,14 @@ func TestANameThatDNSCannotServeIsRefusedAndAStoredOneCanBeEdited(t *testing.T) 
 	applied("second", "host: shop.old.test"+endpoint, `"reason":"HostTaken"`)
 	applied("new", "host: '*.example.test'"+endpoint, `is forbidden: spec.host \"*.example.test\" has a wildcard`)
 	applied("new", "host: a.example.test, drivers: [Route53]"+endpoint, "is forbidden: spec.drivers has")
-	applied("new", "host: a.example.test, endpoints: [{cluster: north-1, address: lb.example.test}]", "is forbidden: spec.endpoints has the address")
+	applied("new", "host: a.example.test, endpoints: [{cluster: north-1, address: lb.example.test}]", "is forbidden: spec.endpoints has the invalid address")
 
 	member.Stop()
 	if _, err := hubprocess.Alone(dir, `dns: {listen: "127.0.0.1:0", zones: [example.test]}`); err != nil {
 		t.Fatal(err)
 	}
 	begin()
-	applied("new", "host: new.old.test"+endpoint, `is forbidden: spec.host \"new.old.test\" is in none of the hub's zones`)
+	applied("new", "host: new.old.test"+endpoint, `is forbidden: the hub's DNS server cannot serve spec.host \"new.old.test\", which is in none of the hub's zones`)
 	applied("old", "host: shop.old.test, ttlSeconds: 7"+endpoint, `"ttlSeconds":7`)
 	applied("old", "host: shop.old.test, ttlSeconds: 7"+endpoint, `"reason":"Unservable"`)
 }

@@ -109,7 +109,7 @@ func (a *archive) round(ctx context.Context, runs []*v1alpha1.RecoveryRun) {
 		case err == nil, ctx.Err() != nil, apierrors.IsConflict(err), apierrors.IsAlreadyExists(err), apierrors.IsNotFound(err):
 		default:
 			refused[run.Name] = a.clock() + archiveRetry
-			a.log.Warn("could not archive the evidence; it stays in the run's journal", "run", run.Name, "error", err)
+			a.log.Warn("could not archive a run's audit records in a ConfigMap; they stay in the run's status, and the hub will retry", "run", run.Name, "error", err)
 		}
 	}
 	a.mu.Lock()
@@ -126,7 +126,7 @@ func (a *archive) round(ctx context.Context, runs []*v1alpha1.RecoveryRun) {
 func (a *archive) move(ctx context.Context, run *v1alpha1.RecoveryRun) error {
 	recent, err := evidence.Decode([]byte(run.Status.Evidence.Recent))
 	if err != nil {
-		return fmt.Errorf("decode the evidence records in the status of run %s: %w", run.Name, err)
+		return fmt.Errorf("cannot decode the evidence records in the status of run %s: %w", run.Name, err)
 	}
 	archived, last, err := a.archived(ctx, run)
 	if err != nil {
@@ -163,7 +163,7 @@ func (a *archive) archived(ctx context.Context, run *v1alpha1.RecoveryRun) (chai
 		}
 		records, err := evidence.Decode([]byte(last.Data[evidence.ConfigMapKey]))
 		if err != nil {
-			return nil, last, fmt.Errorf("ConfigMap %s/%s: %w", last.Namespace, last.Name, err)
+			return nil, last, fmt.Errorf("the audit records in ConfigMap %s/%s are unreadable: %w", last.Namespace, last.Name, err)
 		}
 		chain = append(chain, records...)
 		if !last.full() {
@@ -216,14 +216,14 @@ func (a *archive) partFor(ctx context.Context, run *v1alpha1.RecoveryRun, number
 		return part{&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: evidence.Namespace, Name: name,
 			Labels: map[string]string{"tripod.dev/run": runLabel(run.Name)}, Annotations: map[string]string{evidence.RunUID: uid}}}, number}, nil
 	case err != nil:
-		return part{}, fmt.Errorf("read the archived evidence of run %s: %w", run.Name, err)
+		return part{}, fmt.Errorf("cannot read the archived evidence of run %s: %w", run.Name, err)
 	case evidence.OfRun(found.Annotations, uid):
 		return part{&found, number}, nil
 	}
 	aside := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: found.Namespace, Name: name + "." + found.Annotations[evidence.RunUID],
 		Labels: found.Labels, Annotations: found.Annotations}, Data: found.Data}
 	if err := a.client.Create(ctx, aside); err != nil && !apierrors.IsAlreadyExists(err) {
-		return part{}, fmt.Errorf("set aside the evidence of an older run %s: %w", run.Name, err)
+		return part{}, fmt.Errorf("cannot save a copy of the audit records of a deleted run that was also named %s: %w", run.Name, err)
 	}
 	found.Annotations, found.Data = map[string]string{evidence.RunUID: uid}, nil
 	return part{&found, number}, nil

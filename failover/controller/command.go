@@ -39,11 +39,12 @@ func (c *Controller) direct(ctx context.Context, cmd failover.Command, d *agentv
 	if cmd.Verb == failover.VerbCell {
 		level = slog.LevelDebug // these commands poll
 	}
-	c.log.Log(ctx, level, "directive sent", "cluster", cmd.Cluster, "dataset", cmd.Dataset.String(), "verb", string(cmd.Verb),
+	c.log.Log(ctx, level, "sent a database command to a cluster's agent", "cluster", cmd.Cluster, "dataset", cmd.Dataset.String(), "verb", string(cmd.Verb),
 		"epoch", cmd.Epoch, "run", cmd.Run, "step", cmd.Step)
 	if cmd.Every == 0 {
 		c.recorder.note(failover.Note{Run: cmd.Run, Kind: failover.NoteCommand, Subject: cmd.Cluster,
-			Text: fmt.Sprintf("%s %s %s epoch %d incarnation %d term %d revision %d", d.Id, cmd.Verb, cmd.Dataset, cmd.Epoch, d.Incarnation, d.Term, cmd.Revision)})
+			Text: fmt.Sprintf("the hub sent the command %q for dataset %s to the cluster's agent (ID %s, epoch %d, incarnation %d, term %d, revision %d)",
+				cmd.Verb, cmd.Dataset, d.Id, cmd.Epoch, d.Incarnation, d.Term, cmd.Revision)})
 	}
 }
 

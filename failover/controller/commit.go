@@ -50,7 +50,7 @@ func (c *Controller) commit(ctx context.Context, e failover.Effects, updates []c
 	noted := byRun(e.Notes)
 	for _, r := range e.Runs {
 		if err := c.recorder.seal(r, noted[r.Name]); err != nil {
-			c.log.Warn("could not seal the evidence", "run", r.Name, "error", err)
+			c.log.Warn("could not add signed audit records to a run; the run continues", "run", r.Name, "error", err)
 		}
 		write(r, func(ctx context.Context) error {
 			err := c.status(r)(ctx)
@@ -72,7 +72,7 @@ func (c *Controller) commit(ctx context.Context, e failover.Effects, updates []c
 	c.concurrency.adapt(writes)
 	for _, r := range recorded {
 		c.recorder.committed(r.Name)
-		c.log.Info("run journalled", "run", r.Name, "phase", string(r.Status.Phase), "reason", r.Status.Reason)
+		c.log.Info("saved the progress of a run", "run", r.Name, "phase", string(r.Status.Phase), "reason", r.Status.Reason)
 		if len(noted[r.Name]) > 0 { // every change of phase is noted
 			c.announce(ctx, r)
 		}
@@ -95,7 +95,8 @@ func (c *Controller) write(ctx context.Context, obj client.Object, f func(contex
 		return true
 	case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err):
 		if err := c.objects.refresh(bounded, obj); err != nil {
-			c.log.Warn("object changed but could not be read again", "object", client.ObjectKeyFromObject(obj).String(), "error", err)
+			c.log.Warn("the failover controller could not reload an object after an update conflict, and will retry",
+				"object", client.ObjectKeyFromObject(obj).String(), "error", err)
 			return false
 		}
 		return true
@@ -103,6 +104,7 @@ func (c *Controller) write(ctx context.Context, obj client.Object, f func(contex
 		return false
 	}
 	c.metrics.failedWrites.Inc()
-	c.log.Warn("write failed", "object", client.ObjectKeyFromObject(obj).String(), "error", err)
+	c.log.Warn("the failover controller could not save an object in the hub's API server, and will retry",
+		"object", client.ObjectKeyFromObject(obj).String(), "error", err)
 	return false
 }

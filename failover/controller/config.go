@@ -8,7 +8,7 @@ package controller
 import (
 	"context"
 	"crypto"
-	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -185,19 +185,24 @@ func (c *Config) defaults() {
 func (c *Config) Validate() error {
 	switch {
 	case c.Member == "":
-		return errors.New("internal error: the failover controller requires Config.Member, the name of the hub member")
+		return missingField("Config.Member")
 	case c.Leases == nil || c.Vantages == nil || c.Observations == nil || c.Directives == nil:
-		return errors.New("internal error: the failover controller requires Leases, Vantages, Observations and Directives in its Config")
+		return missingField("Config.Leases, Vantages, Observations or Directives")
 	case c.Statuses == nil:
-		return errors.New("internal error: the failover controller requires Config.Statuses to write its decisions")
+		return missingField("Config.Statuses")
 	case c.Applied == nil:
-		return errors.New("internal error: the failover controller requires Config.Applied to check that its lease records are current")
+		return missingField("Config.Applied")
 	case c.Incarnation == nil || c.Term == nil:
-		return errors.New("internal error: the failover controller requires Config.Incarnation and Config.Term")
+		return missingField("Config.Incarnation or Config.Term")
 	case c.HubPledges == nil:
-		return errors.New("internal error: the failover controller requires Config.HubPledges")
+		return missingField("Config.HubPledges")
 	case !c.Engine.Pledges:
-		return errors.New("internal error: the failover controller requires Config.Engine.Pledges to be true")
+		return missingField("Config.Engine.Pledges")
 	}
 	return c.Engine.Validate()
+}
+
+// missingField reports a required field of Config that the caller has not set.
+func missingField(name string) error {
+	return fmt.Errorf("the failover controller cannot start because of a bug in Tripod. Please report it (%s is not set)", name)
 }

@@ -2,7 +2,6 @@ package controller
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -79,14 +78,14 @@ func New(cfg Config) (*Controller, error) {
 		return nil, err
 	}
 	if cfg.Rest == nil || cfg.Feeds == nil {
-		return nil, errors.New("internal error: the failover controller requires Config.Rest and Config.Feeds to reach the hub's API server")
+		return nil, missingField("Config.Rest or Config.Feeds")
 	}
 	rc := rest.CopyConfig(cfg.Rest)
 	rc.QPS = -1 // in-process; a recovery must not queue behind a rate limit
 	scheme := Scheme()
 	cl, err := client.New(rc, client.Options{Scheme: scheme})
 	if err != nil {
-		return nil, fmt.Errorf("make client: %w", err)
+		return nil, fmt.Errorf("cannot create the failover controller's API client: %w", err)
 	}
 	var c *Controller // Warm creates the informers
 	ca, err := cache.New(rc, cache.Options{Scheme: scheme,
@@ -96,7 +95,7 @@ func New(cfg Config) (*Controller, error) {
 			return informer
 		}})
 	if err != nil {
-		return nil, fmt.Errorf("make cache: %w", err)
+		return nil, fmt.Errorf("cannot create the failover controller's object cache: %w", err)
 	}
 	c = newController(cfg, cl, ca)
 	c.cache = ca
@@ -126,7 +125,7 @@ func newController(cfg Config, cl client.Client, cached client.Reader) *Controll
 // source returns the feed of a kind. If there is none, the informer reports an error at each attempt.
 func source(feeds Feeds, obj runtime.Object) toolscache.ListerWatcher {
 	var from toolscache.ListerWatcher
-	err := fmt.Errorf("internal error: type %T is not a Kubernetes object", obj)
+	err := fmt.Errorf("the failover controller cannot watch a resource because of a bug in Tripod. Please report it (type %T is not a Kubernetes object)", obj)
 	if object, ok := obj.(client.Object); ok {
 		from, err = feeds.Of(object)
 	}
@@ -222,7 +221,7 @@ func (c *Controller) Run(ctx context.Context) error {
 		c.next, c.nextExpiry = c.uptime()+c.cfg.Tick, math.MaxInt64
 		again, err := c.turn(ctx)
 		if err != nil && ctx.Err() == nil {
-			c.log.Error("a reconciliation of the failover engine failed", "error", err)
+			c.log.Error("the failover controller could not evaluate the clusters and applications, and will retry", "error", err)
 		}
 		if again {
 			if ctx.Err() != nil {
@@ -252,7 +251,7 @@ func (c *Controller) prepare(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		c.log.Warn("the failover engine is waiting for the API server", "error", err)
+		c.log.Warn("no failover can start until the hub's API server responds; retrying", "error", err)
 		select {
 		case <-ctx.Done():
 		case <-time.After(c.cfg.Tick):
@@ -264,7 +263,7 @@ func (c *Controller) prepare(ctx context.Context) error {
 func (c *Controller) ensureNamespace(ctx context.Context) error {
 	err := c.client.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: Namespace}})
 	if err != nil && !apierrors.IsAlreadyExists(err) {
-		return fmt.Errorf("create namespace %s for evidence: %w", Namespace, err)
+		return fmt.Errorf("cannot create namespace %s for the audit records of runs: %w", Namespace, err)
 	}
 	return nil
 }
@@ -334,15 +333,15 @@ func (c *Controller) pace(brief bool, took time.Duration) {
 func (c *Controller) report(e failover.Effects) {
 	for name, class := range e.Detection.Classes {
 		if old := c.detection.Classes[name]; old != class {
-			c.log.Info("cluster classified", "cluster", name, "class", string(class), "was", string(old), "reason", e.Detection.Reasons[name])
+			c.log.Info("the connection state of a cluster has changed", "cluster", name, "class", string(class), "was", string(old), "reason", e.Detection.Reasons[name])
 			c.metrics.class(name, old, class)
 		}
 	}
 	if e.Detection.Breaker != c.detection.Breaker {
 		if e.Detection.Breaker == "" {
-			c.log.Info("the circuit breaker has closed: automatic actions are enabled again")
+			c.log.Info("automatic failover is enabled again after outages in several data centers (circuit breaker closed)")
 		} else {
-			c.log.Warn("breaker open", "reason", e.Detection.Breaker)
+			c.log.Warn("automatic failover is suspended (circuit breaker open)", "reason", e.Detection.Breaker)
 		}
 		c.metrics.setBreaker(e.Detection.Breaker != "")
 	}

@@ -50,8 +50,11 @@ func (c *Controller) announce(ctx context.Context, run *v1alpha1.RecoveryRun) {
 		c.record(ctx, about, kind, "Maintenance"+string(phase), run.Status.Message)
 		return
 	}
-	c.record(ctx, about, kind, "Recovery"+string(phase),
-		strings.TrimSpace(fmt.Sprintf("run %s: %s is %s %s %s", run.Name, describeMove(run), phase, run.Status.Reason, run.Status.Message)))
+	message := fmt.Sprintf("the %s is now in phase %s (run %s)", describeMove(run), phase, run.Name)
+	if run.Status.Reason != "" {
+		message += ", with the reason " + run.Status.Reason
+	}
+	c.record(ctx, about, kind, "Recovery"+string(phase), strings.TrimSuffix(message+": "+run.Status.Message, ": "))
 }
 
 // recordAbout records an event about an application or a plan.
@@ -86,7 +89,7 @@ func (c *Controller) record(ctx context.Context, about corev1.ObjectReference, k
 		bounded, cancel := context.WithTimeout(ctx, c.cfg.WriteTimeout)
 		defer cancel()
 		if err := c.client.Create(bounded, event); err != nil && ctx.Err() == nil {
-			c.log.Debug("event dropped", "about", about.Name, "error", err)
+			c.log.Debug("could not record a Kubernetes Event, and will not retry", "about", about.Name, "error", err)
 		}
 	})
 }

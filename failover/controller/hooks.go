@@ -30,7 +30,7 @@ func newHooks(cl client.Client, cached client.Reader, cfg Config) *hook.Runner {
 		Headers: func(ctx context.Context, name string) (map[string]string, error) {
 			var secret corev1.Secret
 			if err := cl.Get(ctx, client.ObjectKey{Namespace: Namespace, Name: name}, &secret); err != nil {
-				return nil, fmt.Errorf("get secret %s/%s: %w", Namespace, name, err)
+				return nil, fmt.Errorf("cannot get secret %s/%s: %w", Namespace, name, err)
 			}
 			headers := make(map[string]string, len(secret.Data))
 			for name, value := range secret.Data {
@@ -48,11 +48,11 @@ func view(ctx context.Context, cached client.Reader) (map[string]any, error) {
 	for name, list := range map[string]client.ObjectList{"clusters": &v1alpha1.ClusterList{}, "applications": &v1alpha1.ApplicationList{},
 		"datasets": &v1alpha1.DatasetList{}, "services": &v1alpha1.GlobalServiceList{}} {
 		if err := cached.List(ctx, list); err != nil {
-			return nil, fmt.Errorf("list %s: %w", name, err)
+			return nil, fmt.Errorf("cannot list %s: %w", name, err)
 		}
 		whole, err := runtime.DefaultUnstructuredConverter.ToUnstructured(list)
 		if err != nil {
-			return nil, fmt.Errorf("convert the list of %s for the hook's condition: %w", name, err)
+			return nil, fmt.Errorf("cannot convert the list of %s for the hook's condition: %w", name, err)
 		}
 		if items, ok := whole["items"].([]any); ok {
 			out[name] = items
@@ -67,9 +67,11 @@ func (c *Controller) hook(ctx context.Context, call failover.HookCall) {
 		return
 	}
 	kind := hookKind(call.Hook)
-	c.log.Info("hook begun", "run", call.Run.Name, "hook", call.Hook.Name, "at", string(call.Hook.At), "kind", kind, "attempt", call.Attempt)
+	c.log.Info("started a hook of a recovery plan",
+		"run", call.Run.Name, "hook", call.Hook.Name, "at", string(call.Hook.At), "kind", kind, "attempt", call.Attempt)
 	c.recorder.note(failover.Note{Run: call.Run.Name, Kind: failover.NoteCommand, Subject: call.Hook.Name,
-		Text: fmt.Sprintf("%s %s hook at %s within %v, key %s", call.ID, kind, call.Hook.At, call.Bound, call.Key)})
+		Text: fmt.Sprintf("the hub started the %s hook at stage %s with a timeout of %v (call ID %s, idempotency key %s)",
+			kind, call.Hook.At, call.Bound, call.ID, call.Key)})
 	c.sender.running.Go(func() {
 		result := c.hooks.Do(ctx, call)
 		c.sender.answered(ctx, call.ID, result)

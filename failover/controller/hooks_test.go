@@ -54,8 +54,10 @@ func TestHooksOfARunAreDoneAndInItsEvidence(t *testing.T) {
 		texts = append(texts, r.Text)
 	}
 	all := strings.Join(texts, "\n")
-	for _, want := range []string{"one/hook.tell/1 http hook at BeforePromote", "one/hook.tell/1 failed (BeforePromote)",
-		"one/hook.tell/2 attempt 2 (BeforePromote): 200 OK", "one/hook.there/1 attempt 1 (AfterVerify): the condition is true"} {
+	for _, want := range []string{"started the http hook at stage BeforePromote", "(call ID one/hook.tell/1, ",
+		"failed at stage BeforePromote", "(call ID one/hook.tell/1)",
+		"BeforePromote on attempt 2: 200 OK", "(call ID one/hook.tell/2)",
+		"AfterVerify on attempt 1: the condition that the hook waited for is true (call ID one/hook.there/1)"} {
 		if !strings.Contains(all, want) {
 			t.Errorf("the evidence does not say %q:\n%s", want, all)
 		}

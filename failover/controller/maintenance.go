@@ -23,7 +23,7 @@ func (c *Controller) addMaintenanceInputs(ctx context.Context, s *failover.Snaps
 	var cl v1alpha1.ClusterList
 	clusters, err := list(ctx, c.objects, &cl, pointers(&cl.Items))
 	if err != nil {
-		return nil, fmt.Errorf("list clusters: %w", err)
+		return nil, fmt.Errorf("cannot list clusters: %w", err)
 	}
 	for _, cluster := range clusters {
 		if !v1alpha1.Evacuates(cluster.Spec.Taints) {
@@ -43,7 +43,7 @@ func (c *Controller) addMaintenanceInputs(ctx context.Context, s *failover.Snaps
 	}
 	var pl v1alpha1.PlacementList
 	if s.Placements, err = list(ctx, c.objects, &pl, pointers(&pl.Items)); err != nil {
-		return nil, fmt.Errorf("list placements: %w", err)
+		return nil, fmt.Errorf("cannot list placements: %w", err)
 	}
 	byName(s.Placements)
 	return clusters, nil
@@ -74,10 +74,10 @@ func (c *Controller) transferLeadership(ctx context.Context, member string) {
 		return
 	}
 	c.nextTransfer = c.uptime() + transferInterval
-	c.log.Info("transferring the leadership out of a center under maintenance", "peer", member)
+	c.log.Info("transferring the hub's leadership to another hub member, because this member's data center is under maintenance", "peer", member)
 	c.sender.running.Go(func() {
 		if err := c.cfg.Raft.TransferLeadership(ctx, member); err != nil && ctx.Err() == nil {
-			c.log.Warn("the leadership transfer failed, and will be retried", "peer", member, "error", err)
+			c.log.Warn("could not move the hub's leadership out of the data center under maintenance, and will retry", "peer", member, "error", err)
 		}
 	})
 }

@@ -102,14 +102,14 @@ func (o *objects) refreshAll(ctx context.Context) error {
 	var datasets v1alpha1.DatasetList
 	var runs v1alpha1.RecoveryRunList
 	if err := o.direct.List(ctx, &datasets); err != nil {
-		return fmt.Errorf("list datasets: %w", err)
+		return fmt.Errorf("cannot list datasets: %w", err)
 	}
 	if err := o.direct.List(ctx, &runs); err != nil {
-		return fmt.Errorf("list recovery runs: %w", err)
+		return fmt.Errorf("cannot list recovery runs: %w", err)
 	}
 	var keySpaces v1alpha1.KeySpaceList
 	if err := o.direct.List(ctx, &keySpaces); err != nil {
-		return fmt.Errorf("list key spaces: %w", err)
+		return fmt.Errorf("cannot list key spaces: %w", err)
 	}
 	for i := range keySpaces.Items {
 		o.remember(&keySpaces.Items[i], true)
@@ -127,7 +127,7 @@ func (o *objects) refreshAll(ctx context.Context) error {
 func list[T client.Object](ctx context.Context, o *objects, into client.ObjectList, items func() []T) ([]T, error) {
 	found, err := cachedList(ctx, o, into, items)
 	if err != nil {
-		return nil, fmt.Errorf("read cache: %w", err)
+		return nil, fmt.Errorf("cannot read the hub's object cache: %w", err)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

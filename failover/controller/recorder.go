@@ -51,8 +51,8 @@ func (r *recorder) seal(run *v1alpha1.RecoveryRun, notes []failover.Note) error 
 	e := &run.Status.Evidence
 	if len(e.Recent) > maxEvidenceBytes {
 		return fmt.Errorf(
-			"the run's status holds %d bytes of evidence (audit records) that could not be archived: further evidence is not recorded; "+
-				"see the hub log for the cause, and fix ConfigMap %s/%s",
+			"no further audit records are saved for this run, because its status is full with %d bytes of records that could not be archived. "+
+				"See the hub log for the cause, and fix ConfigMap %s/%s",
 			len(e.Recent), evidence.Namespace, evidence.ConfigMap(run.Name, 1))
 	}
 	head := e.Head

@@ -112,7 +112,7 @@ func (s *sender) exchange(ctx context.Context, c failover.Command, d *agentv1.Di
 	defer cancel()
 	if c.Cell != nil {
 		if d.Cell, err = json.Marshal(c.Cell); err != nil {
-			return result, fmt.Errorf("encode the cell command: %w", err)
+			return result, fmt.Errorf("cannot encode the command for the cell (shard): %w", err)
 		}
 	}
 	r, err := s.direct.Direct(bounded, c.Cluster, d)
@@ -125,7 +125,7 @@ func (s *sender) exchange(ctx context.Context, c failover.Command, d *agentv1.Di
 		Promotion: time.Duration(r.GetPromotionMillis()) * time.Millisecond}
 	if c.Cell != nil && result.Outcome == failover.Done {
 		if err := json.Unmarshal(r.GetCell(), &result.Cell); err != nil {
-			return result, fmt.Errorf("decode the response to the cell command: %w", err)
+			return result, fmt.Errorf("cannot decode the response from the cell (shard): %w", err)
 		}
 	}
 	return result, nil

@@ -17,7 +17,8 @@ func (c *Controller) restoreBeside(ctx context.Context, b failover.Beside) {
 		return
 	}
 	c.recorder.note(failover.Note{Run: b.Run, Kind: failover.NoteCommand, Subject: b.Cluster,
-		Text: fmt.Sprintf("%s restore backup %s beside namespace %s", b.ID, b.Backup, b.Namespace)})
+		Text: fmt.Sprintf("the hub started to restore backup %s into a separate namespace, leaving namespace %s unchanged (command ID %s)",
+			b.Backup, b.Namespace, b.ID)})
 	c.sender.running.Go(func() {
 		bounded, cancel := context.WithTimeout(ctx, b.Bound)
 		defer cancel()

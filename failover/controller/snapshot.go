@@ -48,7 +48,7 @@ func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	read(func() (e error) { s.Policies, e = list(ctx, c.objects, &bl, pointers(&bl.Items)); return })
 	read(func() (e error) { s.KeySpaces, e = list(ctx, c.objects, &kl, pointers(&kl.Items)); return })
 	if err != nil {
-		return nil, fmt.Errorf("gather the engine's snapshot: %w", err)
+		return nil, fmt.Errorf("cannot read the current state of the applications: %w", err)
 	}
 	byName(s.Applications)
 	byName(s.Datasets)

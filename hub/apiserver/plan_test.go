@@ -49,7 +49,7 @@ func testPlans(t *testing.T, h *hub) {
 		"hooks: [{name: a, at: Sometimes, wait: {condition: 'true'}}]":                          "supported values",
 		"hooks: [{name: a, at: AfterRun, wait: {condition: 'true'}, timeoutSeconds: 7200}]":     "less than or equal to 3600",
 		"hooks: [{name: a, at: AfterRun, wait: {condition: 'size(clusters) > '}}]":              "spec.hooks[0].wait.condition",
-		"hooks: [{name: a, at: AfterRun, wait: {condition: 'size(clusters)'}}]":                 "condition is a int, want a bool",
+		"hooks: [{name: a, at: AfterRun, wait: {condition: 'size(clusters)'}}]":                 "returns a value of type int instead of a bool",
 		"hooks: [{name: a, at: AfterRun, wait: {condition: 'pods.size() > 0'}}]":                "undeclared reference to 'pods'",
 		"hooks: [{name: a, at: AfterRun, message: {url: 'ftp://x'}}]":                           "hooks[0].message.url",
 	} {

@@ -96,12 +96,12 @@ func TestTheProblemNamesTheRecord(t *testing.T) {
 		heads []audittrail.Head
 		want  string
 	}{
-		"edited":  {replace(2, "ann", "bob"), nil, "audit.log:3: record 3 does not match the hash stored in record 4: it was edited"},
-		"removed": {without(lines, 2), nil, "audit.log:3: record 3 is missing before this one"},
+		"edited":  {replace(2, "ann", "bob"), nil, "audit.log:3: audit record 3 was edited after it was written. It does not match the hash stored in record 4"},
+		"removed": {without(lines, 2), nil, "audit.log:3: audit record 3 is missing before this line"},
 		"truncated": {lines[:5], []audittrail.Head{r.log.Head()},
-			"records 6 to 9 are missing after this one: the hub published a signed checkpoint that covers them"},
+			"records 6 to 9 are missing after this line. They existed when the hub published a signed checkpoint"},
 		"forged mark": {replace(4, `trail.tripod.dev/mark":"sign`, `trail.tripod.dev/mark":"begin`), nil,
-			"audit.log:5: the line is not a valid audit record: the record is a signed checkpoint, but its format differs"},
+			"audit.log:5: the line is not a valid audit record: this signed checkpoint of the audit log may have been edited, because its format differs"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := complaints(verify(t, map[string]string{r.path: strings.Join(c.lines, "")}, c.heads...))

@@ -75,7 +75,7 @@ func TestAuditVerifyWithoutAHub(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, err := verify()
-	if !errors.Is(err, exit.ErrNotReady) || !strings.Contains(out, "audit.log:2: record 2 does not match the hash stored in record 3") {
+	if !errors.Is(err, exit.ErrNotReady) || !strings.Contains(out, "audit.log:2: audit record 2 was edited after it was written. It does not match the hash stored in record 3") {
 		t.Errorf("got %v\n%s", err, out)
 	}
 }

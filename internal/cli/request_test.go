@@ -61,23 +61,23 @@ func TestAnOrderBesideAnotherMoveIsNotMoved(t *testing.T) {
 
 func TestAnOrderThatLeadsNowhereMakesNoRun(t *testing.T) {
 	for line, want := range map[string]string{
-		"failover pay/ledger --to nroth-2":         "the dataset's replicas are in clusters north-1, north-2",
+		"failover pay/ledger --to nroth-2":         "clusters that have a replica: north-1, north-2",
 		"switchover pay/ledger --to north-1":       "active in cluster north-1 already",
-		"drill pay/ledger --in nroth-2":            "the dataset's replicas are in clusters north-1, north-2",
+		"drill pay/ledger --in nroth-2":            "clusters that have a replica: north-1, north-2",
 		"failover pay/ledger --plan nothere":       "get the plan nothere",
 		"drill pay/ledger --plan nothere":          "get the plan nothere",
 		"failover pay/ledger --instead-of nothere": "get the run nothere",
 		"failover pay/Ledger":                      "lower-case",
 		"failover --from-center nroth-1":           "no cluster is in nroth-1",
-		"switchover --plan city":                   "the center or region to move applications out of",
-		"failover pay/ledger --from-region north":  "specify only one of them",
+		"switchover --plan city":                   "the data center or region to move applications out of",
+		"failover pay/ledger --from-region north":  "Specify only one of them",
 		"failover pay/ledger -o yaml":              "unknown output format",
 		"failover pay/ledger --timeout -1s":        "above 0",
 		"switchover pay/ledger --pause-limit 0s":   "whole seconds",
 		"switchover pay/ledger --pause-limit 1.5s": "whole seconds",
 		"switchover pay/ledger --pause-limit 2h":   "whole seconds",
 		"approve first resmue":                     `not waiting for an approval of step "resmue"`,
-		"failback pay/ledger":                      "in its home cluster",
+		"failback pay/ledger":                      "in its home (preferred) cluster",
 	} {
 		h := newLedgerHub(t, v1alpha1.RunCompleted)
 		if _, _, err := h.enter(t, strings.Fields(line)...); err == nil || !strings.Contains(err.Error(), want) || len(h.created) > 0 {

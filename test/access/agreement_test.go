@@ -130,7 +130,7 @@ func (f *fleet) doorsAgree(t *testing.T) {
 	})
 	t.Run("a role that the cluster had is not taken over", func(t *testing.T) {
 		eventually(t, "the placement says so", func(ctx context.Context) error {
-			return h.says(ctx, "ClusterRole ops already exists and is not managed by Tripod, see condition")
+			return h.says(ctx, "ClusterRole ops already exists and is not managed by Tripod (see condition")
 		})
 		live := &rbacv1.ClusterRole{}
 		if err := members[0].client.Get(t.Context(), client.ObjectKeyFromObject(foreign), live); err != nil ||

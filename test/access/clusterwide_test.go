@@ -15,7 +15,7 @@ func (f *fleet) wholeClustersTakeARight(t *testing.T) {
 		manifest("ClusterRole wide-secrets", `rules: [{apiGroups: [""], resources: [secrets], verbs: [get]}]`))
 	f.root.rightsHold(t)
 	class := manifest("Placement wide/class", placing("PriorityClass", "wide", "clusters: {names: [north-1]}"))
-	refused(t, team.create(ctx, class), "requires the verb place")
+	refused(t, team.create(ctx, class), "does not have (place on")
 	refused(t, team.create(ctx, manifest("Placement wide/role", placing("ClusterRole", "wide-secrets"))), "permissions that the user does not have")
 
 	// The kind may come later, and have no namespace.
@@ -25,13 +25,13 @@ func (f *fleet) wholeClustersTakeARight(t *testing.T) {
 
 	f.root.creates(t, class)
 	f.north.awaits(t, "PriorityClass wide", there)
-	refused(t, team.patch(ctx, "PriorityClass wide", "{globalDefault: true}"), "requires the verb place")
-	refused(t, team.delete(ctx, "PriorityClass wide"), "requires the verb place")
-	refused(t, team.patch(ctx, "Placement wide/class", "{spec: {"+overriding("PriorityClass", "/globalDefault", "true")+"}}"), "requires the verb place")
-	refused(t, team.delete(ctx, "Placement wide/class"), "requires the verb place")
+	refused(t, team.patch(ctx, "PriorityClass wide", "{globalDefault: true}"), "does not have (place on")
+	refused(t, team.delete(ctx, "PriorityClass wide"), "does not have (place on")
+	refused(t, team.patch(ctx, "Placement wide/class", "{spec: {"+overriding("PriorityClass", "/globalDefault", "true")+"}}"), "does not have (place on")
+	refused(t, team.delete(ctx, "Placement wide/class"), "does not have (place on")
 
 	f.root.creates(t, manifest("Placement wide/own", placing("ClusterRole", "cluster-admin")))
-	f.root.awaits(t, "Placement wide/own", "is never placed")
+	f.root.awaits(t, "Placement wide/own", "is never distributed")
 	contains(t, team.tripodctl(t, 0, "explain placement wide/class"), "PriorityClass/wide north-1", "south-1 no")
 	contains(t, team.tripodctl(t, 1, "explain placement declared/job"), "forbidden")
 	must(t, f.root.delete(ctx, "Namespace wide"))

@@ -43,7 +43,7 @@ func (f *fleet) teamStaysInItsClusters(t *testing.T) {
 		team.patch(ctx, "Placement near/app", "metadata: {ownerReferences: [{apiVersion: v1, kind: ConfigMap, name: none, uid: none}]}"),
 		team.delete(ctx, "Placement near/app"),
 	} {
-		refused(t, err, `the verb use on clusters.tripod.dev "south-1" in namespace near`)
+		refused(t, err, `does not have (use on clusters.tripod.dev "south-1" in namespace near`)
 	}
 
 	f.root.creates(t, binding("near", "all", "cluster-admin", "near"))
@@ -101,7 +101,7 @@ func (f *fleet) namespaceMustBeLent(t *testing.T) {
 	told := team.awaits(t, "Placement payroll/app", "is not opted in to management by the hub")
 	f.north.lacks(t, "ConfigMap payroll/app")
 	team.through("/fleet").lacks(t, "ConfigMap payroll/salaries")
-	contains(t, fmt.Sprint(team.rest.Get().AbsPath("/fleet/api/v1/namespaces/payroll/configmaps").Do(ctx).Warnings()), "clusters omitted: 1")
+	contains(t, fmt.Sprint(team.rest.Get().AbsPath("/fleet/api/v1/namespaces/payroll/configmaps").Do(ctx).Warnings()), "omit 1 of the clusters")
 	refused(t, team.create(ctx, manifest("Dataset payroll/db", database)), "is not opted in to management by the hub")
 
 	label := regexp.MustCompile(`kubectl label namespace payroll (\S+)=(\S+)`).FindStringSubmatch(told)
@@ -131,7 +131,7 @@ func (f *fleet) bindingsMeanWhatWasJudged(t *testing.T) {
 
 	f.root.creates(t, manifest("ClusterRole capacity", ""), manifest("Role roles/quotas", ""), binding("roles", "big", "cluster-admin", "boss"))
 	f.root.rightsHold(t)
-	refused(t, team.create(ctx, manifest("RoleBinding roles/capacity", binds("ClusterRole", "capacity", "ann"), meant)), "in the clusters the hub cannot check")
+	refused(t, team.create(ctx, manifest("RoleBinding roles/capacity", binds("ClusterRole", "capacity", "ann"), meant)), "the hub cannot inspect")
 	refused(t, team.create(ctx, manifest("Placement roles/big", placing("RoleBinding", "big"))), "grants permissions that the user does not have")
 
 	f.north.creates(t, manifest("Role roles/quotas", `rules: [{apiGroups: [""], resources: [resourcequotas], verbs: [delete]}]`))
@@ -164,8 +164,8 @@ func (f *fleet) hostHasOneNamespace(t *testing.T) {
 	second.creates(t, manifest("GlobalService second/lent", serving("lent.first.example.test")))
 
 	const throughGateway = "spec: {drivers: [Gateway], http: {gateway: {namespace: edge, name: public}, backend: {name: api, port: 80}}}"
-	refused(t, second.patch(ctx, "GlobalService second/db", throughGateway), "a host must be reserved")
+	refused(t, second.patch(ctx, "GlobalService second/db", throughGateway), "hostname is not reserved")
 	must(t, second.patch(ctx, "GlobalService second/lent", throughGateway))
-	refused(t, second.patch(ctx, "GlobalService second/lent", "spec: {host: other.test}"), "a host must be reserved")
+	refused(t, second.patch(ctx, "GlobalService second/lent", "spec: {host: other.test}"), "hostname is not reserved")
 	refused(t, second.patch(ctx, "GlobalService second/lent", "spec: {clientClusters: [elsewhere]}"), "cluster elsewhere")
 }

@@ -56,7 +56,7 @@ func TestAGuardOfAnotherDatabaseIsNamedAndGetsNoCommand(t *testing.T) {
 	other.Name = "diary"
 	a.guard(other)
 	r := a.direct(agentv1.Verb_VERB_FOLLOW, a.role(1, agentv1.Role_ROLE_REPLICA, "north-2"))
-	if r.GetOutcome() != agentv1.Outcome_OUTCOME_REFUSED || !strings.Contains(r.GetMessage(), "runs diary: start tripod-guard with --driver=notebook") {
+	if r.GetOutcome() != agentv1.Outcome_OUTCOME_REFUSED || !strings.Contains(r.GetMessage(), "runs diary. Start tripod-guard with --driver=notebook") {
 		t.Error(r)
 	}
 }

@@ -56,8 +56,8 @@ func (q request) Count(s *snapshot.Snapshot, subject string, answers func(*v1alp
 			continue
 		}
 		if why := q.whyIgnored(s, a); why != "" {
-			out.Missing += fmt.Sprintf("approval %s does not count: %s; ", a.Name, why)
-			out.Discounted = append(out.Discounted, fmt.Sprintf("the action of user %s does not count: %s", a.Spec.Approver, why))
+			out.Missing += fmt.Sprintf("approval %s does not count, because %s; ", a.Name, why)
+			out.Discounted = append(out.Discounted, fmt.Sprintf("the decision of user %s does not count, because %s", a.Spec.Approver, why))
 			continue
 		}
 		if a.Spec.Decision == v1alpha1.DecisionReject {
@@ -86,9 +86,9 @@ func (q request) whyIgnored(s *snapshot.Snapshot, a *v1alpha1.Approval) string {
 	made := a.CreationTimestamp.Time
 	switch {
 	case a.Spec.Approver == "":
-		return "the API server recorded no approver"
+		return "the API server did not record who created the Approval"
 	case q.spec.OrderedBy(a.Spec.Approver) && a.Spec.Decision != v1alpha1.DecisionReject:
-		return "the requester cannot approve"
+		return "the requester cannot approve their own run"
 	case s.Now.Sub(made) > expire:
 		return "the approval has expired"
 	case made.Before(q.since.Truncate(time.Second)):
@@ -97,9 +97,9 @@ func (q request) whyIgnored(s *snapshot.Snapshot, a *v1alpha1.Approval) string {
 		return fmt.Sprintf("user %s is in none of the groups that may approve: %v", a.Spec.Approver, q.policy.Groups)
 	case a.Spec.Decision == v1alpha1.DecisionApprove && !q.loss.AcceptedBy(a.Spec.AcceptLoss):
 		if accepted := a.Spec.AcceptLoss; accepted != nil && accepted.Seconds >= q.loss.Seconds {
-			return "the approval does not accept an unknown amount of data loss: use tripodctl approve --accept-loss unknown"
+			return "the amount of data loss is unknown, and the approval does not accept that. To accept it, use tripodctl approve --accept-loss unknown"
 		}
-		return "the approval does not accept the possible loss: " + snapshot.DescribeLoss(q.loss)
+		return "the approval does not accept the possible loss of recent writes (--accept-loss), which is " + snapshot.DescribeLoss(q.loss)
 	}
 	return ""
 }

@@ -13,7 +13,7 @@ func DescribeAcceptance(loss *v1alpha1.LossEstimate) string {
 	if loss == nil || !loss.Possible {
 		return "no possible data loss was shown to the approver"
 	}
-	text := "the approver accepts the loss that was shown: " + snapshot.DescribeLoss(loss)
+	text := "the approver accepts the possible loss of recent writes, shown as " + snapshot.DescribeLoss(loss)
 	if loss.Bytes > 0 {
 		text += fmt.Sprintf(", %d bytes of WAL or binlog", loss.Bytes)
 	}

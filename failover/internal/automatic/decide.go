@@ -33,7 +33,7 @@ func Decide(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 		return nil, why
 	}
 	if why := BlockingDependency(s, det, app); why != "" {
-		return nil, replicas.DescribeOutage(s, det, lost) + ": " + why
+		return nil, replicas.DescribeOutage(s, det, lost) + ", but " + why
 	}
 	name := freeName(s, fmt.Sprintf("%s.%s.%d", app.Namespace, app.Name, snapshot.NextEpoch(lost)))
 	run := NewRun(s, name, app, v1alpha1.ActionFailover, from, target.Cluster)
@@ -53,9 +53,10 @@ func FailoverTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1
 	target, why := targets.Choose(s, det, app, lost)
 	switch why = cmp.Or(replicas.WhyFailureRepeats(s, det, app, lost), why); {
 	case why != "":
-		return targets.Target{}, replicas.DescribeOutage(s, det, lost) + ": " + why
+		return targets.Target{}, replicas.DescribeOutage(s, det, lost) + ", but " + why
 	case IsManual(s, app, from, target.Cluster):
-		return targets.Target{}, fmt.Sprintf("%s and the failover policy is Manual: start the failover with tripodctl failover %s --to %s",
+		return targets.Target{}, fmt.Sprintf(
+			"%s. The hub does not fail over automatically, because the application's failover policy is Manual. To fail over: tripodctl failover %s --to %s",
 			replicas.DescribeOutage(s, det, lost), snapshot.Key(app), target.Cluster)
 	}
 	return target, outages.RejectedIn(s, app, lost)
@@ -83,8 +84,8 @@ func whyUnconfirmed(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1
 			continue
 		}
 		return fmt.Sprintf(
-			"cluster %s, which runs the primary of dataset %s, is disconnected: %s. The hub does not fail over until it has confirmed the outage. See: "+
-				"tripodctl hub status. To move it: tripodctl failover %s/%s",
+			"cluster %s, which runs the primary of dataset %s, is disconnected (%s). No failover starts until the outage is confirmed (see tripodctl hub status). "+
+				"To fail over now: tripodctl failover %s/%s",
 			primary, d.Name, det.Reasons[primary], app.Namespace, app.Name)
 	}
 	return ""
@@ -128,7 +129,7 @@ func BlockingDependency(s *snapshot.Snapshot, det detection.Detection, app *v1al
 	if len(deps) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the failover waits for application %s, which this application depends on: %s. To fail over now: tripodctl failover %s",
+	return fmt.Sprintf("the failover waits for application %s to recover, because this application depends on it (%s). To fail over now: tripodctl failover %s",
 		deps[0], WhyNotRecovered(s, det, deps[0]), snapshot.Key(app))
 }
 

@@ -23,19 +23,22 @@ func WhyNoFailback(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 		if d.Home() != home {
 			return snapshot.ReasonNoHome,
 				fmt.Sprintf(
-					"the home cluster of dataset %s is %s, but that of dataset %s is %s: give the application's datasets the same home, or use tripodctl switchover --to",
+					"the failback has no single destination, because the home cluster of dataset %s is %s and that of dataset %s is %s. "+
+						"Give both datasets the same home cluster, or use tripodctl switchover --to",
 					away[0].Name, home, d.Name, d.Home())
 		}
 	}
 	if to != "" && to != home {
 		return snapshot.ReasonNoHome,
-			fmt.Sprintf("the home cluster of dataset %s is %s, not %s: use tripodctl switchover %s/%s --to %s", away[0].Name, home, to, app.Namespace, app.Name, to)
+			fmt.Sprintf("a failback can only return dataset %s to its home cluster %s, not to %s. Use a switchover instead: tripodctl switchover %s/%s --to %s",
+				away[0].Name, home, to, app.Namespace, app.Name, to)
 	}
 	if s.UnderMaintenance(home) {
 		return snapshot.ReasonHeld, snapshot.MaintenanceHold(home)
 	}
 	if class := det.Classes[home]; class != detection.Healthy {
-		return snapshot.ReasonHomeAway, fmt.Sprintf("the home cluster %s is %s: %s", home, snapshot.OrUnknown(class), det.Reasons[home])
+		return snapshot.ReasonHomeAway, fmt.Sprintf("the application cannot fail back, because its home cluster %s is %s (%s)",
+			home, snapshot.DescribeClass(class), det.Reasons[home])
 	}
 	if why := replicas.WhyHeld(s, app, away, home); why != "" {
 		return snapshot.ReasonHeld, why
@@ -43,7 +46,7 @@ func WhyNoFailback(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	// An outage during which there was no leader has left no hold.
 	if stable, hold := s.Fleet.Sightings[home].Stable, replicas.HoldTime(app); stable < hold {
 		return snapshot.ReasonHeld,
-			fmt.Sprintf("cluster %s has been connected to the current hub leader for only %v, but a failback requires it to be stable for %v: try again later",
+			fmt.Sprintf("it is too early to fail back. Cluster %s has been connected to the current hub leader for only %v, and must be stable for %v. Try again later",
 				home, stable.Round(time.Second), hold)
 	}
 	for _, d := range away {
@@ -53,7 +56,8 @@ func WhyNoFailback(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 		}
 		if !snapshot.Synchronous(d, home) {
 			return snapshot.ReasonNotCaughtUp,
-				fmt.Sprintf("cluster %s is not a synchronous standby of dataset %s (status.syncSet is %v): wait until it has caught up",
+				fmt.Sprintf("it is too early to fail back, because cluster %s is not a synchronous standby of dataset %s yet (the synchronous replicas are %v). "+
+					"Try again when it has caught up",
 					home, snapshot.Key(d), d.Status.SyncSet)
 		}
 	}

@@ -44,21 +44,24 @@ func rolloutSwitchover(s *snapshot.Snapshot, det detection.Detection, app *v1alp
 // automatically.
 func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, from string) (to, how string) {
 	if app == nil {
-		return "", "the hub cannot switch the primary over first, because no Application lists this dataset; to restart the primary in place, delete its pod"
+		return "", "This replica is the primary, and the hub cannot switch it over first, because no Application lists this dataset. " +
+			"To restart the primary in place, delete its pod"
 	}
 	manual := func(why string) (string, string) {
-		return "", fmt.Sprintf("%s. To move the primary by hand: tripodctl switchover %s", why, snapshot.Key(app))
+		return "", fmt.Sprintf("This replica is the primary and needs a switchover first, but %s. To switch over manually: tripodctl switchover %s",
+			why, snapshot.Key(app))
 	}
 	if plan := planning.MandatoryPlan(s, app); plan != nil {
-		return "", fmt.Sprintf("plan %s is mandatory for this application, so the hub does not start the switchover automatically. To move the primary: "+
-			"tripodctl switchover %s --plan %[1]s", plan.Name, snapshot.Key(app))
+		return "", fmt.Sprintf("This replica is the primary, and is not switched over automatically, because plan %s is mandatory for the application. "+
+			"To move the primary: tripodctl switchover %s --plan %[1]s", plan.Name, snapshot.Key(app))
 	}
 	moving := planning.LeavingDatasets(s, s.DatasetsOf(app), v1alpha1.Place{Center: s.CenterOf(from), Cluster: from}, v1alpha1.Place{})
 	for _, d := range moving {
 		r := replicas.RolloutOf(d)
 		if d.Status.Phase != v1alpha1.DatasetSteady || r != nil && r.Restarting+r.StandIn != "" ||
 			replicas.NotInSync(s, d) != "" || len(replicas.Without(replicas.Outdated(s, d), d.Status.Primary)) > 0 {
-			return "", fmt.Sprintf("the switchover waits for the standbys of dataset %s to be updated and in sync", d.Name)
+			return "", fmt.Sprintf("This replica is the primary, so it needs a switchover first, which waits for the standbys of dataset %s to be updated and in sync",
+				d.Name)
 		}
 	}
 	for _, d := range moving {
@@ -77,18 +80,18 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 		return manual(snapshot.MaintenanceHold(target.Cluster))
 	}
 	if why != "" || target.NeedsApproval != "" || !det.Automatic() {
-		return manual("it is the primary, and the hub has not switched it over, because no standby can currently take over without an approval")
+		return manual("no standby can currently take over without an approval")
 	}
 	for _, d := range moving {
 		if replicas.WhyPauseTooLong(s, det, d, target.Cluster, rolloutPause) != "" {
-			return manual(fmt.Sprintf("the automatic switchover is postponed until its estimated write downtime is less than %v", rolloutPause))
+			return manual(fmt.Sprintf("the switchover is postponed until it would block writes for less than %v", rolloutPause))
 		}
 	}
 	checks, _ := targetchecks.Replicas(s, app, moving)
 	for _, c := range append(checks, targetchecks.Resources(s, app, s.ServicesOf(app), from, target.Cluster)...) {
 		if c.Target == target.Cluster && c.Result == v1alpha1.PreflightFailed {
-			return manual(fmt.Sprintf("the switchover waits until preflight check %s passes for cluster %s (%s)", c.Check, c.Target, c.Message))
+			return manual(fmt.Sprintf("preflight check %s fails for cluster %s (%s)", c.Check, c.Target, c.Message))
 		}
 	}
-	return target.Cluster, fmt.Sprintf("it is the primary, so a switchover to cluster %s must happen first", target.Cluster)
+	return target.Cluster, fmt.Sprintf("This replica is the primary, so a switchover to cluster %s must happen first", target.Cluster)
 }

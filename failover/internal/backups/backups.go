@@ -84,7 +84,8 @@ func centerLost(s *snapshot.Snapshot, center string) bool {
 func WhyUnusable(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string) string {
 	if other := s.Index().OtherInNamespace(d); other != "" {
 		return fmt.Sprintf(
-			"cluster %s cannot restore dataset %s, because a restore covers the whole namespace and dataset %s is in that namespace too: give each its own namespace",
+			"cluster %s cannot restore dataset %s, because a restore covers the whole namespace and dataset %s is in that namespace too. "+
+				"Give each dataset its own namespace",
 			target, snapshot.Key(d), other)
 	}
 	if _, why := Choose(s, d, target, name); why != "" {
@@ -94,7 +95,8 @@ func WhyUnusable(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string)
 	i := slices.IndexFunc(o.Checks, func(c snapshot.CopyCheck) bool { return c.Name == v1alpha1.CheckVacant })
 	switch {
 	case !seen || i < 0:
-		return fmt.Sprintf("cluster %s has not reported whether the application's namespace is free for a restore (older agents do not report this)", target)
+		return fmt.Sprintf(
+			"cluster %s cannot restore a backup until its agent reports that the application's namespace is unused there (older agents do not report this)", target)
 	case o.Checks[i].Problem != "":
 		return fmt.Sprintf("cluster %s cannot accept a restore: %s", target, o.Checks[i].Problem)
 	}
@@ -115,8 +117,8 @@ func EstimateLoss(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string
 	}
 	age := Age(s, b.StartedAt)
 	return v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(age + s.Config.Answer), Message: fmt.Sprintf(
-		"dataset %s: cluster %s restores backup %s from %s, and loses every write made between that backup and the fencing of the old primary in cluster %s. "+
-			"If fencing takes longer than %v, the run asks for approval again",
+		"dataset %s loses data if cluster %s restores backup %s from %s. Every later write to the old primary in cluster %s is lost. "+
+			"If stopping that primary takes longer than %v, the run asks for approval again",
 		snapshot.Key(d), target, b.Name, b.StartedAt.UTC().Format(time.RFC3339), d.Status.Primary, s.Config.Answer)}, snapshot.CeilSeconds(age)
 }
 
@@ -150,13 +152,14 @@ func Protects(s *snapshot.Snapshot, d *v1alpha1.Dataset, app *v1alpha1.Applicati
 		policies = s.Index().Policies[snapshot.Key(app)]
 	}
 	if len(policies) == 0 {
-		return false, "NoBackupPolicy", "the dataset is protected only by backups, but no BackupPolicy covers its application: create one"
+		return false, "NoBackupPolicy", "the dataset is unprotected, because it relies on backups and no BackupPolicy covers its application. Create a BackupPolicy"
 	}
 	if slices.ContainsFunc(policies, func(p *v1alpha1.BackupPolicy) bool { return Within(s, p, p.Spec.MaxAge()) }) {
-		return true, "BackedUp", "a verified backup outside the primary's data center is within the BackupPolicy's maximum age"
+		return true, "BackedUp", "the dataset has a verified backup that is stored outside the primary's data center and is as recent as its BackupPolicy requires"
 	}
-	return false, "NoFreshBackup", "no verified backup outside the primary's data center is within the BackupPolicy's maximum age: see tripodctl backups " +
-		snapshot.Key(app).String()
+	return false, "NoFreshBackup",
+		"the dataset has no verified backup that is stored outside the primary's data center and is as recent as its BackupPolicy requires. See tripodctl backups " +
+			snapshot.Key(app).String()
 }
 
 func Within(s *snapshot.Snapshot, p *v1alpha1.BackupPolicy, age time.Duration) bool {

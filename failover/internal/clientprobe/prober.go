@@ -86,9 +86,11 @@ func (p *Prober) targets(app *v1alpha1.Application, g *v1alpha1.GlobalService) (
 	probe := *app.Spec.Probe
 	switch {
 	case g == nil || !slices.Contains(app.Spec.Services, g.Name):
-		return nil, fmt.Sprintf("spec.probe.service is %s, which does not exist or is not in spec.services", probe.Service)
+		return nil, fmt.Sprintf(
+			"the application's health probe does not run, because GlobalService %s (spec.probe.service) does not exist or is not in spec.services", probe.Service)
 	case p.Authorize == nil:
-		return nil, "the hub's configuration allows no probes: add the service's addresses under probes in hub.yaml"
+		return nil,
+			"the application's health probe does not run, because the hub's configuration allows no probes. Add the service's addresses under \"probes\" in hub.yaml"
 	}
 	for _, e := range g.Preferred(g.EndpointsIn(g.Status.Active)) {
 		if probe.Port != 0 {
@@ -96,15 +98,16 @@ func (p *Prober) targets(app *v1alpha1.Application, g *v1alpha1.GlobalService) (
 		}
 		address, err := netip.ParseAddrPort(e.Target())
 		if err != nil || address.Port() == 0 {
-			return nil, fmt.Sprintf("endpoint %s of GlobalService %s has no port: set spec.probe.port", e.Address, g.Name)
+			return nil, fmt.Sprintf("the application's health probe does not run, because endpoint %s of GlobalService %s has no port. Set spec.probe.port",
+				e.Address, g.Name)
 		}
 		if err := p.Authorize(e.Cluster, address); err != nil {
-			return nil, fmt.Sprintf("address %s is not probed: %v", address, err)
+			return nil, fmt.Sprintf("the application's health probe does not run, because the hub may not connect to %s: %v", address, err)
 		}
 		targets = append(targets, target{probe, g.Spec.Host, address})
 	}
 	if len(targets) == 0 {
-		return nil, fmt.Sprintf("GlobalService %s resolves to no address", g.Name)
+		return nil, fmt.Sprintf("the application's health probe does not run, because GlobalService %s resolves to no address", g.Name)
 	}
 	return targets, ""
 }

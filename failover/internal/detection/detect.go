@@ -102,18 +102,18 @@ func classify(c Config, f Fleet, cl Cluster) (Class, string) {
 		return Healthy, ""
 	}
 	if !s.LeaseOver {
-		return Silent, fmt.Sprintf("the cluster has sent no heartbeat for %v; its lease has not expired", s.Silent.Round(100*time.Millisecond))
+		return Silent, fmt.Sprintf("the cluster has sent no heartbeat for %v, which is not long enough to declare it lost", s.Silent.Round(100*time.Millisecond))
 	}
 	if !f.observedLongEnough(c) {
 		return Silent,
-			"the cluster's lease has expired, but it is not declared lost yet: the hub leader first waits to see whether the outage affects other centers too"
+			"the cluster's heartbeats have timed out, but the hub waits to see whether other data centers are affected before it declares the cluster lost"
 	}
 	if len(missing) < c.VantageCenters {
-		return Silent, fmt.Sprintf("the cluster's lease has expired, but it is not declared lost: "+
-			"hub members in only %d of the required %d centers (not counting its own, %s) can confirm that it is unreachable",
+		return Silent, fmt.Sprintf(
+			"the cluster's heartbeats have timed out, but hub members in only %d of the required %d data centers outside %s confirm that it is unreachable",
 			len(missing), c.VantageCenters, cl.Center)
 	}
-	return Lost, fmt.Sprintf("the cluster's lease has expired and hub members in centers %s receive no heartbeat from it",
+	return Lost, fmt.Sprintf("the cluster's heartbeats have timed out, as confirmed by hub members in data centers %s",
 		strings.Join(SortedKeys(missing), ", "))
 }
 
@@ -141,7 +141,8 @@ func whyBreakerOpen(c Config, losses []Loss) string {
 	for i, a := range losses {
 		for _, b := range losses[i+1:] {
 			if a.Center != b.Center && b.At-a.At < c.BreakerWindow {
-				return fmt.Sprintf("clusters %s (%s) and %s (%s) were lost within %v: automatic failover is suspended, and an operator must decide",
+				return fmt.Sprintf("automatic failover is suspended, "+
+					"because clusters %s (%s) and %s (%s) in different data centers were lost within %v of each other. An operator must decide whether to fail over",
 					a.Cluster, a.Center, b.Cluster, b.Center, c.BreakerWindow)
 			}
 		}
@@ -157,7 +158,8 @@ func whyWaiting(losses []Loss, classes map[string]Class, silent map[string][]str
 		for _, center := range SortedKeys(silent) {
 			if center != l.Center {
 				return fmt.Sprintf(
-					"cluster %s is lost, but cluster %s in center %s is also disconnected: automatic failover waits until that cluster reconnects or is declared lost",
+					"cluster %s is lost, but cluster %s in data center %s is also disconnected. "+
+						"Automatic failover waits until the second cluster reconnects or is declared lost",
 					l.Cluster, strings.Join(silent[center], ", "), center)
 			}
 		}

@@ -95,7 +95,8 @@ func (c Config) Validate() error {
 		}
 	}
 	if c.VantageCenters < 1 {
-		return fmt.Errorf("the failover setting VantageCenters is %d: at least one center must confirm the loss of a cluster", c.VantageCenters)
+		return fmt.Errorf("the failover setting VantageCenters (the number of data centers that must confirm a cluster's outage) is %d, but it must be at least 1",
+			c.VantageCenters)
 	}
 	return nil
 }

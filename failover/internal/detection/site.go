@@ -24,7 +24,7 @@ func SiteName(p v1alpha1.Place) string {
 	case p.Cluster != "":
 		return "cluster " + p.Cluster
 	case p.Center != "":
-		return "center " + p.Center
+		return "data center " + p.Center
 	case p.Region != "":
 		return "region " + p.Region
 	}

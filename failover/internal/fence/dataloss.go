@@ -79,7 +79,7 @@ func DescribeRPO(st *v1alpha1.RecoveryRunStatus) string {
 func ackDoubts(st *v1alpha1.RecoveryRunStatus) string {
 	for _, rd := range st.Datasets {
 		if rd.Unenforced != "" && st.Timeline.ClosingAt == nil {
-			return " of what had waited for the sync set; " + rd.Unenforced
+			return " for synchronously replicated writes; " + rd.Unenforced
 		}
 	}
 	return ""
@@ -118,8 +118,8 @@ func dataLossOf(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision 
 	}
 	grown.Bytes = st.Loss.Bytes
 	grown.Message = fmt.Sprintf(
-		"the data loss in cluster %s is %s, which exceeds the accepted %s: cluster %s will lack the last writes that the old primary in cluster %s acknowledged",
-		target, found, snapshot.DescribeLoss(st.Loss), target, cluster)
+		"the run may lose more than the approved %s of writes, because cluster %s may lack the last writes from the old primary in cluster %s. The loss is %s",
+		snapshot.DescribeLoss(st.Loss), target, cluster, found)
 	return dataLoss{found: &loss, grown: &grown, question: describeExcess(c, d, &grown, grown.Message)}
 }
 
@@ -135,7 +135,7 @@ func describeExcess(c *runstate.Case, d *v1alpha1.Dataset, loss *v1alpha1.LossEs
 func recordDataLoss(j *runstate.Journal, d *v1alpha1.Dataset, t dataLoss) {
 	st := j.Status()
 	if t.accepted != "" {
-		j.Finish(snapshot.StepLoss, d.Status.Primary, d.Name, t.accepted+"; accepted")
+		j.Finish(snapshot.StepLoss, d.Status.Primary, d.Name, t.accepted+". An approver has accepted this loss")
 	}
 	if t.found != nil && t.found.Extent != v1alpha1.LossUnknown { // an unknown data loss has no bound
 		for i := range st.Datasets {

@@ -30,8 +30,8 @@ func stopPledges(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) Re
 		case done && result.Outcome == snapshot.Done:
 		case done && result.Outcome == snapshot.Refused:
 			f.Reason, f.Text = snapshot.ReasonRefused,
-				fmt.Sprintf("cluster %s refused to acknowledge the change of primary (epoch %d) of dataset %s: %s%s",
-					p, d.Status.Epoch, snapshot.Key(d), result.Message, c.ResumeHint())
+				fmt.Sprintf("the run cannot continue, because the standby's cluster %s refused to acknowledge the change of primary of dataset %s: %s%s",
+					p, snapshot.Key(d), result.Message, c.ResumeHint())
 			return f
 		case c.Detection.Classes[p] == detection.Lost || c.Detection.Classes[p] == "":
 			lost = append(lost, p)
@@ -40,11 +40,12 @@ func stopPledges(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) Re
 	switch {
 	case len(lost) > 0:
 		f.Reason, f.Text = snapshot.ReasonFenceUnproven,
-			fmt.Sprintf("the old primary may still accept writes: its cluster %s and the standby's cluster %s are both disconnected from the hub, "+
-				"but may still reach each other (failsafe mode). To continue the run, reconnect one of them%s", cluster, strings.Join(lost, ", "), attestHint(c, cluster))
+			fmt.Sprintf("the run cannot promote a standby, because the old primary may still accept writes. "+
+				"Its cluster %s and the standby's cluster %s are disconnected from the hub, but may still reach each other. Reconnect either cluster%s",
+				cluster, strings.Join(lost, ", "), attestHint(c, cluster))
 	case len(missing) > 0:
-		f.Text = fmt.Sprintf("the run is waiting for cluster %s to acknowledge the failover; until then, the old primary in cluster %s may keep running, "+
-			"because it needs only that cluster and not the hub (failsafe mode)",
+		f.Text = fmt.Sprintf("the run is waiting for cluster %s to acknowledge the failover. "+
+			"Until then, that cluster can keep the old primary in cluster %s running without the hub, so promoting a standby is not safe",
 			strings.Join(missing, ", "), cluster)
 	}
 	return f
@@ -56,10 +57,11 @@ func whyPledgesExpired(c *runstate.Case, d *v1alpha1.Dataset, cluster string) st
 	case !replicas.InFailsafe(c.Snapshot, d) && d.Status.Lingers != cluster:
 		return ""
 	case len(names) > 0:
-		return fmt.Sprintf("; cluster %s has acknowledged the change of primary, and its last pledge (permission to run without the hub) has expired",
+		return fmt.Sprintf(". Cluster %s has acknowledged the change of primary, and can no longer keep the old primary running without the hub",
 			strings.Join(names, ", "))
 	}
-	return fmt.Sprintf("; its permission to run without the hub expires no later than that of cluster %s, which is also being fenced", d.Status.Primary)
+	return fmt.Sprintf(". Its permission to run without the hub expires no later than that of the primary in cluster %s, which is also being stopped",
+		d.Status.Primary)
 }
 
 // canStopPledges is true if every member that must stop pledging is reachable.

@@ -44,7 +44,7 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 		if kept = stopPledges(c, d, cluster, name); kept.Text == "" {
 			asks := kept.Requests
 			kept = withinAcceptedLoss(c, d, cluster, revision, Result{Proof: v1alpha1.FenceElapsed,
-				Text: elapsed + " and every writer was guarded" + whyPledgesExpired(c, d, cluster)})
+				Text: elapsed + ", which makes tripod-guard in the database pod stop all writes" + whyPledgesExpired(c, d, cluster)})
 			if kept.Requests = asks; kept.Proof != v1alpha1.FenceNone {
 				return kept
 			}
@@ -60,11 +60,12 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 		case kept.Text != "":
 		case !guarded:
 			kept.Reason, kept.Text = snapshot.ReasonFenceUnproven,
-				fmt.Sprintf("cluster %s is disconnected and dataset %s has writers there that no guard controls, "+
-					"so the hub cannot prove that the old primary has stopped: reconnect cluster %s so that it can be fenced and the run can continue%s",
+				fmt.Sprintf("the hub cannot prove that the old primary has stopped, "+
+					"because cluster %s is disconnected and dataset %s has writers there that do not stop automatically. To continue the run, reconnect cluster %s%s",
 					cluster, snapshot.Key(d), cluster, attestHint(c, cluster))
 		default:
-			kept.Text = fmt.Sprintf("the run is waiting for the lease of cluster %s to expire, which proves that the old primary has stopped", cluster)
+			kept.Text = fmt.Sprintf("the run is waiting for the lease of cluster %s (its permission to run the primary) to expire. "+
+				"The old primary then stops itself, and a standby can be promoted safely", cluster)
 		}
 		return kept
 	}
@@ -76,8 +77,8 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 		found = withinAcceptedLoss(c, d, cluster, revision, Result{Proof: v1alpha1.FenceAcknowledged, Text: result.Message})
 	case done && result.Outcome == snapshot.Refused:
 		found.Reason, found.Text = snapshot.ReasonRefused,
-			fmt.Sprintf("cluster %s refused the request to fence dataset %s (epoch %d): %s%s",
-				cluster, snapshot.Key(d), d.Status.Epoch, result.Message, c.ResumeHint())
+			fmt.Sprintf("the run cannot continue, because cluster %s refused to stop (fence) its primary of dataset %s: %s%s",
+				cluster, snapshot.Key(d), result.Message, c.ResumeHint())
 	default:
 		found.Text = whyNotFenced(c, d, cluster, name)
 	}
@@ -89,11 +90,11 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 func leaseExpired(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64) string {
 	// It takes an agent most of a full lease to report a guard that has stopped enforcing.
 	if over, age := c.Fence(cluster, revision); over && (c.Detection.Classes[cluster] == detection.Lost || age >= c.Config.Lease) {
-		return "every lease for the primary role has expired"
+		return "its lease (permission to run as the primary) has expired"
 	}
 	former := snapshot.Copy{Dataset: snapshot.Key(d), Cluster: cluster}
 	if o := c.Observed[former]; o.Fault.DefeatsFence() && o.Age <= c.Config.Fresh && c.ProofsOver != nil && c.ProofsOver(former, revision) {
-		return "every lease renewal that the old primary's guard received has expired"
+		return "the last lease (permission to run as the primary) that reached its pod has expired"
 	}
 	return ""
 }
@@ -117,23 +118,25 @@ func whyNotFenced(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) s
 		return ""
 	}
 	if replicas.IsGuarded(c.Snapshot, d, cluster) {
-		return fmt.Sprintf("cluster %s did not acknowledge the fence (%s): the run is waiting until the old primary's lease has expired, which forces it to stop",
+		return fmt.Sprintf("cluster %s has not confirmed that the old primary has stopped (%s). "+
+			"The run is waiting until that primary's permission to run (lease) expires, which forces it to stop",
 			cluster, why)
 	}
-	return fmt.Sprintf("the old primary in cluster %s is not proven stopped, and the fence request is being retried: %s%s", cluster, why, attestHint(c, cluster))
+	return fmt.Sprintf("the run is retrying its request to stop the old primary in cluster %s, and cannot promote a standby until that succeeds. "+
+		"The last attempt failed: %s%s", cluster, why, attestHint(c, cluster))
 }
 
 // Combine combines the proof that the last target has stopped with the state of the primary before it, which
 // may be running on that target's pledge.
 func (f Result) Combine(earlier Result, former, last string) Result {
 	if earlier.Proof != v1alpha1.FenceNone {
-		f.Text += fmt.Sprintf("; and cluster %s is fenced (proof: %s): %s", former, earlier.Proof, earlier.Text)
+		f.Text += fmt.Sprintf(". The earlier primary in cluster %s has also stopped (proof: %s): %s", former, earlier.Proof, earlier.Text)
 		return f
 	}
 	if earlier.Text == "" {
 		earlier.Text = fmt.Sprintf(
-			"the run is waiting for proof that the earlier primary in cluster %s has also stopped: "+
-				"it can keep running without the hub as long as it can reach cluster %s",
+			"the run cannot promote a standby until an earlier primary, in cluster %s, is also known to have stopped. "+
+				"That primary can keep running without the hub as long as it can reach cluster %s",
 			former, last)
 	}
 	return earlier
@@ -149,7 +152,7 @@ func Record(x *runstate.Step, d *v1alpha1.Dataset, f Result) {
 	}
 	recordDataLoss(x.Journal, d, f.dataLoss)
 	for _, a := range f.attestations {
-		x.Note(snapshot.NoteApproval, a.Spec.Approver, fmt.Sprintf("the user attests in Approval %s that cluster %s is without power: %s",
+		x.Note(snapshot.NoteApproval, a.Spec.Approver, fmt.Sprintf("the user confirmed in Approval %s that cluster %s is powered off. Comment: %s",
 			a.Name, a.Spec.PoweredOff, a.Spec.Comment), 0)
 	}
 }
@@ -157,7 +160,7 @@ func Record(x *runstate.Step, d *v1alpha1.Dataset, f Result) {
 // byAttestation is the proof by attestation.
 func byAttestation(c *runstate.Case, cluster string, attested approvals.Approved) Result {
 	f := Result{Proof: v1alpha1.FenceAttested,
-		Text: fmt.Sprintf("users %s attest that every machine of cluster %s is without power", strings.Join(attested.By, " and "), cluster)}
+		Text: fmt.Sprintf("users %s have confirmed that every machine of cluster %s is powered off", strings.Join(attested.By, " and "), cluster)}
 	for _, a := range c.Index().Approvals[c.Committed.Run.Name] {
 		if approvals.Attests(a, cluster) && slices.Contains(attested.By, a.Spec.Approver) {
 			f.attestations = append(f.attestations, a)
@@ -172,10 +175,10 @@ func whyProvable(c *runstate.Case, d *v1alpha1.Dataset, cluster string) string {
 		return fmt.Sprintf("cluster %s is connected again", cluster)
 	}
 	if attested := Attestations(c, cluster); attested.Enough {
-		return fmt.Sprintf("users %s attest that cluster %s is without power", strings.Join(attested.By, " and "), cluster)
+		return fmt.Sprintf("users %s have confirmed that cluster %s is powered off", strings.Join(attested.By, " and "), cluster)
 	}
 	if canStopPledges(c, d, cluster) {
-		return fmt.Sprintf("every cluster that could keep the old primary in cluster %s running without the hub is connected again", cluster)
+		return fmt.Sprintf("the hub can now make the old primary in cluster %s stop, because the clusters of its standbys are connected again", cluster)
 	}
 	return ""
 }
@@ -202,7 +205,7 @@ func WhyProvableNow(c *runstate.Case) string {
 // primary's cluster is powered off. A connected cluster has power, whatever anybody attests.
 func Attestations(c *runstate.Case, cluster string) approvals.Approved {
 	if class := c.Detection.Classes[cluster]; class != detection.Lost && class != "" {
-		return approvals.Approved{Missing: fmt.Sprintf("cluster %s is connected, so it cannot be powered off", cluster)}
+		return approvals.Approved{Missing: fmt.Sprintf("cluster %s cannot be confirmed as powered off, because the hub has not declared it lost", cluster)}
 	}
 	run := c.Committed.Run
 	since := run.CreationTimestamp.Time
@@ -216,6 +219,6 @@ func Attestations(c *runstate.Case, cluster string) approvals.Approved {
 
 // attestHint tells the user how to attest when no other proof is possible.
 func attestHint(c *runstate.Case, cluster string) string {
-	return fmt.Sprintf("; or, if every machine of cluster %s is without power, two users other than the run's requester can attest to it: tripodctl attest %s",
+	return fmt.Sprintf(". If all of cluster %s is powered off, two users other than the run's requester can confirm that instead: tripodctl attest %s",
 		cluster, c.Committed.Run.Name)
 }

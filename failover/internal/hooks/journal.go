@@ -33,7 +33,7 @@ func UpdateJournal(x *runstate.Step) {
 // abandon keeps the step's idempotency key, in case its hook is added to the plan again.
 func abandon(x *runstate.Step, s *v1alpha1.RunStep, why string) {
 	s.State, s.Outcome, s.Message, s.FinishedAt = v1alpha1.StepAbandoned, string(snapshot.Unreachable), why, x.Timestamp()
-	x.Note(snapshot.NoteDecision, s.HookName(), "abandoned: "+why, 0)
+	x.Note(snapshot.NoteDecision, s.HookName(), "the hook's outcome is unknown, because "+why, 0)
 }
 
 // hookOf returns the hook of a step in the run's plan, or nil.
@@ -56,7 +56,7 @@ func plannedHooks(c *runstate.Case) []v1alpha1.PlanHook {
 
 // SkipInDrill records the hooks that a move would run and this drill skips.
 func SkipInDrill(x *runstate.Step) {
-	const why = "the hook does not run in drills: set drills: Also to include it"
+	const why = "the hook does not run in drills. To include it, set \"drills: Also\" on the hook in the RecoveryPlan"
 	whole := x.Committed.Run.Spec.ForPlan()
 	for _, h := range plannedHooks(x.Case) {
 		if !h.BelongsTo(v1alpha1.ActionDrill) && h.OfWholePlan() == whole && (whole || planning.HookApplies(&h, x.Committed.App)) {

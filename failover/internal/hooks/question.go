@@ -41,7 +41,7 @@ func requestApproval(x *runstate.Step, h *v1alpha1.PlanHook, committed *v1alpha1
 	s := snapshot.FindStep(x.Status(), committed.Name, "")
 	if s.Asks == "" {
 		s.Asks, s.StartedAt, s.Message = h.Ask.Text, *x.Timestamp(), ""
-		x.Note(snapshot.NoteDecision, h.Name, "the hook asks: "+s.Asks, 0)
+		x.Note(snapshot.NoteDecision, h.Name, "the hook asks for an approval: "+s.Asks, 0)
 	}
 	if !x.Committed.Run.Spec.ForPlan() { // a plan run reports this in its progress
 		x.Wait("", DescribeWait(s))

@@ -110,7 +110,7 @@ func Run(x *runstate.Step, h *v1alpha1.PlanHook, name string) {
 		x.Begin(name, "", "")
 		s := snapshot.FindStep(x.Status(), name, "")
 		s.Key = snapshot.WithUID(hookID(x.Committed.Run, s), x.Committed.Run)
-		x.Wait("", fmt.Sprintf("hook %s is running (%s)", h.Name, h.At))
+		x.Wait("", fmt.Sprintf("hook %s is running (stage %s)", h.Name, h.At))
 		x.RecordRequest()
 		return
 	}
@@ -141,13 +141,14 @@ func Run(x *runstate.Step, h *v1alpha1.PlanHook, name string) {
 		x.Hooks = append(x.Hooks, call)
 	case result.Outcome == snapshot.Done:
 		x.Finish(name, "", "", result.Message)
-		x.Note(snapshot.NoteResult, h.Name, fmt.Sprintf("%s attempt %d (%s): %s", call.ID, committed.Attempt, h.At, result.Message), 0)
+		x.Note(snapshot.NoteResult, h.Name, fmt.Sprintf("the hook succeeded at stage %s on attempt %d: %s (call ID %s)",
+			h.At, committed.Attempt, result.Message, call.ID), 0)
 		x.Wait("", "")
 	default:
 		x.Fail(name, "", result.Message)
 		s := snapshot.FindStep(x.Status(), name, "")
 		s.Key, s.Outcome = call.Key, string(result.Outcome)
-		x.Note(snapshot.NoteResult, h.Name, fmt.Sprintf("%s failed (%s): %s", call.ID, h.At, result.Message), 0)
+		x.Note(snapshot.NoteResult, h.Name, fmt.Sprintf("the hook failed at stage %s: %s (call ID %s)", h.At, result.Message, call.ID), 0)
 		if s.Attempt >= max(1, h.Attempts) {
 			applyFailurePolicy(x, h, result.Message)
 		}
@@ -189,7 +190,7 @@ func ReportFailed(x *runstate.Step) {
 		h := &plan.Spec.Hooks[i]
 		if s := snapshot.FindStep(x.Status(), snapshot.StepHook+h.Name, ""); s != nil && s.State == v1alpha1.StepFailed &&
 			planning.IsFinalHook(h) && h.OnFailure != v1alpha1.HookContinue {
-			reported := fmt.Sprintf("%s; the primary has moved, but hook %s (%s) failed and will not be retried: %s", x.Status().Message, h.Name, h.At, s.Message)
+			reported := fmt.Sprintf("%s; the primary has moved, but hook %s (stage %s) failed and will not be retried: %s", x.Status().Message, h.Name, h.At, s.Message)
 			x.Wait(snapshot.ReasonHookFailed, strings.TrimPrefix(reported, "; "))
 		}
 	}
@@ -197,16 +198,16 @@ func ReportFailed(x *runstate.Step) {
 
 // applyFailurePolicy applies the hook's failure policy after its last attempt.
 func applyFailurePolicy(x *runstate.Step, h *v1alpha1.PlanHook, why string) {
-	text := fmt.Sprintf("hook %s (%s) failed after %d attempts: %s", h.Name, h.At, max(1, h.Attempts), why)
+	text := fmt.Sprintf("hook %s (stage %s) failed on attempt %d, its last: %s", h.Name, h.At, max(1, h.Attempts), why)
 	before := !outages.HasChanged(x.Snapshot, x.Committed.Run)
 	closed := x.IsPlanned() && slices.Contains([]v1alpha1.RunPhase{v1alpha1.RunClosing, v1alpha1.RunFencing, v1alpha1.RunPromoting}, x.Committed.Run.Status.Phase)
 	switch {
 	case planning.MayFail(h):
-		x.Wait("", text+": the run continues")
+		x.Wait("", text+". Despite this failure, the run continues")
 	case x.InPhase(v1alpha1.RunDrilling):
 		x.StartDrillCleanup(snapshot.ReasonHookFailed, text)
 	case h.OnFailure == v1alpha1.HookAbort && before:
-		x.Abort(snapshot.ReasonHookFailed, text+": nothing was changed")
+		x.Abort(snapshot.ReasonHookFailed, text+". The run has ended, and nothing was changed")
 	case closed:
 		x.StartRollback(snapshot.ReasonHookFailed, text)
 	default:
@@ -218,13 +219,13 @@ func applyFailurePolicy(x *runstate.Step, h *v1alpha1.PlanHook, why string) {
 func recoveryHint(c *runstate.Case, h *v1alpha1.PlanHook, unchanged bool) string {
 	spec, hint := c.Committed.Run.Spec, ""
 	if h.Ask == nil && h.Plan == nil {
-		hint = fmt.Sprintf("; if you first fix or remove the hook in plan %s, the run uses the corrected plan", spec.Plan)
+		hint = fmt.Sprintf(". If you first fix or remove the hook in plan %s, the run uses the corrected plan", spec.Plan)
 	}
 	switch plan := planning.PlanOf(c.Snapshot, c.Committed.Run); {
 	case !unchanged || spec.Action != v1alpha1.ActionFailover || plan != nil && plan.Spec.Enforcement == v1alpha1.PlanMandatory:
 		return hint
 	case spec.ForPlan():
-		return hint + "; or move applications without the plan: tripodctl failover NAMESPACE/APPLICATION"
+		return hint + ". To fail over without the plan: tripodctl failover NAMESPACE/APPLICATION"
 	}
-	return fmt.Sprintf("%s; or move the application without the plan: tripodctl failover %s", hint, snapshot.Key(c.Committed.App))
+	return fmt.Sprintf("%s. To fail over without the plan: tripodctl failover %s", hint, snapshot.Key(c.Committed.App))
 }

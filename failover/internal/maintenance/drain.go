@@ -21,15 +21,16 @@ import (
 // switchovers, because an election would lengthen a write pause.
 func (x *Run) drainSteps() []task {
 	return []task{
-		{name: snapshot.StepSwitchOver, check: x.primariesLeft, continuous: true, result: "no primary remains at the site under maintenance"},
+		{name: snapshot.StepSwitchOver, check: x.primariesLeft, continuous: true, result: "no database primary remains at the site under maintenance"},
 		{name: snapshot.StepReplaceStandbys, after: []string{snapshot.StepSwitchOver}, check: x.standbysLeft, continuous: true,
 			result: "no write depends on a synchronous standby at the site under maintenance"},
 		{name: snapshot.StepScaleUp, check: x.scaledUp, result: "the other clusters have scaled up to replace the pods at the site under maintenance"},
 		{name: snapshot.StepMoveLeader, after: []string{snapshot.StepSwitchOver}, check: x.hubNeeds, continuous: true,
 			result: "the hub's leader and quorum do not depend on the site under maintenance"},
 		{name: snapshot.StepDrainNames, after: []string{snapshot.StepSwitchOver, snapshot.StepScaleUp}, check: x.namesLeft,
-			result: "the DNS records point to other clusters"},
-		{name: snapshot.StepExpireNames, after: []string{snapshot.StepDrainNames}, check: x.namesCached, result: "the TTLs of the old DNS answers have expired"},
+			result: "the DNS records now point to clusters outside the site under maintenance"},
+		{name: snapshot.StepExpireNames, after: []string{snapshot.StepDrainNames}, check: x.namesCached, result: "cached DNS answers that pointed to the site " +
+			"under maintenance have expired"},
 		{name: snapshot.StepStopWorkloads, after: []string{snapshot.StepExpireNames}, check: x.workloadsLeft,
 			result: "the workloads that moved to other clusters are scaled to zero at the site under maintenance"},
 	}
@@ -47,7 +48,7 @@ func (x *Run) primariesLeft() (found findings) {
 			continue
 		}
 		why, command := x.whyPrimaryStays(d, switching)
-		found = append(found, findingOf("Dataset", d, command, "has its primary in cluster %s%s", x.clusters[i], why))
+		found = append(found, findingOf("Dataset", d, command, "still has its primary in cluster %s%s", x.clusters[i], why))
 	}
 	return found
 }
@@ -56,7 +57,7 @@ func (x *Run) whyPrimaryStays(d *v1alpha1.Dataset, switching bool) (why, command
 	app := x.ApplicationOf(d)
 	switch {
 	case !slices.ContainsFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool { return !x.inside(m.Cluster) }):
-		return ", and no replica elsewhere: add one to spec.members", editDataset(d)
+		return ", and no replica elsewhere to switch over to. Add a replica to spec.members", editDataset(d)
 	case app == nil:
 		return ", and no Application lists it, so nothing can switch it over", "kubectl -n " + d.Namespace + " get applications"
 	case x.TraitsOf(d).FromBackup:
@@ -92,8 +93,8 @@ func (x *Run) standbysLeft() (found findings) {
 		case !needed && (isProtected(d) || !strict && spare == ""):
 		case spare == "" && strict:
 			found = append(found, findingOf("Dataset", d, snapshot.LowerProtection(d),
-				"has no replica that could temporarily replace the synchronous standby, so writes would block. Add a replica, set spec.standIn to Automatic, "+
-					"or let writes continue on one replica"))
+				"would block writes, because no replica could temporarily replace its synchronous standby. "+
+					"Add a replica, set spec.standIn to Automatic, or allow writes without a standby"))
 		case spare == "":
 			found = append(found, findingOf("Dataset", d, describeDataset(d), "still depends on its synchronous standby in %s", detection.SiteName(x.site)))
 		default:
@@ -171,7 +172,7 @@ func (x *Run) namesLeft() (found findings) {
 		if i := slices.IndexFunc(g.Status.Active, x.inside); i >= 0 {
 			found = append(found, findingOf("GlobalService", g, command, "still routes to cluster %s", g.Status.Active[i]))
 		} else if meta.IsStatusConditionFalse(g.Status.Conditions, v1alpha1.ConditionSwitched) {
-			found = append(found, findingOf("GlobalService", g, command, "has a traffic driver that has not applied the new route yet"))
+			found = append(found, findingOf("GlobalService", g, command, "is waiting for its traffic driver to route traffic to the other clusters"))
 		}
 	}
 	return found
@@ -186,7 +187,7 @@ func (x *Run) namesCached() (found findings) {
 	for _, g := range x.Services {
 		ttl := time.Duration(g.Spec.TTLSeconds) * time.Second
 		if len(g.EndpointsIn(x.clusters)) > 0 && !x.onlyInside(g) && x.elapsed(snapshot.StepExpireNames) < ttl {
-			found = append(found, findingOf("GlobalService", g, "", "may be cached by clients for its TTL of %v", ttl))
+			found = append(found, findingOf("GlobalService", g, "", "may still receive traffic at this site until cached DNS answers expire (TTL %v)", ttl))
 		}
 	}
 	return found
@@ -234,7 +235,7 @@ func (x *Run) placedInside() (placements []*v1alpha1.Placement) {
 // lagsBehind describes a placement that has not been scheduled for a stage yet, or is empty.
 func lagsBehind(p *v1alpha1.Placement, stage v1alpha1.MaintenanceStage) string {
 	if c := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionMaintenance); c == nil || c.Reason != string(stage) {
-		return "has not been rescheduled yet"
+		return "has not had its workloads rescheduled for this stage of the maintenance yet"
 	}
 	return ""
 }
@@ -267,7 +268,7 @@ func (x *Run) warnings() (found findings) {
 	}
 	for _, p := range x.placedInside() {
 		if c := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionMaintenance); c != nil && c.Status == metav1.ConditionFalse {
-			found = append(found, placementFinding(p, "is not drained: "+c.Message))
+			found = append(found, placementFinding(p, "cannot move all its workloads off the site: "+c.Message))
 		} else if !slices.ContainsFunc(p.Status.Decisions, func(d v1alpha1.PlacementDecision) bool { return !x.inside(d.Cluster) }) {
 			found = append(found, placementFinding(p, "runs only in "+detection.SiteName(x.site)+", and will be unavailable"))
 		}

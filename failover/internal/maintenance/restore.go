@@ -16,13 +16,15 @@ import (
 // stepStartWorkloads: from then on names lead there, and their standbys join the sync sets.
 func (x *Run) restoreSteps() []task {
 	return []task{
-		{name: snapshot.StepReconnect, check: x.disconnected, result: "the clusters are connected"},
-		{name: snapshot.StepStartWorkloads, after: []string{snapshot.StepReconnect}, check: x.workloadsDown, result: "the clusters are back in service"},
+		{name: snapshot.StepReconnect, check: x.disconnected, result: "the clusters that were under maintenance are connected to the hub again"},
+		{name: snapshot.StepStartWorkloads, after: []string{snapshot.StepReconnect}, check: x.workloadsDown, result: "the clusters that were under maintenance " +
+			"are back in service"},
 		{name: snapshot.StepCatchUpCopies, after: []string{snapshot.StepStartWorkloads}, check: x.catchingUp,
-			result: "the switchovers back to the original clusters may begin"},
+			result: "the primaries can now be switched back to the clusters where they ran before the maintenance"},
 		{name: snapshot.StepSwitchBack, after: []string{snapshot.StepCatchUpCopies}, check: x.primariesAway,
-			result: "no switchover back to the original clusters is pending"},
-		{name: snapshot.StepRejoinStandbys, after: []string{snapshot.StepSwitchBack}, check: x.replicasBehind, result: "the replicas have caught up"},
+			result: "no primary is still waiting to be switched back to the cluster where it ran before the maintenance"},
+		{name: snapshot.StepRejoinStandbys, after: []string{snapshot.StepSwitchBack}, check: x.replicasBehind, result: "the replicas at the site that was under " +
+			"maintenance have caught up with their primaries"},
 	}
 }
 
@@ -32,7 +34,7 @@ func (x *Run) disconnected() findings {
 	for _, cluster := range x.clusters {
 		if x.Detection.Classes[cluster] != detection.Healthy || !outages.Connected(x.Snapshot, cluster) {
 			found = append(found, v1alpha1.MaintenanceFinding{Object: "Cluster " + cluster, Command: "tripodctl run abort " + x.Committed.Run.Name,
-				Message: "is not connected and healthy: power it on. If it will not return, abort the run"})
+				Message: "is not connected and healthy yet, so power it on. If the cluster will not return, abort the run"})
 		}
 	}
 	return found

@@ -87,7 +87,7 @@ func (x *Run) start() {
 		return
 	}
 	if len(x.clusters) == 0 {
-		x.Abort(snapshot.ReasonNothingToDo, fmt.Sprintf("no registered cluster is in %s, so there is nothing to drain: nothing was changed",
+		x.Abort(snapshot.ReasonNothingToDo, fmt.Sprintf("the maintenance did not start, because no registered cluster is in %s, so nothing was changed",
 			detection.SiteName(x.site)))
 		return
 	}
@@ -105,9 +105,10 @@ func (x *Run) start() {
 	x.Status().Maintenance, x.Status().Timeline.DetectedAt = m, x.Timestamp()
 	x.RecordRequest()
 	x.Enter(v1alpha1.RunDraining)
-	x.Note(snapshot.NoteDecision, x.site.Name(), fmt.Sprintf("the maintenance of %s has started; clusters: %s; applications with a primary there: %d",
+	x.Note(snapshot.NoteDecision, x.site.Name(), fmt.Sprintf(
+		"the maintenance of %s has started, and covers the clusters %s. The number of applications with a primary there is %d",
 		detection.SiteName(x.site), strings.Join(x.clusters, ", "), len(m.Applications)), 0)
-	x.report(nil, false, fmt.Sprintf("%s is being drained: do not switch it off yet", detection.SiteName(x.site)))
+	x.report(nil, false, fmt.Sprintf("%s is being drained for maintenance, so do not switch it off yet", detection.SiteName(x.site)))
 }
 
 // conflict ends a maintenance that was requested after another one, or while another one was running.
@@ -138,26 +139,27 @@ func (x *Run) drain() {
 		}
 		fallthrough
 	case done:
-		x.report(nil, true, fmt.Sprintf("%s may be switched off. When it is back: %s", name, x.Committed.Run.EndCommand()))
+		x.report(nil, true, fmt.Sprintf("%s may be switched off, because it is fully drained. To end the maintenance afterwards: %s",
+			name, x.Committed.Run.EndCommand()))
 	case m.DrainedAt != nil:
-		x.report(blockers, false, fmt.Sprintf("%s was drained, but is needed again, and is not safe to switch off now", name))
+		x.report(blockers, false, fmt.Sprintf("%s is not safe to switch off now. It was drained for maintenance, but is needed again", name))
 		x.Status().Reason = reasonBlocked
 	default:
-		x.report(blockers, false, fmt.Sprintf("%s is being drained: do not switch it off yet", name))
+		x.report(blockers, false, fmt.Sprintf("%s is being drained for maintenance, so do not switch it off yet", name))
 	}
 }
 
 func (x *Run) restore() {
 	blockers, done := x.runSteps(x.restoreSteps())
 	if !done {
-		x.report(blockers, false, detection.SiteName(x.site)+" is being restored")
+		x.report(blockers, false, detection.SiteName(x.site)+" is being returned to service after its maintenance")
 		return
 	}
 	x.Complete()
 	x.report(nil, false, detection.SiteName(x.site)+" is back in service")
 	if r := x.FindRun(snapshot.StepRunName(x.Committed.Run, snapshot.StepSwitchBack)); r != nil &&
 		r.Status.Phase == v1alpha1.RunAborted && r.Status.Reason != snapshot.ReasonNothingToDo {
-		x.Status().Message += fmt.Sprintf(", but not every primary was switched back: see tripodctl run %s", r.Name)
+		x.Status().Message += fmt.Sprintf(", but not every primary was switched back. See tripodctl run %s", r.Name)
 	}
 }
 
@@ -168,7 +170,7 @@ func (x *Run) stop(by string) {
 		x.Status().Reason = snapshot.ReasonAborting
 		return
 	}
-	message := fmt.Sprintf("the maintenance was aborted by %s: %s is no longer under maintenance, and the primaries stay where they are",
+	message := fmt.Sprintf("the maintenance was aborted by %s, so %s is no longer under maintenance. Primaries that were already moved are not switched back",
 		by, detection.SiteName(x.site))
 	x.abandonSteps()
 	x.report(nil, false, message)
@@ -210,10 +212,10 @@ func (x *Run) report(blockers findings, safe bool, message string) {
 	st := x.Status()
 	st.Maintenance.Blockers = firstFindings(blockers)
 	if len(blockers) > 0 {
-		message += fmt.Sprintf("; %s %s", blockers[0].Object, blockers[0].Message)
+		message += fmt.Sprintf(". %s %s", blockers[0].Object, blockers[0].Message)
 	}
 	if len(blockers) > 1 {
-		message += fmt.Sprintf(" (and %d more)", len(blockers)-1)
+		message += fmt.Sprintf(" (and %d more to wait for)", len(blockers)-1)
 	}
 	x.Wait("", message)
 	condition := metav1.Condition{Type: v1alpha1.ConditionSafeToPowerOff, Status: metav1.ConditionFalse, Reason: string(st.Phase),
@@ -259,7 +261,7 @@ func (x *Run) switchover(step string, from, to v1alpha1.Place, requester string)
 		}
 		x.Create = append(x.Create, run)
 	}
-	return findings{findingOf("RecoveryRun", run, "tripodctl run "+run.Name, "is switching primaries over")}
+	return findings{findingOf("RecoveryRun", run, "tripodctl run "+run.Name, "is still switching database primaries over to other clusters")}
 }
 
 func (x *Run) unfinishedRun(step string) findings {
@@ -272,5 +274,5 @@ func (x *Run) unfinishedRun(step string) findings {
 	case run.WaitsForPerson():
 		return findings{findingOf("RecoveryRun", run, "tripodctl run "+run.Name, "waits for an operator")}
 	}
-	return findings{findingOf("RecoveryRun", run, "tripodctl run "+run.Name, "is switching primaries over")}
+	return findings{findingOf("RecoveryRun", run, "tripodctl run "+run.Name, "is still switching database primaries over to other clusters")}
 }

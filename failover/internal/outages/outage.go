@@ -107,8 +107,8 @@ func RejectedIn(s *snapshot.Snapshot, app *v1alpha1.Application, lost []*v1alpha
 	from := lost[0].Status.Primary
 	for _, v := range rejections(s, app) {
 		if Covers(s, v.Run, from) && (v.Epoch == 0 || v.Epoch == snapshot.NextEpoch(lost)) {
-			return fmt.Sprintf("run %s was rejected (%s), so the hub starts no other automatic failover during this outage of cluster %s. To fail over now: "+
-				"tripodctl failover %s",
+			return fmt.Sprintf("the automatic failover %s was cancelled (%s). The hub starts no other automatic failover during this outage of cluster %s. "+
+				"To fail over now: tripodctl failover %s",
 				v.Run.Name, v.Why, from, snapshot.Key(app))
 		}
 	}

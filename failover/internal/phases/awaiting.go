@@ -46,7 +46,8 @@ func (x awaiting) advance() {
 	}
 	if asked := runstate.ShownTarget(x.Case); why == "" && target.Cluster != asked {
 		x.Wait(snapshot.ReasonNoTarget,
-			fmt.Sprintf("the approval was for cluster %s, which is no longer the target: run tripodctl run abort %s, and start another run",
+			fmt.Sprintf(
+				"the run cannot start, because it was approved for cluster %s, which is no longer the target. Abort it with tripodctl run abort %s, and start another run",
 				asked, x.Committed.Run.Name))
 		x.startWithoutApproval(moving, target, why)
 		return
@@ -73,6 +74,6 @@ func (x awaiting) startWithoutApproval(moving []*v1alpha1.Dataset, target target
 	recordMoves(x.Step, moving, target)
 	st := x.Status()
 	st.Loss, st.Automatic = nil, x.Committed.Run.Spec.Requester == ""
-	x.Finish(snapshot.StepApprove, "", "", "an approval is no longer needed: "+x.Committed.Run.BareMessage())
+	x.Finish(snapshot.StepApprove, "", "", "an approval is no longer needed, so the run starts. The earlier request was: "+x.Committed.Run.BareMessage())
 	makeFirstChange(x.Step, moving, target.Cluster)
 }

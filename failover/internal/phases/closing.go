@@ -70,7 +70,8 @@ func (x closing) close(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	}
 	if result.Outcome != snapshot.Done || result.PositionBytes <= 0 {
 		x.StartRollback(snapshot.ReasonNotClosed,
-			fmt.Sprintf("cluster %s did not shut down dataset %s cleanly: %s %s", rd.PreviousPrimary, snapshot.Key(d), result.Outcome, result.Message))
+			fmt.Sprintf("the switchover was cancelled, because cluster %s did not shut down the primary of dataset %s cleanly (%s: %s)",
+				rd.PreviousPrimary, snapshot.Key(d), result.Outcome, result.Message))
 		return
 	}
 	c := x.Next.Dataset(d.Name).Status.CatchUp
@@ -98,7 +99,7 @@ func catchUp(x *runstate.Step, d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	result, _ := x.Result(snapshot.StepCatchUp, d.Name)
 	c := x.Next.Dataset(d.Name).Status.CatchUp
 	c.TargetPosition, c.TargetBytes = result.Position, result.PositionBytes
-	text := fmt.Sprintf("the target has reached position %s of dataset %s, and the old primary stopped at %s: nothing is missing",
+	text := fmt.Sprintf("nothing is missing on the new primary. It has replicated up to position %s of dataset %s, and the old primary stopped at %s",
 		result.Position, snapshot.Key(d), was.FinalPosition)
 	x.Finish(snapshot.StepCatchUp, rd.Target, d.Name, text)
 	x.Note(snapshot.NoteResult, rd.Target, text, 0)

@@ -47,7 +47,7 @@ func (x drill) drillPreflight() {
 		return
 	}
 	if why := precedence.WhyDrillYields(x.Case); why != "" {
-		x.Abort(snapshot.ReasonGivesWay, why+": nothing was started")
+		x.Abort(snapshot.ReasonGivesWay, why+", so the drill was cancelled and nothing was started")
 		return
 	}
 	target, why := runstate.DrillTarget(x.Case)
@@ -99,7 +99,7 @@ func (x drill) awaitResults() {
 		all = false
 		if class := x.Detection.Classes[rd.Target]; class == detection.Lost || class == "" {
 			x.StartDrillCleanup(snapshot.ReasonDrillFailed,
-				fmt.Sprintf("cluster %s, where the drill of dataset %s runs, is %s", rd.Target, rd.Name, snapshot.OrUnknown(class)))
+				fmt.Sprintf("the drill failed, because cluster %s, where the drill of dataset %s runs, is %s", rd.Target, rd.Name, snapshot.DescribeClass(class)))
 			return
 		}
 		x.Send(snapshot.StepDrill, snapshot.Command{Cluster: rd.Target, Dataset: snapshot.Key(d), Verb: snapshot.VerbDrillStart,
@@ -108,13 +108,13 @@ func (x drill) awaitResults() {
 		switch {
 		case !done:
 		case result.Outcome == snapshot.Done:
-			text := fmt.Sprintf("%s; in %v", result.Message, result.Elapsed.Round(time.Millisecond))
+			text := fmt.Sprintf("%s (the drill took %v)", result.Message, result.Elapsed.Round(time.Millisecond))
 			rd.PromotionMillis = cmp.Or(result.Promotion, result.Elapsed).Milliseconds()
 			x.Finish(snapshot.StepDrill, rd.Target, rd.Name, text)
 			x.Note(snapshot.NoteResult, rd.Target, text, 0)
 		default:
 			x.StartDrillCleanup(snapshot.ReasonDrillFailed,
-				fmt.Sprintf("the drill of dataset %s in cluster %s failed: %s %s", rd.Name, rd.Target, result.Outcome, result.Message))
+				fmt.Sprintf("the drill of dataset %s in cluster %s failed (%s): %s", rd.Name, rd.Target, result.Outcome, result.Message))
 			return
 		}
 	}
@@ -168,6 +168,7 @@ func (x drill) estimateRTO() {
 	lease := x.Config.Transit()
 	x.Status().Measured = &v1alpha1.Measured{EstimatedRTOSeconds: snapshot.FormatSeconds(lease + promotion)}
 	x.Note(snapshot.NoteResult, x.Committed.Run.Name,
-		fmt.Sprintf("estimated RTO %s s: %s s until the primary's lease expires, and %s s to promote the copy; approvals and hooks would add to it",
+		fmt.Sprintf("the drill estimates that a real failover would take %s s (RTO): %s s to be sure that the old primary has stopped, "+
+			"and %s s to promote the standby. Approvals and hooks would add to that",
 			snapshot.FormatSeconds(lease+promotion), snapshot.FormatSeconds(lease), snapshot.FormatSeconds(promotion)), 0)
 }

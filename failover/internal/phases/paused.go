@@ -46,7 +46,7 @@ func whyPauseEnds(c *runstate.Case) string {
 		return "the target cluster is connected again"
 	case snapshot.ReasonLossGrown:
 		if slices.ContainsFunc(c.Committed.Datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Run == c.Committed.Run.Name && comparable(c, d) }) {
-			return "every standby of the quorum is available again"
+			return "all synchronous standbys are available again, so the run can find the standby that has the latest writes"
 		}
 	}
 	if answers := c.CountResumes(); answers.Enough {

@@ -66,16 +66,25 @@ func recordMoves(x *runstate.Step, moving []*v1alpha1.Dataset, target targets.Ta
 			x.Note(snapshot.NoteObservation, snapshot.Key(d).String(), open, 0)
 		}
 		since := x.SinceRenewal(d.Status.Primary, 0)
-		x.Note(snapshot.NoteObservation, d.Status.Primary, fmt.Sprintf("cluster %s is %s: %s; the synchronous replicas of dataset %s are [%s] (epoch %d)",
-			d.Status.Primary,
-			x.Detection.Classes[d.Status.Primary], x.Detection.Reasons[d.Status.Primary], snapshot.Key(d),
-			strings.Join(d.Status.SyncSet, " ")+replicas.QuorumText(d), d.Status.Epoch), since)
+		state := snapshot.DescribeClass(x.Detection.Classes[d.Status.Primary])
+		if why := x.Detection.Reasons[d.Status.Primary]; why != "" {
+			state += " (" + why + ")"
+		}
+		x.Note(snapshot.NoteObservation, d.Status.Primary, fmt.Sprintf(
+			"cluster %s is %s. Dataset %s has its primary there, and its synchronous replicas are in [%s] (epoch %d)",
+			d.Status.Primary, state, snapshot.Key(d), strings.Join(d.Status.SyncSet, " ")+replicas.QuorumText(d), d.Status.Epoch), since)
 	}
 	x.RecordRequest()
 	x.NoteDecision()
+	loss, approval := "No data loss is expected", "No approval is needed"
+	if target.Loss.Possible {
+		loss = "Recent writes may be lost"
+	}
+	if target.NeedsApproval != "" {
+		approval = "An approval is needed, because " + target.NeedsApproval
+	}
 	x.Note(snapshot.NoteDecision, target.Cluster,
-		fmt.Sprintf("the target is cluster %s; approval: %s; possible data loss: %v",
-			target.Cluster, snapshot.OrNone(target.NeedsApproval), target.Loss.Possible), 0)
+		fmt.Sprintf("the run chose cluster %s as its target. %s. %s", target.Cluster, loss, approval), 0)
 }
 
 // makeFirstChange makes the first change: the new epoch, or closing writes for a switchover.

@@ -56,9 +56,10 @@ func (x promoting) recordEarlierSteps(d *v1alpha1.Dataset, rd *v1alpha1.RunDatas
 	if !x.IsPlanned() {
 		return
 	}
-	closed, caught := "the old primary shut down cleanly", "nothing is missing"
+	closed, caught := "the old primary shut down cleanly", "nothing is missing on the new primary"
 	if c := d.Status.CatchUp; c != nil {
-		closed, caught = closed+"; its WAL or binlog ends at "+c.FinalPosition, fmt.Sprintf("the target has reached position %s: %s", c.TargetPosition, caught)
+		closed, caught = closed+"; its WAL or binlog ends at "+c.FinalPosition, fmt.Sprintf("the target cluster has replicated up to position %s, so %s",
+			c.TargetPosition, caught)
 	}
 	x.Finish(snapshot.StepClose, rd.PreviousPrimary, d.Name, closed)
 	x.Finish(snapshot.StepCatchUp, rd.Target, d.Name, caught)
@@ -71,12 +72,14 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	switch {
 	case catchUp != nil && !catchUp.Proven():
 		x.StartRollback(snapshot.ReasonNotClosed,
-			fmt.Sprintf("cluster %s is not proven to have all writes of dataset %s: it has replicated up to %q, and the old primary stopped at %q",
+			fmt.Sprintf(
+				"the switchover was cancelled, because cluster %s may lack writes of dataset %s. It has replicated up to position %q, and the old primary stopped at %q",
 				rd.Target, snapshot.Key(d), catchUp.TargetPosition, catchUp.FinalPosition))
 		return
 	case x.Detection.Classes[rd.Target] == detection.Lost && catchUp == nil:
 		x.Pause(snapshot.ReasonTargetLost,
-			fmt.Sprintf("cluster %s was lost before it was promoted: the run continues when it reconnects%s", rd.Target, runstate.ReplacementHint(x.Case)))
+			fmt.Sprintf("the target cluster %s was lost before its replica was promoted. The run continues when that cluster reconnects%s",
+				rd.Target, runstate.ReplacementHint(x.Case)))
 		return
 	case rd.Promoted:
 		return // the dataset waits for the run's other datasets
@@ -91,7 +94,7 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	x.Send(snapshot.StepPromote, c)
 	x.attachFirstStandby(d)
 	result, done := x.Result(snapshot.StepPromote, d.Name)
-	refused := fmt.Sprintf("cluster %s refused to promote its replica of dataset %s (epoch %d): %s", rd.Target, snapshot.Key(d), rd.Epoch, result.Message)
+	refused := fmt.Sprintf("cluster %s refused to promote its replica of dataset %s to primary: %s", rd.Target, snapshot.Key(d), result.Message)
 	switch {
 	case done && result.Outcome == snapshot.Refused && catchUp != nil:
 		x.StartRollback(snapshot.ReasonRefused, refused)
@@ -101,7 +104,8 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 		x.recordPromotion(d, rd, result)
 	case catchUp == nil:
 		if why := x.StepError(snapshot.StepPromote, d.Name); why != "" { // the message remains during the next attempt
-			x.Wait("", fmt.Sprintf("cluster %s is not the primary of dataset %s yet, and the promotion is being retried: %s%s", rd.Target,
+			x.Wait("", fmt.Sprintf("cluster %s has not promoted its replica of dataset %s yet, and the promotion is being retried. The last attempt failed: %s%s",
+				rd.Target,
 				snapshot.Key(d), why, runstate.ReplacementHint(x.Case)))
 		}
 	}
@@ -145,7 +149,7 @@ func (x promoting) promoted() {
 		st.Measured.PromoteSeconds = snapshot.FormatSeconds(since - snapshot.SumSeconds(st.Measured.DetectSeconds, st.Measured.FenceSeconds))
 	}
 	// If no service points to the application, there is no route to wait for.
-	const direct = "the application has no GlobalService, so there is no route to switch"
+	const direct = "no traffic had to be redirected, because the application has no GlobalService"
 	unrouted := len(x.Committed.Services) == 0 && !x.IsPlanned()
 	if unrouted {
 		recordRestored(x.Step, direct)
@@ -181,7 +185,8 @@ func finishRoleChanges(x *runstate.Step) {
 // proofOfService describes how a promotion was proven.
 func proofOfService(result snapshot.Result) string {
 	if result.Proof != "" {
-		return fmt.Sprintf("the new primary was verified without a write, in %v: %s", result.Elapsed, result.Proof)
+		return fmt.Sprintf("the promotion succeeded in %v, and was verified by a status check: %s", result.Elapsed, result.Proof)
 	}
-	return fmt.Sprintf("the new primary was verified by a test write at position %s, timeline %d, in %v", result.Position, result.Timeline, result.Elapsed)
+	return fmt.Sprintf("the promotion succeeded, and the new primary accepted a test write at position %s on timeline %d (took %v)",
+		result.Position, result.Timeline, result.Elapsed)
 }

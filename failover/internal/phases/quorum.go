@@ -31,7 +31,8 @@ func (x fencing) compare(d *v1alpha1.Dataset) (waits string) {
 	switch {
 	case !comparable(x.Case, d):
 		if step != nil && step.State == v1alpha1.StepRunning && !snapshot.InSyncSet(d, target) {
-			x.Fail(snapshot.StepCompare, d.Name, fmt.Sprintf("the standby in cluster %s is unavailable", replicas.AbsentFromQuorum(x.Snapshot, x.Detection, d)))
+			x.Fail(snapshot.StepCompare, d.Name, fmt.Sprintf("the run cannot determine which standby has the latest writes, "+
+				"because the standby in cluster %s is unavailable", replicas.AbsentFromQuorum(x.Snapshot, x.Detection, d)))
 		}
 		return ""
 	case step == nil:
@@ -44,7 +45,7 @@ func (x fencing) compare(d *v1alpha1.Dataset) (waits string) {
 		waits = x.fetch(d, ends)
 	}
 	if waits != "" && step != nil && x.Now.Sub(step.StartedAt.Time) > x.Config.Directive {
-		x.Fail(snapshot.StepCompare, d.Name, "the comparison of the standbys' WAL positions timed out: "+waits)
+		x.Fail(snapshot.StepCompare, d.Name, "the run timed out while determining which standby has the latest writes: "+waits)
 	}
 	return waits
 }
@@ -58,7 +59,8 @@ func (x fencing) detach(d *v1alpha1.Dataset) (ends map[string]snapshot.Result, w
 		if result, done := x.Result(step, d.Name); done && result.Outcome == snapshot.Done {
 			ends[name] = result
 		} else {
-			waits = fmt.Sprintf("the run is waiting for cluster %s to stop replicating from cluster %s%s", name, d.Status.PreviousPrimary, x.LastError(step, d.Name))
+			waits = fmt.Sprintf("the run is waiting for the standby in cluster %s to stop replicating from the old primary in cluster %s, "+
+				"so that the standbys' WAL positions can be compared%s", name, d.Status.PreviousPrimary, x.LastError(step, d.Name))
 		}
 	}
 	return ends, waits
@@ -68,7 +70,8 @@ func (x fencing) detach(d *v1alpha1.Dataset) (ends map[string]snapshot.Result, w
 func (x fencing) fetch(d *v1alpha1.Dataset, ends map[string]snapshot.Result) (waits string) {
 	target, ahead := d.Status.Primary, d.Status.Primary
 	for _, name := range d.Status.Quorum.Members() {
-		x.Finish(snapshot.StepDetach+"."+name, name, d.Name, "the standby's WAL or binlog ends at "+ends[name].Position)
+		x.Finish(snapshot.StepDetach+"."+name, name, d.Name,
+			"the standby has stopped replicating from the old primary, and its WAL or binlog ends at "+ends[name].Position)
 		if ends[name].PositionBytes > ends[ahead].PositionBytes {
 			ahead = name
 		}
@@ -78,13 +81,14 @@ func (x fencing) fetch(d *v1alpha1.Dataset, ends map[string]snapshot.Result) (wa
 		x.Send(snapshot.StepFetch, snapshot.Command{Cluster: target, Dataset: snapshot.Key(d), Verb: snapshot.VerbFetch,
 			Epoch: d.Status.Epoch, Primary: ahead, PositionBytes: end.PositionBytes})
 		if result, done := x.Result(snapshot.StepFetch, d.Name); !done || result.Outcome != snapshot.Done || result.PositionBytes < end.PositionBytes {
-			return fmt.Sprintf("the run is waiting for cluster %s to fetch WAL up to position %s from cluster %s%s",
+			return fmt.Sprintf("the run is waiting for the failover target, cluster %s, to fetch its missing WAL up to position %s from the standby in cluster %s%s",
 				target, end.Position, ahead, x.LastError(snapshot.StepFetch, d.Name))
 		}
-		x.Finish(snapshot.StepFetch, target, d.Name, fmt.Sprintf("the target fetched %d bytes of WAL from cluster %s",
+		x.Finish(snapshot.StepFetch, target, d.Name, fmt.Sprintf("the failover target fetched %d bytes of missing WAL from the standby in cluster %s",
 			end.PositionBytes-ends[target].PositionBytes, ahead))
 	}
-	text := fmt.Sprintf("cluster %s has WAL up to position %s, and no other synchronous standby has more", target, end.Position)
+	text := fmt.Sprintf("cluster %s can be promoted without data loss. It has WAL up to position %s, and no other synchronous standby has more",
+		target, end.Position)
 	for _, step := range []string{snapshot.StepCompare, snapshot.StepFetch, snapshot.StepLoss} {
 		if step == snapshot.StepCompare || snapshot.FindStep(x.Status(), step, d.Name) != nil {
 			x.Finish(step, target, d.Name, text)

@@ -36,7 +36,7 @@ func reportTooLate(x *runstate.Step) {
 	run := x.Committed.Run
 	rd := x.Status().Datasets[0]
 	x.Wait(snapshot.ReasonTooLate, fmt.Sprintf(
-		"user %s requested an abort after cluster %s had become the primary: to switch back, run tripodctl switchover %s/%s --to %s",
+		"the abort by user %s came too late, because cluster %s had already become the primary. To switch back: tripodctl switchover %s/%s --to %s",
 		by, rd.Target, run.Spec.Application.Namespace, run.Spec.Application.Name, rd.PreviousPrimary))
 }
 
@@ -69,7 +69,7 @@ func (x returning) advance() {
 	}
 	reason, message := st.Reason, st.Message
 	if len(st.Datasets) > 0 {
-		message += fmt.Sprintf("; cluster %s is the primary as before", st.Datasets[0].PreviousPrimary)
+		message += fmt.Sprintf(". The run was rolled back, and cluster %s is the primary as before", st.Datasets[0].PreviousPrimary)
 	}
 	x.Abort(reason, message)
 }
@@ -117,7 +117,8 @@ func (x returning) fenceBack(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	x.Finish(snapshot.StepFenceBack, rd.Target, d.Name, string(found.Proof)+": "+found.Text)
 	x.Begin(snapshot.StepPromoteBack, rd.PreviousPrimary, d.Name)
 	x.Note(snapshot.NoteDecision, snapshot.Key(d).String(),
-		fmt.Sprintf("the target in cluster %s is proven stopped (epoch %d, proof: %s): %s", rd.Target, d.Status.Epoch, found.Proof, found.Text), 0)
+		fmt.Sprintf("the rollback can continue, because the switchover's target in cluster %s is proven stopped: %s (proof %s, epoch %d)",
+			rd.Target, found.Text, found.Proof, d.Status.Epoch), 0)
 }
 
 // promoteBack makes the source the primary again, in a new epoch.

@@ -33,12 +33,12 @@ func (x routing) advance() {
 	if !routesCommitted(x.Case) || !runstate.AllOpened(x.Case) {
 		return
 	}
-	recordRestored(x.Step, "routes are committed")
+	recordRestored(x.Step, "the hub has pointed the traffic routes at the new primary")
 	if h := hooks.Next(x.Case, v1alpha1.RunVerifying); h != nil {
 		hooks.Run(x.Step, h, snapshot.StepHook+h.Name)
 		return
 	}
-	startVerifying(x.Step, "routes are committed")
+	startVerifying(x.Step, "the hub has pointed the traffic routes at the new primary")
 }
 
 // roleChangesFinished is true when the end of every role change is committed.
@@ -123,7 +123,8 @@ func routesUnproven(c *runstate.Case) (blocker *runstate.Blocker, over bool) {
 				continue
 			}
 			blocker = &runstate.Blocker{Action: runstate.Wait, Reason: snapshot.ReasonRouteUnproven,
-				Message: fmt.Sprintf("cluster %s does not serve the new route of %s yet: see `tripodctl traffic %s`", cluster, g.Spec.Host, snapshot.Key(g))}
+				Message: fmt.Sprintf("cluster %s does not serve the new route of %s yet, so its clients may not reach the new primary. See `tripodctl traffic %s`",
+					cluster, g.Spec.Host, snapshot.Key(g))}
 			if g.RouteIn(cluster).State != v1alpha1.RouteFailed {
 				return blocker, c.Now.Sub(routedAt.Time) >= routeProofTimeout
 			}

@@ -28,18 +28,19 @@ func (x sideRestore) advance() {
 	switch by := x.AbortedBy(); {
 	case by != "" && run.Changed():
 		x.Abort(snapshot.ReasonAborted, fmt.Sprintf(
-			"the restore was aborted by %s: the data restored so far is kept in the namespace with the label tripod.dev/restored=%s", by, run.Spec.Backup))
+			"the restore was aborted by %s. The data restored so far is kept in the namespace with the label tripod.dev/restored=%s", by, run.Spec.Backup))
 	case by != "":
 		x.Apply(runstate.AbortedBeforeStart(x.Case))
 	case run.Changed():
 		x.restore(b)
 	case why != "":
-		x.Abort(snapshot.ReasonNoTarget, fmt.Sprintf("the restore cannot use its target: %s: nothing was changed", why))
+		x.Abort(snapshot.ReasonNoTarget, fmt.Sprintf("the restore was cancelled, and nothing was changed, because %s", why))
 	case run.Status.Phase != v1alpha1.RunAwaitingApproval:
 		x.RecordRequest()
 		x.Enter(v1alpha1.RunAwaitingApproval)
 		x.Status().Timeline.AwaitingSince = x.Timestamp()
-		x.Wait(snapshot.ReasonApproval, fmt.Sprintf("backup %s from %s will be restored in cluster %s, alongside the application, which keeps running",
+		x.Wait(snapshot.ReasonApproval, fmt.Sprintf(
+			"the restore needs an approval. Backup %s from %s will then be restored in cluster %s, alongside the application, which keeps running",
 			b.Name, b.StartedAt.UTC().Format(time.RFC3339), run.Spec.To.Cluster))
 		x.Begin(snapshot.StepApprove, "", "")
 	default:
@@ -81,7 +82,8 @@ func (x sideRestore) restore(b backups.Stored) {
 	attempt := snapshot.FindStep(&run.Status, snapshot.StepRestore, "")
 	switch result, done := x.Result(snapshot.StepRestore, ""); {
 	case attempt == nil: // an older leader has started the run as an ordinary drill
-		x.Abort(snapshot.ReasonOvertaken, "nothing was restored: request the restore again after every hub member has been upgraded")
+		x.Abort(snapshot.ReasonOvertaken,
+			"nothing was restored, because a hub member with an older version started this run as a drill. Upgrade every hub member, and request the restore again")
 	case attempt.State == v1alpha1.StepFailed:
 		x.Retry(attempt, x.Config.Retry)
 	case !done && b.Backup != nil:
@@ -89,7 +91,8 @@ func (x sideRestore) restore(b backups.Stored) {
 			RunUID: run.UID, Cluster: run.Spec.To.Cluster, Namespace: x.Committed.App.Namespace,
 			Backup: b.Name, Classes: x.StorageClasses[run.Spec.To.Cluster].Changes(x.StorageClasses[b.Cluster]), Bound: x.Config.Directive})
 	case !done:
-		x.Wait(snapshot.ReasonNoTarget, fmt.Sprintf("cluster %s cannot reach backup %s now", run.Spec.To.Cluster, run.Spec.Backup))
+		x.Wait(snapshot.ReasonNoTarget, fmt.Sprintf("the restore is waiting, because cluster %s cannot reach the store that holds backup %s",
+			run.Spec.To.Cluster, run.Spec.Backup))
 	case result.Outcome == snapshot.Done:
 		x.Finish(snapshot.StepRestore, attempt.Cluster, "", result.Message)
 		x.Note(snapshot.NoteResult, attempt.Cluster, result.Message, 0)

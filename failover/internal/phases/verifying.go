@@ -33,14 +33,14 @@ func (x verifying) advance() {
 		result, done := x.Result(snapshot.StepVerify, rd.Name)
 		switch {
 		case done && result.Outcome == snapshot.Done:
-			fact := fmt.Sprintf("a probe write on dataset %s succeeded", snapshot.Key(d))
+			fact := fmt.Sprintf("the new primary of dataset %s accepted a test write", snapshot.Key(d))
 			if result.Proof != "" {
-				fact = fmt.Sprintf("a probe of dataset %s succeeded without a write: %s", snapshot.Key(d), result.Proof)
+				fact = fmt.Sprintf("the new primary of dataset %s passed its final status check: %s", snapshot.Key(d), result.Proof)
 			}
 			x.Finish(snapshot.StepVerify, rd.Target, rd.Name, result.Message)
 			x.Note(snapshot.NoteResult, rd.Target, fact, 0)
 		case done && result.Outcome == snapshot.Refused:
-			x.Pause(snapshot.ReasonUnverified, fmt.Sprintf("cluster %s refused to verify the new primary of dataset %s: %s%s",
+			x.Pause(snapshot.ReasonUnverified, fmt.Sprintf("cluster %s refused the final check that the new primary of dataset %s accepts writes: %s%s",
 				rd.Target, snapshot.Key(d), result.Message, x.ResumeHint()))
 			return
 		default:
@@ -86,6 +86,7 @@ func workloadsStarting(c *runstate.Case) (o *runstate.Blocker, over bool) {
 		(running.Status == metav1.ConditionTrue || running.Reason == "NothingSelected") {
 		return nil, true
 	}
-	message := fmt.Sprintf("the workloads are not available in cluster %s yet: see the condition Running of application %s", target, snapshot.Key(app))
+	message := fmt.Sprintf("the primary has moved, but the workloads are not available in cluster %s yet. "+
+		"For details, see the condition \"Running\" of application %s", target, snapshot.Key(app))
 	return &runstate.Blocker{Action: runstate.Wait, Reason: snapshot.ReasonStarting, Message: message}, c.Now.Sub(st.Timeline.RoutedAt.Time) >= StartTimeout
 }

@@ -45,15 +45,15 @@ func SortApplications(b snapshot.Runbook, g *snapshot.Graph, apps []*v1alpha1.Ap
 		if cycle := g.CycleOf[name]; cycle != 0 {
 			if a.Wave = int32(len(b.Waves)); !named[cycle] {
 				seq.Remarks = append(seq.Remarks,
-					fmt.Sprintf("these applications form a dependency cycle, so they are moved last: %s; remove one of the dependencies from spec.dependsOn", g.Cycle(name)))
+					fmt.Sprintf("these applications form a dependency cycle, so they are moved last: %s. Remove one of the dependencies from spec.dependsOn", g.Cycle(name)))
 			}
 			named[cycle] = true
 		}
 		for _, dep := range g.Nearest(name, member) {
 			if waves[dep] > a.Wave {
 				seq.Remarks = append(seq.Remarks,
-					fmt.Sprintf("application %s in wave %s depends on application %s, which is in the later wave %s, so both move in that wave: "+
-						"put the dependency in the same wave or an earlier one",
+					fmt.Sprintf("application %s will move later than planned. It is in wave (group) %s of the plan, but depends on application %s in the later wave %s. "+
+						"Put the dependency in the same wave or an earlier one",
 						name, b.Waves[a.Wave].Name, dep, b.Waves[waves[dep]].Name))
 				a.Wave = waves[dep]
 			}
@@ -73,7 +73,7 @@ func RunbookOf(s *snapshot.Snapshot, run *v1alpha1.RecoveryRun) (snapshot.Runboo
 	plan := PlanOf(s, run)
 	if plan == nil && run.Spec.Plan != "" {
 		return snapshot.Runbook{}, &snapshot.Refusal{Reason: snapshot.ReasonPlanMissing,
-			Message: fmt.Sprintf("plan %s does not exist: create it, or request the run without a plan", run.Spec.Plan)}
+			Message: fmt.Sprintf("plan %s does not exist. Create it, or request the run without a plan", run.Spec.Plan)}
 	}
 	return snapshot.ParsePlan(plan)
 }

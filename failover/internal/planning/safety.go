@@ -36,12 +36,15 @@ func ViolatedRule(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, center stri
 	most, bounded := rules.MaxLostFraction.Value()
 	switch {
 	case bounded && float64(lost) > most*float64(all):
-		return fmt.Sprintf("safety rule maxLostFraction %s of plan %s is violated: %d of %d clusters are lost", rules.MaxLostFraction, plan.Name, lost, all)
+		return fmt.Sprintf("too many clusters are down for an automatic failover: the safety rule maxLostFraction is %s in plan %s, but %d of %d clusters are lost",
+			rules.MaxLostFraction, plan.Name, lost, all)
 	case len(active) < int(rules.MinActiveCenters):
-		return fmt.Sprintf("safety rule minActiveCenters %d of plan %s is violated: only %d centers have a healthy cluster",
+		return fmt.Sprintf(
+			"an automatic failover requires healthy clusters in %d data centers (safety rule minActiveCenters of plan %s), but the hub sees them in only %d",
 			rules.MinActiveCenters, plan.Name, len(active))
 	case vantages < int(rules.MinVantageCenters):
-		return fmt.Sprintf("safety rule minVantageCenters %d of plan %s is violated: hub members in only %d other centers are reporting",
+		return fmt.Sprintf("an automatic failover requires hub members in %d other data centers to confirm the outage (safety rule minVantageCenters of plan "+
+			"%s), but members in only %d are reporting",
 			rules.MinVantageCenters, plan.Name, vantages)
 	}
 	return ""

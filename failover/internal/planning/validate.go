@@ -48,7 +48,7 @@ func UnknownApplications(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runb
 			case app == nil:
 				faults = append(faults, fmt.Sprintf("%s refers to application %s, which does not exist", where, snapshot.ApplicationKey(ref)))
 			case !runbook.Applications.Selects(app):
-				faults = append(faults, fmt.Sprintf("%s refers to application %s, which the plan does not select", where, snapshot.Key(app)))
+				faults = append(faults, fmt.Sprintf("%s refers to application %s, which the plan does not select in spec.applications", where, snapshot.Key(app)))
 			}
 		}
 	})
@@ -59,9 +59,9 @@ func UnknownApplications(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runb
 func UnknownName(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runbook snapshot.Runbook, h *v1alpha1.PlanHook) string {
 	switch _, known := s.Fleet.Cluster(h.Site().Cluster); {
 	case h.Wave != "" && !slices.ContainsFunc(runbook.Waves, func(w v1alpha1.RunWave) bool { return w.Name == h.Wave }):
-		return "the hook would never run: the plan has no wave " + h.Wave
+		return "the hook would never run, because the plan's spec.waves has no wave " + h.Wave
 	case h.Site().Cluster != "" && !known:
-		return "the fleet has no cluster " + h.Site().Cluster
+		return "the hook cannot run, because the hub has no cluster " + h.Site().Cluster
 	case h.Plan != nil:
 		return validateCalls(s, h.Plan.Name, []string{plan.Name}, map[string]bool{})
 	case h.Weights != nil:

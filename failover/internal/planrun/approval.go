@@ -44,10 +44,11 @@ func (x approvalRound) showLoss() {
 		if a.Loss.Extent != "" {
 			loss.Extent = a.Loss.Extent
 		}
-		losers = append(losers, fmt.Sprintf("%s %s and %d bytes", a.Key(), snapshot.DescribeLoss(a.Loss), a.Loss.Bytes))
+		losers = append(losers, fmt.Sprintf("%s (%s, %d bytes)", a.Key(), snapshot.DescribeLoss(a.Loss), a.Loss.Bytes))
 	}
 	if loss.Possible {
-		loss.Message = fmt.Sprintf("%d applications may lose writes, up to %s each and %d bytes in total: %s", len(losers),
+		loss.Message = fmt.Sprintf("%d applications may lose writes if the run continues. The longest period of lost writes is %s, and the total is %d bytes: %s",
+			len(losers),
 			snapshot.DescribeLoss(&loss), loss.Bytes, snapshot.JoinFirst(losers))
 	}
 	if st.Loss == nil || loss.Seconds > st.Loss.Seconds {
@@ -68,9 +69,9 @@ func (x approvalRound) question() string {
 	}
 	var texts []string
 	for _, reason := range detection.SortedKeys(reasons) {
-		texts = append(texts, fmt.Sprintf("%d because %s", reasons[reason], reason))
+		texts = append(texts, fmt.Sprintf("%d of them because %s", reasons[reason], reason))
 	}
-	text := "applications need an approval: " + snapshot.JoinFirst(texts)
+	text := "some applications need an approval before they move: " + snapshot.JoinFirst(texts)
 	if st.Loss != nil && st.Loss.Possible {
 		text += "; " + st.Loss.Message
 	}
@@ -163,7 +164,7 @@ func (x approvalRound) releaseApplications() {
 		today := *a
 		if x.assess(&today, true); today.Target != "" && today.NeedsApproval == "" {
 			*a = today
-			x.Note(snapshot.NoteDecision, a.Key(), "the application no longer needs an approval: its target is cluster "+a.Target, 0)
+			x.Note(snapshot.NoteDecision, a.Key(), "the application no longer needs an approval, and will move to cluster "+a.Target, 0)
 		}
 	}
 	if snapshot.FindStep(st, snapshot.StepApprove, "") != nil && !slices.ContainsFunc(st.Applications, func(a v1alpha1.RunApplication) bool {

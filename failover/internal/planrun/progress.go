@@ -58,7 +58,7 @@ func (x progressTracker) summary() string {
 		}
 		switch s.RunApplicationState {
 		case v1alpha1.ApplicationFailed, v1alpha1.ApplicationHeld, v1alpha1.ApplicationStuck:
-			not = append(not, fmt.Sprintf("application %s is %s: %s %s", a.Key(), s.RunApplicationState, s.reason, s.message))
+			not = append(not, fmt.Sprintf("application %s %s with the reason %s (%s)", a.Key(), describeObstacle(s.RunApplicationState), s.reason, s.message))
 		}
 	}
 	text := fmt.Sprintf("%d of %d applications were %s", int(p.Completed)-len(stay)-len(idle), p.Applications, done)
@@ -66,16 +66,16 @@ func (x progressTracker) summary() string {
 		return "these applications were skipped, because they had no primary left to move: " + snapshot.JoinFirst(idle)
 	}
 	if len(stay) > 0 {
-		text += "; the lost site is connected again, so these applications stay there: " + snapshot.JoinFirst(stay)
+		text += ". The lost site is connected again, so these applications stay there: " + snapshot.JoinFirst(stay)
 	}
 	if len(idle) > 0 {
-		text += "; these applications were skipped, because they had no primary left to move: " + snapshot.JoinFirst(idle)
+		text += ". These applications were skipped, because they had no primary left to move: " + snapshot.JoinFirst(idle)
 	}
 	if len(cycle) > 0 {
-		text += "; these applications moved last because of a dependency cycle: " + snapshot.JoinFirst(cycle)
+		text += ". These applications moved last because of a dependency cycle: " + snapshot.JoinFirst(cycle)
 	}
 	if len(not) > 0 {
-		text += "; " + snapshot.JoinFirst(not)
+		text += ", but " + snapshot.JoinFirst(not)
 	}
 	return text
 }
@@ -96,7 +96,7 @@ func (x progressTracker) record() {
 		if a.State != s.RunApplicationState {
 			text := a.Key()
 			if s.RunApplicationState != v1alpha1.ApplicationRunning && s.RunApplicationState != v1alpha1.ApplicationCompleted {
-				text += " (" + strings.TrimSpace(s.reason+" "+s.message) + ")"
+				text += " (" + strings.Trim(s.reason+": "+s.message, ": ") + ")"
 			}
 			kind := orWaiting(s.RunApplicationState)
 			moves[kind] = append(moves[kind], text)
@@ -117,7 +117,7 @@ func (x progressTracker) record() {
 		}
 	}
 	for _, kind := range detection.SortedKeys(moves) {
-		x.Note(snapshot.NoteDecision, x.Committed.Run.Name, fmt.Sprintf("%s: %s", kind, strings.Join(moves[kind], ", ")), 0)
+		x.Note(snapshot.NoteDecision, x.Committed.Run.Name, fmt.Sprintf("applications that are now in state %s: %s", kind, strings.Join(moves[kind], ", ")), 0)
 	}
 	p := x.progress()
 	p.At = at
@@ -136,4 +136,16 @@ func orWaiting(s v1alpha1.RunApplicationState) string {
 		return "Waiting"
 	}
 	return string(s)
+}
+
+// describeObstacle continues a sentence about an application that is failed, held or stuck.
+func describeObstacle(s v1alpha1.RunApplicationState) string {
+	switch s {
+	case v1alpha1.ApplicationFailed:
+		return "has failed"
+	case v1alpha1.ApplicationHeld:
+		return "is blocked"
+	default:
+		return "is stuck"
+	}
 }

@@ -62,7 +62,7 @@ func (x *Run) preflight() {
 	run := x.Committed.Run
 	runbook, no := planning.RunbookOf(x.Snapshot, run)
 	if no != nil {
-		x.Abort(no.Reason, no.Message+": nothing was changed")
+		x.Abort(no.Reason, no.Message+". The run has ended, and nothing was changed")
 		return
 	}
 	if o := x.PlanBlocker(); o != nil {
@@ -98,7 +98,8 @@ func (x *Run) preflight() {
 	x.RecordRequest()
 	st.Timeline.DetectedAt = x.Timestamp()
 	x.Note(snapshot.NoteDecision, run.Name,
-		fmt.Sprintf("%s of %d applications from %s, in %d waves: %s", run.Spec.Action, len(apps), detection.SiteName(run.Spec.From),
+		fmt.Sprintf("the run (%s) covers %d applications in %s, and handles them in %d successive groups (waves): %s",
+			run.Spec.Action, len(apps), detection.SiteName(run.Spec.From),
 			len(st.Waves), names(st.Applications, func(*v1alpha1.RunApplication) bool { return true })), 0)
 	x.round.enforceSafetyRules()
 	x.round.showLoss()
@@ -115,10 +116,11 @@ func (x *Run) preflight() {
 func (x *Run) whyNothingToDo() string {
 	spec := x.Committed.Run.Spec
 	if spec.Action == v1alpha1.ActionFailback {
-		return fmt.Sprintf("every application%s that has its primary in %s is already in its home cluster: nothing was changed",
+		return fmt.Sprintf("no failback is needed, and nothing was changed. Every application%s that has its primary in %s is already in its home cluster",
 			ofPlan(spec.Plan), detection.SiteName(spec.From))
 	}
-	return fmt.Sprintf("no application%s has a primary in %s: nothing was changed", ofPlan(spec.Plan), detection.SiteName(spec.From))
+	return fmt.Sprintf("no application%s has a primary in %s, so the run had nothing to do and nothing was changed",
+		ofPlan(spec.Plan), detection.SiteName(spec.From))
 }
 
 func ofPlan(plan string) string {
@@ -172,7 +174,8 @@ func (x *Run) assess(a *v1alpha1.RunApplication, again bool) {
 	}
 	if run.Spec.Requester == "" && automatic.IsManual(x.Snapshot, app, moving[0].Status.Primary, target.Cluster) {
 		a.State, a.Reason = v1alpha1.ApplicationFailed, snapshot.ReasonManual
-		a.Message = fmt.Sprintf("the application's failover policy is Manual: start the failover with tripodctl failover %s --to %s", a.Key(), target.Cluster)
+		a.Message = fmt.Sprintf("the application was not failed over, because its failover policy is Manual. To fail over: tripodctl failover %s --to %s",
+			a.Key(), target.Cluster)
 		return
 	}
 	a.Target, a.NeedsApproval = target.Cluster, target.NeedsApproval
@@ -217,9 +220,10 @@ func (x *Run) awaitApproval() {
 // committed.
 func (x *Run) Cover(covered map[types.NamespacedName]string) {
 	was, next := x.Committed.Run, x.Status()
-	why := fmt.Sprintf("run %s is moving the application", was.Name)
+	why := fmt.Sprintf("run %s is moving the application to another cluster", was.Name)
 	if next.Reason != "" { // the whole run waits
-		why = fmt.Sprintf("run %s, which is moving the application, is waiting (%s): tripodctl run %[1]s shows the reason", was.Name, next.Reason)
+		why = fmt.Sprintf("run %s should move the application to another cluster, but is waiting (reason %s). For details: tripodctl run %[1]s",
+			was.Name, next.Reason)
 	}
 	if len(was.Status.Applications) == 0 {
 		runbook, _ := planning.RunbookOf(x.Snapshot, was)

@@ -109,9 +109,10 @@ func (x progressTracker) waiting(a *v1alpha1.RunApplication, at map[string]int) 
 		case v1alpha1.ApplicationCompleted:
 		case v1alpha1.ApplicationStuck, v1alpha1.ApplicationHeld, v1alpha1.ApplicationFailed:
 			return state{RunApplicationState: v1alpha1.ApplicationHeld, reason: snapshot.ReasonDependency,
-				message: fmt.Sprintf("this application depends on %s, which is %s: %s", dep, d.RunApplicationState, d.reason)}
+				message: fmt.Sprintf("this application cannot move, because it depends on %s, which %s (reason %s)",
+					dep, describeObstacle(d.RunApplicationState), d.reason)}
 		default:
-			s.ready, s.reason, s.message = false, snapshot.ReasonWaitsForOther, fmt.Sprintf("this application waits for its dependency %s", dep)
+			s.ready, s.reason, s.message = false, snapshot.ReasonWaitsForOther, fmt.Sprintf("this application moves after application %s, which it depends on", dep)
 		}
 	}
 	if !s.ready {
@@ -121,7 +122,7 @@ func (x progressTracker) waiting(a *v1alpha1.RunApplication, at map[string]int) 
 		return state{RunApplicationState: v1alpha1.ApplicationStuck, reason: snapshot.ReasonApproval, message: a.NeedsApproval}
 	}
 	if r := x.otherRun(a); r != nil && !x.displaces(a, r) {
-		s = state{reason: snapshot.ReasonOtherRun, message: fmt.Sprintf("run %s is in progress", r.Name)}
+		s = state{reason: snapshot.ReasonOtherRun, message: fmt.Sprintf("this application has to wait, because run %s is in progress for it", r.Name)}
 		if x.stuck(r) {
 			s.RunApplicationState = v1alpha1.ApplicationStuck
 		}
@@ -164,9 +165,10 @@ func (x progressTracker) nothingLeft(a *v1alpha1.RunApplication) (reason, messag
 	switch datasets := x.DatasetsOf(app); {
 	case slices.ContainsFunc(datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Phase != v1alpha1.DatasetSteady }):
 	case len(planning.MovedBy(x.Snapshot, run, datasets)) == 0:
-		return snapshot.ReasonMoved, fmt.Sprintf("the application's primary is not in %s any more", detection.SiteName(run.Spec.From))
+		return snapshot.ReasonMoved, fmt.Sprintf("the application does not need to move, because its primary is not in %s any more",
+			detection.SiteName(run.Spec.From))
 	case x.IsAutomatic() && !x.awaits(app):
-		return snapshot.ReasonSourceBack, "the lost site is connected again"
+		return snapshot.ReasonSourceBack, "the application does not need to fail over, because the lost site is connected again"
 	}
 	return "", ""
 }

@@ -166,7 +166,8 @@ func (x *Run) stop(by string) {
 		}
 	}
 	if under > 0 {
-		x.Wait(snapshot.ReasonAborting, fmt.Sprintf("the run was aborted by %s: no new runs are started; waiting for %d runs in progress to finish", by, under))
+		x.Wait(snapshot.ReasonAborting, fmt.Sprintf(
+			"the run was aborted by %s, and starts no further applications. It ends when the %d runs that it has already started have finished", by, under))
 		return
 	}
 	for i := range x.states {
@@ -174,7 +175,7 @@ func (x *Run) stop(by string) {
 			s.RunApplicationState, s.reason, s.message, s.ready = v1alpha1.ApplicationFailed, snapshot.ReasonAborted, "the run was aborted by "+by, false
 		}
 	}
-	x.Abort(snapshot.ReasonAborted, fmt.Sprintf("the run was aborted by %s: %s", by, x.tracker.summary()))
+	x.Abort(snapshot.ReasonAborted, fmt.Sprintf("the run was aborted by %s. Result so far: %s", by, x.tracker.summary()))
 }
 
 // obsolete ends an automatic run, whatever it waits for, if its outage has ended or was handled otherwise.
@@ -189,7 +190,7 @@ func (x *Run) obsolete() *runstate.Blocker {
 		return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceBack, Message: x.tracker.summary()}
 	case unchanged:
 		return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonNothingToDo,
-			Message: "other runs have moved this run's applications: nothing was changed"}
+			Message: "this run is no longer needed, because other runs have moved its applications, so nothing was changed"}
 	}
 	return nil
 }
@@ -206,7 +207,7 @@ func (x *Run) conclude() {
 	}
 	if !done {
 		x.Pause(snapshot.ReasonSomeFailed,
-			fmt.Sprintf("%s. Retry the failed applications with: tripodctl run retry %s; or end the run with: tripodctl run abort %[2]s",
+			fmt.Sprintf("%s. To retry the failed applications: tripodctl run retry %s. To give up: tripodctl run abort %[2]s",
 				x.tracker.summary(), x.Committed.Run.Name))
 		return
 	}
@@ -215,7 +216,7 @@ func (x *Run) conclude() {
 		return
 	}
 	if p.Applications == 0 && !hooks.CalledPlanCompleted(x.Case) {
-		x.Abort(snapshot.ReasonNothingToDo, x.tracker.summary()+"; no application's run completed: see the run's steps for the reasons")
+		x.Abort(snapshot.ReasonNothingToDo, x.tracker.summary()+". None of those plans completed. The run's steps show why")
 		return
 	}
 	x.Complete()

@@ -61,7 +61,7 @@ func Blockers(moves []*runstate.Case) []*runstate.Blocker {
 
 func displacedBy(run *v1alpha1.RecoveryRun) *runstate.Blocker {
 	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonReplaced,
-		Message: fmt.Sprintf("run %s, requested by %s, replaces this run: nothing was changed", run.Name, run.Spec.Requester)}
+		Message: fmt.Sprintf("run %s, requested by %s, replaces this run. This run has ended, and nothing was changed", run.Name, run.Spec.Requester)}
 }
 
 func RefusedFor(run, first *v1alpha1.RecoveryRun) *runstate.Blocker {
@@ -108,8 +108,8 @@ func betterTarget(c *runstate.Case, moving []*v1alpha1.Dataset) *runstate.Blocke
 		return nil
 	}
 	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonNoTarget,
-		Message: fmt.Sprintf("cluster %s is a better target than cluster %s now: nothing was changed, and the hub will now consider a failover to the "+
-			"better target",
+		Message: fmt.Sprintf("this run has ended, and nothing was changed, because cluster %s is now a better failover target than cluster %s. "+
+			"The hub will consider a new failover to the better target",
 			answer.Cluster, chosen)}
 }
 
@@ -121,7 +121,8 @@ func yieldToOutage(c *runstate.Case, moving []*v1alpha1.Dataset) *runstate.Block
 	}
 	from := lost[0].Status.Primary
 	end := &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceLost,
-		Message: fmt.Sprintf("cluster %s was lost before anything was changed: the hub will evaluate an automatic failover", from)}
+		Message: fmt.Sprintf(
+			"this run was cancelled before it changed anything, because the primary's cluster %s was lost. The hub will now consider an automatic failover", from)}
 	if c.IsPlanned() {
 		return end
 	}
@@ -152,17 +153,18 @@ func nextOutage(c *runstate.Case) *runstate.Blocker {
 	for _, d := range automatic.LostDatasets(c.Snapshot, c.Detection, c.Committed.App) {
 		if at := d.Status.Primary; at == run.Status.Datasets[0].Target {
 			return &runstate.Blocker{Action: then, Reason: snapshot.ReasonTargetLost,
-				Message: fmt.Sprintf("cluster %s was lost after it took over: the remaining steps are skipped, and the hub will evaluate an automatic failover", at)}
+				Message: fmt.Sprintf(
+					"cluster %s was lost after it took over as the primary. This run skips its remaining steps, so that the hub can consider a new automatic failover", at)}
 		} else if outages.WaitsForHookOrUser(run) {
 			return &runstate.Blocker{Action: then, Reason: snapshot.ReasonGivesWay,
 				Message: fmt.Sprintf(
-					"cluster %s, which runs the primary of dataset %s, is lost: the remaining steps are skipped, and the hub will evaluate an automatic failover",
+					"cluster %s, which runs the primary of dataset %s, is lost. This run skips its remaining steps, so that the hub can consider an automatic failover",
 					at, d.Name)}
 		}
 	}
 	if next := outages.ReplacementOf(c.Snapshot, run); next != nil && next.Status.Phase == v1alpha1.RunPending && outages.WaitsForHookOrUser(run) {
 		return &runstate.Blocker{Action: then, Reason: snapshot.ReasonReplaced,
-			Message: fmt.Sprintf("run %s replaces this run, which had already moved the primary: the remaining steps are skipped", next.Name)}
+			Message: fmt.Sprintf("this run has moved the primary, but skips its remaining steps, because run %s replaces this run", next.Name)}
 	}
 	return nil
 }
@@ -177,7 +179,8 @@ func rollbackImpossible(c *runstate.Case) *runstate.Blocker {
 		return nil
 	}
 	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceLost,
-		Message: "the old primary's cluster was lost while the run was rolling back to it: see tripodctl run " +
+		Message: "the switchover could not be rolled back, because the old primary's cluster was lost during the rollback. " +
+			"Another run continues the recovery: tripodctl run " +
 			snapshot.FitName(run.Name+snapshot.ContinuationSuffix)}
 }
 
@@ -217,7 +220,8 @@ func againstPlanRun(c *runstate.Case, other *v1alpha1.RecoveryRun) *runstate.Blo
 	case snapshot.IsAutomaticFailover(other) && !second:
 		if slices.ContainsFunc(outages.CoveredClusters(c.Snapshot, other), func(lost string) bool { return outages.Leaves(c.Snapshot, run, lost) }) {
 			return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceLost,
-				Message: fmt.Sprintf("%s was lost before anything was changed: run %s handles the outage", detection.SiteName(other.Spec.From), other.Name)}
+				Message: fmt.Sprintf("this run was cancelled before it changed anything, because %s was lost. Run %s handles the outage",
+					detection.SiteName(other.Spec.From), other.Name)}
 		}
 	case second || outages.HasChanged(c.Snapshot, other):
 		return RefusedFor(run, other)
@@ -247,7 +251,7 @@ func DrillBlocker(c *runstate.Case, first *v1alpha1.RecoveryRun) *runstate.Block
 	}
 	return runstate.FirstBlocker(runstate.AbortedBeforeStart(c),
 		&runstate.Blocker{Action: runstate.Wait, Reason: snapshot.ReasonOtherRun, Message: fmt.Sprintf(
-			"this drill waits for drill %s to finish: see tripodctl run %[1]s", first.Name)})
+			"this drill waits for drill %s to finish. See tripodctl run %[1]s", first.Name)})
 }
 
 // WhyDrillYields names what takes precedence over a drill, or is empty.
@@ -257,13 +261,13 @@ func WhyDrillYields(c *runstate.Case) string {
 	}
 	for _, d := range c.Committed.Datasets {
 		if class := c.Detection.Classes[d.Status.Primary]; class == detection.Lost || class == detection.Silent {
-			return fmt.Sprintf("cluster %s, which runs the primary of dataset %s, is %s", d.Status.Primary, d.Name, class)
+			return fmt.Sprintf("cluster %s, which runs the primary of dataset %s, is %s", d.Status.Primary, d.Name, snapshot.DescribeClass(class))
 		}
 		if replicas.PrimaryFailed(c.Snapshot, c.Detection, d) {
 			return replicas.DescribeOutage(c.Snapshot, c.Detection, c.Committed.Datasets)
 		}
 		if d.Status.Phase != v1alpha1.DatasetSteady {
-			return fmt.Sprintf("dataset %s is in phase %s, and a drill requires the phase Steady", d.Name, d.Status.Phase)
+			return fmt.Sprintf("dataset %s is being initialized or is changing its primary (phase %s)", d.Name, d.Status.Phase)
 		}
 	}
 	return ""

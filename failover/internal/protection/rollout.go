@@ -33,7 +33,7 @@ func (p rollout) advance() {
 			st.Rollout = &v1alpha1.Rollout{Epoch: st.Epoch, Since: metav1.NewTime(p.Now.Truncate(time.Second))}
 		}
 		next := append(replicas.Without(outdated, st.Primary), st.Primary)[0]
-		p.rolling = fmt.Sprintf("the replica in cluster %s must restart to apply %s: %s",
+		p.rolling = fmt.Sprintf("the replica in cluster %s must restart to apply %s. %s",
 			next, replicas.PendingChange(p.Snapshot, p.committed, next), p.begin(next))
 	}
 }
@@ -42,36 +42,36 @@ func (p rollout) advance() {
 func (p rollout) begin(next string) string {
 	r := p.next.Status.Rollout
 	if name := replicas.NotInSync(p.Snapshot, p.committed); name != "" {
-		return fmt.Sprintf("the restart waits until every replica has caught up (%s); to restart a replica now, delete its pod", waitReporter(p).describe(name))
+		return fmt.Sprintf("The restart waits until every replica has caught up (%s). To restart a replica now, delete its pod", waitReporter(p).describe(name))
 	}
 	if why := replicas.CollationHalt(p.Snapshot, p.committed); why != "" {
 		return why
 	}
 	if p.Now.Sub(r.Since.Time).Abs() < replicas.RolloutSettleTime {
-		return "the restart begins when every cluster has received the new configuration"
+		return "The restart begins when every cluster has received the new configuration"
 	}
 	if next == p.committed.Status.Primary {
 		_, how := automatic.RolloutTarget(p.Snapshot, p.detection, p.app, next)
 		return how
 	}
 	if p.strict() && snapshot.InSyncSet(p.committed, next) && !p.replicasConfirm(next, true) {
-		return "the restart begins when the other standbys' agents have confirmed which standbys are synchronous; to restart the replica now, delete its pod"
+		return "The restart begins when the other clusters have confirmed which standbys are synchronous. To restart the replica now, delete its pod"
 	}
 	substitute := slices.ContainsFunc(p.committed.Spec.Members, func(m v1alpha1.DatasetMember) bool {
 		return m.Cluster != next && (p.mayStandIn(m) || p.awaited(m.Cluster))
 	})
 	if p.strict() && p.awaited(next) && !substitute {
 		if replicas.Recloning(p.committed, next) {
-			return "no third replica can temporarily replace this synchronous standby, so writes would block for the whole re-clone. " +
-				"To let writes continue with one replica meanwhile: " +
+			return "The re-clone waits, because it would block writes: no third replica can temporarily replace this synchronous standby. " +
+				"To allow writes without a standby: " +
 				snapshot.LowerProtection(p.committed)
 		}
-		return "no third replica can temporarily replace this synchronous standby. Either delete its pod, which blocks writes until it is back, " +
-			"or let writes continue with one replica meanwhile: " +
+		return "The restart waits, because no third replica can temporarily replace this synchronous standby. " +
+			"Either delete its pod, which blocks writes until it is back, or allow writes without a standby: " +
 			snapshot.LowerProtection(p.committed)
 	}
 	r.Restarting = next
-	return "this replica is next in the rolling restart"
+	return "This replica is next in the rolling restart"
 }
 
 // covered is true when a standby other than name is in the sync set and streams.
@@ -95,13 +95,13 @@ func (p rollout) restart(r *v1alpha1.Rollout) {
 		p.next.Status.Rollout.Restarting = ""
 	case !seen || !serves || change == "":
 	case p.needed(name, primary):
-		p.rolling = fmt.Sprintf("the synchronous standby in cluster %s restarts when the other standbys have caught up and commits no longer wait for it; "+
-			"to restart it now, delete its pod", name)
+		p.rolling = fmt.Sprintf("the synchronous standby in cluster %s needs a restart, which waits until the other standbys have caught up, "+
+			"so that writes do not block. To restart it now, delete its pod", name)
 	case replicas.Recloning(p.committed, name): // verification.reclone sends the command
 	default:
 		p.send(snapshot.Command{Cluster: name, Verb: snapshot.VerbRestart}, "restart", replicas.RestartInterval)
 		if result, ok := p.Results[p.commands[len(p.commands)-1].ID]; ok && result.Outcome != snapshot.Done {
-			p.rolling = fmt.Sprintf("the restart request to cluster %s is being retried: %s", name, result.Message)
+			p.rolling = fmt.Sprintf("the planned restart of the replica in cluster %s has not succeeded yet, and is being retried: %s", name, result.Message)
 		}
 	}
 }

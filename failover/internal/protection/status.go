@@ -34,7 +34,7 @@ func (p *reconciler) members() {
 		} else if ms.State != v1alpha1.StateUnknown && p.detection.Classes[m.Cluster] != detection.Healthy {
 			// The guard's last known coverage is kept, because fencing needs it.
 			ms.State, ms.Waits, ms.Message = v1alpha1.StateUnknown, "", fmt.Sprintf("the replica's state is unknown, because the cluster is %s",
-				snapshot.OrUnknown(p.detection.Classes[m.Cluster]))
+				snapshot.DescribeClass(p.detection.Classes[m.Cluster]))
 		}
 		f, _ := replicas.CurrentFault(p.Snapshot, p.committed, m.Cluster)
 		ms.Fault = f.Reason
@@ -109,7 +109,8 @@ func (p *reconciler) conditions() {
 	verification{p}.report()
 	if names := p.diverged(); len(names) > 0 {
 		p.condition("Diverged", true, "NeedsApproval",
-			fmt.Sprintf("the replica in cluster %s holds writes that the primary does not have; to set them aside and re-clone the replica: tripodctl approve %s",
+			fmt.Sprintf("the replica in cluster %s cannot replicate, because it holds writes that the primary does not have. "+
+				"To set its data aside and re-clone it from the primary: tripodctl approve %s",
 				names[0], DiscardSubject(p.committed, names[0])))
 	} else {
 		meta.RemoveStatusCondition(&p.next.Status.Conditions, "Diverged")
@@ -138,23 +139,24 @@ func (p *reconciler) available() (bool, string, string) {
 			phase = "Forming"
 		}
 		if st.Phase == v1alpha1.DatasetClosing {
-			return false, phase, fmt.Sprintf("a switchover has stopped writes in cluster %s: see tripodctl run %s", st.Primary, st.Run)
+			return false, phase, fmt.Sprintf("writes are paused while a switchover moves the primary out of cluster %s. See tripodctl run %s", st.Primary, st.Run)
 		}
 		if p.refusal != "" {
 			return false, "FormationRefused",
 				fmt.Sprintf(
-					"cluster %s cannot initialize the dataset's primary: %s; if that cluster once had a dataset of the same name, give this dataset another name",
+					"cluster %s cannot initialize the dataset's primary: %s. If that cluster once had a dataset of the same name, give this dataset another name",
 					st.Primary, p.refusal)
 		}
 		if ms := snapshot.MemberStatus(p.next, st.Primary); ms != nil && ms.Waits != "" {
 			return false, phase, "writes are blocked until the new primary is ready: " + waitReporter{p}.describe(st.Primary)
 		}
-		return false, phase, fmt.Sprintf("no primary is serving while the dataset is in phase %s; the next primary is in cluster %q", phase, st.Primary)
+		return false, phase, fmt.Sprintf("no primary is serving yet. The dataset is in phase %s, and its next primary will be in cluster %q", phase, st.Primary)
 	}
 	if class := p.detection.Classes[st.Primary]; class == "" {
-		return false, "PrimaryLost", fmt.Sprintf("the primary's cluster %s is not in the fleet: join it to the fleet again, or run tripodctl failover", st.Primary)
+		return false, "PrimaryLost", fmt.Sprintf("the primary's cluster %s is no longer registered and accepted in the hub. "+
+			"Join the cluster to the hub again, or move the primary with tripodctl failover", st.Primary)
 	} else if class == detection.Lost || class == detection.Silent {
-		return false, "Primary" + string(class), fmt.Sprintf("the primary's cluster %s is %s", st.Primary, class)
+		return false, "Primary" + string(class), fmt.Sprintf("the primary's cluster %s is %s", st.Primary, snapshot.DescribeClass(class))
 	}
 	if f, _ := replicas.CurrentFault(p.Snapshot, p.committed, st.Primary); st.Epoch == p.committed.Status.Epoch &&
 		replicas.PrimaryFailed(p.Snapshot, p.detection, p.committed) {
@@ -168,18 +170,18 @@ func (p *reconciler) available() (bool, string, string) {
 	}
 	if ms == nil || ms.State != v1alpha1.StateRunning || ms.Epoch != st.Epoch {
 		return false, "PrimaryNotRunning",
-			fmt.Sprintf("cluster %s has the primary role (epoch %d), but does not report a running primary: %s",
-				st.Primary, st.Epoch, waitReporter{p}.describe(st.Primary))
+			fmt.Sprintf("cluster %s should run the primary, but does not report a running primary (%s)",
+				st.Primary, waitReporter{p}.describe(st.Primary))
 	}
 	if o := p.Observed[snapshot.Copy{Dataset: snapshot.Key(p.committed), Cluster: st.Primary}]; len(o.ClientsAwait) > 0 {
 		return false, "ClientsAwaitStandby",
 			fmt.Sprintf("the primary in cluster %s has started, "+
-				"but refuses connections until the standby in cluster %s has received all data written before the restart: bring that cluster back%s",
+				"but refuses connections until the standby in cluster %s has received all data written before the restart. Bring that cluster back%s",
 				st.Primary, strings.Join(o.ClientsAwait, ", "), p.removalHint())
 	}
 	if absent := (waitReporter{p}).blockingStandbys(); len(absent) > 0 {
 		return false, reasonWritesAwaitStandby,
-			fmt.Sprintf("writes are waiting for the synchronous standby in cluster %s (%s): bring the standby back%s",
+			fmt.Sprintf("writes are waiting for the synchronous standby in cluster %s (%s). Bring the standby back%s",
 				strings.Join(absent, ", "), waitReporter{p}.describe(absent[0]), p.removalHint())
 	}
 	// Only a fresh report ends an outage. Otherwise the RTO would restart when the primary's cluster falls silent.
@@ -199,7 +201,7 @@ func (p *reconciler) removalHint() string {
 	if p.committed.Spec.Protection == v1alpha1.ZeroLoss {
 		return ", or set spec.protection to MaxAvailability to continue without it: " + snapshot.LowerProtection(p.committed)
 	}
-	return "; if the standby stays unavailable, the hub automatically lets writes continue without it"
+	return ". If the standby stays unavailable, the hub automatically lets writes continue without it"
 }
 
 func (p *reconciler) protected() (bool, string, string) {
@@ -234,12 +236,13 @@ func (p *reconciler) protected() (bool, string, string) {
 	}
 	if len(missing) > 0 {
 		return true, v1alpha1.ReasonStandIn,
-			fmt.Sprintf("the replica in cluster %s temporarily replaces the synchronous standby in cluster %s (%s), "+
-				"so commit latency includes the round trip to the replacement",
+			fmt.Sprintf("the replica in cluster %s temporarily replaces the synchronous standby in cluster %s (%s). "+
+				"Writes remain protected, but commits are slower if the replacement is farther away",
 				strings.Join(standIns, ", "), strings.Join(missing, ", "), waitReporter{p}.describe(missing[0]))
 	}
 	if q := p.next.Status.Quorum; q != nil && open == "" {
-		return true, "SyncSetComplete", "every acknowledged write is also in cluster " + strings.Join(q.Standbys, " or ")
+		return true, "SyncSetComplete",
+			"every acknowledged write is on the primary and on at least one synchronous standby, in cluster " + strings.Join(q.Standbys, " or ")
 	}
 	if open != "" {
 		return true, "SyncSetComplete", "the synchronous standbys are in sync, but some writes may bypass synchronous replication: " + open

@@ -74,10 +74,11 @@ func (p verification) report() {
 		switch r := status.Replica(m.Cluster); {
 		case m.Cluster == p.next.Status.Primary:
 		case r == nil:
-			unknown = cmp.Or(unknown, fmt.Sprintf("the replica in cluster %s has not been verified: run tripodctl verify", m.Cluster))
+			unknown = cmp.Or(unknown, fmt.Sprintf(
+				"the contents of the replica in cluster %s have not been compared with the primary yet. To compare them, run tripodctl verify", m.Cluster))
 		case r.Result == v1alpha1.VerificationDifferent:
 			p.condition(v1alpha1.ConditionReplicasEqual, false, "ReplicaDiffers",
-				fmt.Sprintf("the replica in cluster %s differs from the primary and is not a failover target: %s. %s", m.Cluster, r.Summary(), p.remedy(r)))
+				fmt.Sprintf("the replica in cluster %s is excluded from failover, because its data differs from the primary (%s). %s", m.Cluster, r.Summary(), p.remedy(r)))
 			return
 		case r.Result != v1alpha1.VerificationEqual:
 			unknown = cmp.Or(unknown, fmt.Sprintf("the replica in cluster %s was not compared completely with the primary: %s", m.Cluster, r.Summary()))
@@ -99,5 +100,5 @@ func (p verification) remedy(r *v1alpha1.ReplicaVerification) string {
 			return "The replica's re-clone has not finished: " + result.Message
 		}
 	}
-	return "The replica's re-clone is approved; the condition UpToDate shows the progress"
+	return "The replica will be re-cloned from the primary, as approved. The condition \"UpToDate\" shows the progress"
 }

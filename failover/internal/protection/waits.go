@@ -21,12 +21,12 @@ func (p waitReporter) describe(cluster string) string {
 	ms := snapshot.MemberStatus(p.next, cluster)
 	switch class := p.detection.Classes[cluster]; {
 	case class != detection.Healthy:
-		return fmt.Sprintf("cluster %s is %s", cluster, snapshot.OrUnknown(class))
+		return fmt.Sprintf("cluster %s is %s", cluster, snapshot.DescribeClass(class))
 	case ms == nil:
 		return fmt.Sprintf("cluster %s has not reported the state of its replica yet", cluster)
 	case ms.Fault != "" && ms.Waits == "":
 		f, _ := replicas.CurrentFault(p.Snapshot, p.committed, cluster)
-		return fmt.Sprintf("the replica in cluster %s has the fault %s", cluster, f.Describe())
+		return fmt.Sprintf("the replica in cluster %s reports a fault (%s)", cluster, f.Describe())
 	case ms.Waits != "":
 		return cluster + " " + ms.Waits
 	}

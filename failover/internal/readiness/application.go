@@ -40,7 +40,8 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 	if len(app.DatasetNames()) == 0 {
 		exposed = singleCenter(s, app, services)
 	}
-	protected, reason, message := combineConditions(s, app, v1alpha1.ConditionProtected, datasets, "every dataset is protected as its spec.protection requires")
+	protected, reason, message := combineConditions(s, app, v1alpha1.ConditionProtected, datasets,
+		"every dataset has the replication or backups that its spec.protection requires")
 	if exposed != "" {
 		protected, reason, message = false, "SingleCenter", exposed
 	}
@@ -176,12 +177,12 @@ func fenceCoverageCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset) v1alpha1.Pref
 	c := v1alpha1.PreflightCheck{Check: "FenceCoverage", Target: d.Status.Primary, Result: v1alpha1.PreflightPassed}
 	if s.TraitsOf(d).NeverGuarded {
 		c.Result, c.Message = v1alpha1.PreflightWarning,
-			"the application runs without a guard, so it cannot be fenced automatically: if its cluster is lost, "+
-				"two users must attest that the cluster is powered off before a failover can continue"
+			"a failover would need manual confirmation, because Tripod cannot stop this application's writes in an unreachable cluster. "+
+				"If the cluster is lost, two users must confirm that it is powered off (tripodctl attest)"
 	} else if !replicas.IsGuarded(s, d, d.Status.Primary) {
 		c.Result = v1alpha1.PreflightFailed
-		c.Message = fmt.Sprintf("not every process that can write to dataset %s in cluster %s runs under a guard: if that cluster is lost, "+
-			"the hub cannot prove that writes have stopped, and a failover waits for an operator", d.Name, d.Status.Primary)
+		c.Message = fmt.Sprintf("not every process that can write to dataset %s in cluster %s runs under tripod-guard, "+
+			"which stops writes when the cluster is cut off. If that cluster is lost, the failover will wait for an operator", d.Name, d.Status.Primary)
 	}
 	return c
 }
@@ -189,8 +190,8 @@ func fenceCoverageCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset) v1alpha1.Pref
 func reachableCheck(det detection.Detection, cluster string) v1alpha1.PreflightCheck {
 	c := v1alpha1.PreflightCheck{Check: "TargetReachable", Target: cluster, Result: v1alpha1.PreflightPassed}
 	if class := det.Classes[cluster]; class != detection.Healthy {
-		c.Result, c.Message = v1alpha1.PreflightFailed, fmt.Sprintf("cluster %s is %s, so it cannot be a failover target now: see tripodctl clusters",
-			cluster, snapshot.OrUnknown(class))
+		c.Result, c.Message = v1alpha1.PreflightFailed, fmt.Sprintf("cluster %s is %s, so it cannot be a failover target now. See tripodctl clusters",
+			cluster, snapshot.DescribeClass(class))
 	}
 	return c
 }
@@ -200,11 +201,13 @@ func syncMemberCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset, m v1alpha1.Datas
 	switch {
 	case snapshot.Synchronous(d, m.Cluster):
 	case s.TraitsOf(d).FromBackup:
-		c.Result, c.Message = v1alpha1.PreflightWarning, "this cluster would restore a backup: a recovery to it needs an approval that accepts the data loss"
+		c.Result, c.Message = v1alpha1.PreflightWarning,
+			"this cluster has no live replica, so a failover to it would restore a backup and lose newer writes. Such a failover needs an approval"
 	case m.Link == v1alpha1.LinkAsynchronous || d.Spec.Protection == v1alpha1.Asynchronous:
-		c.Result, c.Message = v1alpha1.PreflightWarning, "this is an asynchronous replica: a recovery to it needs an approval that accepts the data loss"
+		c.Result, c.Message = v1alpha1.PreflightWarning,
+			"this cluster has an asynchronous replica, so a failover to it could lose recent writes and needs an approval"
 	default:
-		c.Result, c.Message = v1alpha1.PreflightFailed, "this replica is not a synchronous standby yet: a recovery to it could lose acknowledged writes"
+		c.Result, c.Message = v1alpha1.PreflightFailed, "this replica is not a synchronous standby yet, so a failover to it could lose acknowledged writes"
 	}
 	return c
 }
@@ -218,7 +221,7 @@ func lagCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) v1alpha
 	case replicas.WhyIncomplete(s, d, cluster) != "":
 		c.Result, c.Message = v1alpha1.PreflightFailed, replicas.WhyIncomplete(s, d, cluster)
 	case ms.State != v1alpha1.StateStreaming:
-		c.Result, c.Message = v1alpha1.PreflightFailed, fmt.Sprintf("the replica is %s, not Streaming", ms.State)
+		c.Result, c.Message = v1alpha1.PreflightFailed, fmt.Sprintf("the replica is not streaming from the primary (its state is %s)", ms.State)
 	}
 	return c
 }
@@ -233,9 +236,10 @@ func readyCondition(checks []v1alpha1.PreflightCheck, run *v1alpha1.RecoveryRun,
 		if phase == "" {
 			phase = "Pending"
 		}
-		return false, "RunInProgress", fmt.Sprintf("run %s is %s. See tripodctl run %[1]s", run.Name, strings.TrimSpace(phase+" "+run.Status.Message))
+		return false, "RunInProgress", fmt.Sprintf("run %s is in progress (%s). See tripodctl run %[1]s",
+			run.Name, strings.TrimSuffix("phase "+phase+": "+run.Status.Message, ": "))
 	case datasets == 0:
-		return true, "Stateless", "the application has no dataset, so nothing has to be fenced or promoted"
+		return true, "Stateless", "the application is stateless (it has no dataset), so it needs no database failover"
 	}
 	passed, failed := map[string]bool{}, map[string]bool{}
 	var why []string
@@ -245,7 +249,7 @@ func readyCondition(checks []v1alpha1.PreflightCheck, run *v1alpha1.RecoveryRun,
 			continue
 		}
 		failed[c.Target] = true
-		why = append(why, fmt.Sprintf("%s %s: %s", c.Target, c.Check, c.Message))
+		why = append(why, fmt.Sprintf("cluster %s fails the preflight check %s: %s", c.Target, c.Check, c.Message))
 		if c.Check == "FenceCoverage" {
 			return false, "FenceCoverage", c.Message
 		}
@@ -253,7 +257,7 @@ func readyCondition(checks []v1alpha1.PreflightCheck, run *v1alpha1.RecoveryRun,
 	for _, c := range checks {
 		// These two checks also cover clusters that are not targets.
 		if c.Check != "FenceCoverage" && c.Check != "Routes" && passed[c.Target] && !failed[c.Target] {
-			return true, "TargetReady", fmt.Sprintf("cluster %s could take over now", c.Target)
+			return true, "TargetReady", fmt.Sprintf("cluster %s could take over now if the primary failed", c.Target)
 		}
 	}
 	if len(why) == 0 {
@@ -299,7 +303,8 @@ func heldCheck(s *snapshot.Snapshot, app *v1alpha1.Application, d *v1alpha1.Data
 	} else if ms := snapshot.MemberStatus(d, cluster); ms != nil && ms.HeldSince != nil {
 		// The message omits the remaining time, which would change the status every second.
 		c.Result = v1alpha1.PreflightWarning
-		c.Message = fmt.Sprintf("cluster %s is held (excluded from automatic failover) after a recent outage or change of primary, until it has been stable for %v",
+		c.Message = fmt.Sprintf(
+			"cluster %s is excluded from automatic failover until it has been stable for %v, because it recently had an outage or a change of primary",
 			cluster, replicas.HoldTime(app))
 	}
 	return c

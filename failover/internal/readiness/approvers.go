@@ -23,21 +23,21 @@ func approversCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan) v1alpha1.
 	who := s.Approvers
 	switch {
 	case len(policy.Groups) > 0 && len(machines) == len(policy.Groups):
-		targetchecks.Fail(&c, fmt.Sprintf("the plan's approver groups (%s) contain no user who could approve: "+
-			"list groups of people in spec.approvals.groups", strings.Join(machines, ", ")))
+		targetchecks.Fail(&c, fmt.Sprintf("no person could approve a run of this plan, because its approver groups (%s) contain no human users. "+
+			"List groups of people in spec.approvals.groups", strings.Join(machines, ", ")))
 	case who == nil:
 	case len(who.People) == 0 && len(who.Groups) == 0:
 		targetchecks.Fail(&c, "no user has permission to approve runs: bind the ClusterRole tripod:approver to a group or to users")
 	case len(who.Groups) == 0 && len(who.People) < need:
 		targetchecks.Fail(&c, fmt.Sprintf(
-			"%d users must approve a run, but the number with permission is %d (%s): bind the ClusterRole tripod:approver to more users",
+			"a run could never be approved, because %d users must approve it and the permission is granted to only %d (%s). "+
+				"To fix that, bind the ClusterRole tripod:approver to more users",
 			need, len(who.People), snapshot.JoinFirst(who.People)))
 	case len(who.Groups) == 0 && len(who.People) == need:
 		c.Result = v1alpha1.PreflightWarning
 		c.Message = fmt.Sprintf(
-			"a run needs %d approvals, and only that many users may approve. Nobody may approve their own request, "+
-				"so a run that one of them requests can never be approved: "+
-				"grant the permission to one more user", need)
+			"if an approver requests a run, it can never be approved. "+
+				"A run needs %d approvals, only that many users may approve, and nobody may approve their own request. Grant the permission to one more user", need)
 	}
 	return c
 }

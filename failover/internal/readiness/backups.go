@@ -21,10 +21,10 @@ func backupChecks(s *snapshot.Snapshot, app *v1alpha1.Application) (all []v1alph
 	for _, p := range s.Index().Policies[snapshot.Key(app)] {
 		age, stores := targetchecks.NewCheck("BackupAge", "policy "+p.Name), targetchecks.NewCheck("BackupStores", "policy "+p.Name)
 		if last := p.Status.LastGood; last == nil {
-			targetchecks.Fail(&age, fmt.Sprintf("no backup outside the application's data center has passed its test restore: see tripodctl backups %s",
+			targetchecks.Fail(&age, fmt.Sprintf("no backup outside the application's data center has passed its test restore. See tripodctl backups %s",
 				snapshot.Key(app)))
 		} else if age.Message = "the newest good backup is from " + last.UTC().Format(time.RFC3339); backups.Age(s, *last) > p.Spec.MaxAge() {
-			targetchecks.Fail(&age, fmt.Sprintf("%s, more than %v ago: see tripodctl backups %s", age.Message, p.Spec.MaxAge(), snapshot.Key(app)))
+			targetchecks.Fail(&age, fmt.Sprintf("%s, which is older than the allowed %v. See tripodctl backups %s", age.Message, p.Spec.MaxAge(), snapshot.Key(app)))
 		}
 		if c := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionStored); c != nil && c.Status != metav1.ConditionTrue {
 			stores.Result, stores.Message = v1alpha1.PreflightWarning, c.Message
@@ -45,10 +45,10 @@ func restoreReadiness(checks []v1alpha1.PreflightCheck, d *v1alpha1.Dataset) (re
 		switch {
 		case m.Cluster == d.Status.Primary:
 		case i < 0:
-			return snapshot.ReasonApproval, fmt.Sprintf("cluster %s could restore a verified backup if the primary's cluster were lost. "+
-				"That would need an approval, because newer writes would be lost", m.Cluster)
+			return snapshot.ReasonApproval, fmt.Sprintf("if the primary's cluster is lost, cluster %s could restore a verified backup. "+
+				"The restore would need an approval, because newer writes would be lost", m.Cluster)
 		default:
-			faults = append(faults, fmt.Sprintf("%s %s: %s", m.Cluster, checks[i].Check, checks[i].Message))
+			faults = append(faults, fmt.Sprintf("cluster %s fails the preflight check %s: %s", m.Cluster, checks[i].Check, checks[i].Message))
 		}
 	}
 	return "NoTargetReady", cmp.Or(strings.Join(faults, "; "), "the dataset lists no other cluster in spec.members, so no cluster can restore it")

@@ -49,11 +49,12 @@ func assessDrillSchedule(s *snapshot.Snapshot, app *v1alpha1.Application) {
 	}
 	app.Status.Drills = status
 	if due := status.DueSince; due != nil && s.Now.Sub(due.Time) > time.Duration(spec.GraceSeconds)*time.Second {
-		setCondition(s, app, kind, false, "DrillOverdue", fmt.Sprintf("no drill has succeeded since the one that was due at %s: run tripodctl drill %s",
+		setCondition(s, app, kind, false, "DrillOverdue", fmt.Sprintf(
+			"a scheduled failover drill is overdue. It was due at %s, and no drill has succeeded since. To start a drill: tripodctl drill %s",
 			due.UTC().Format(time.RFC3339), snapshot.Key(app)))
 		return
 	}
-	setCondition(s, app, kind, true, "OnSchedule", "the next drill is due at "+status.NextTime.UTC().Format(time.RFC3339))
+	setCondition(s, app, kind, true, "OnSchedule", "the next failover drill is due at "+status.NextTime.UTC().Format(time.RFC3339))
 }
 
 func drilledSince(s *snapshot.Snapshot, app *v1alpha1.Application, since metav1.Time) bool {

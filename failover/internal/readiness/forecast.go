@@ -57,7 +57,7 @@ func (o forecast) policy() *snapshot.Refusal {
 	t, why := targets.ChooseBetween(o.Snapshot, o.detection, o.app, o.datasets, v1alpha1.Place{Center: o.center}, v1alpha1.Place{})
 	if why != "" {
 		return &snapshot.Refusal{Reason: snapshot.ReasonApproval,
-			Message: fmt.Sprintf("no replica outside center %s could take over: see tripodctl preflight %s", o.center, snapshot.Key(o.app))}
+			Message: fmt.Sprintf("if data center %s were lost, no replica elsewhere could take over. See tripodctl preflight %s", o.center, snapshot.Key(o.app))}
 	}
 	if t.NeedsApproval == "" {
 		return nil
@@ -66,20 +66,20 @@ func (o forecast) policy() *snapshot.Refusal {
 	if t.SameRegion {
 		field = "withinRegion"
 	}
-	change := fmt.Sprintf(`To change that: kubectl -n %s patch tapp %s --type merge -p '{"spec":{"failover":{%q:"Automatic"}}}'`,
+	change := fmt.Sprintf(`To make the failover automatic: kubectl -n %s patch tapp %s --type merge -p '{"spec":{"failover":{%q:"Automatic"}}}'`,
 		o.app.Namespace, o.app.Name, field)
-	asks := fmt.Sprintf("after the loss of cluster %s, the failover would wait for an approval: ", from)
+	asks := fmt.Sprintf("if cluster %s were lost, the failover would wait for an approval, because ", from)
 	switch {
 	case !t.Sync:
 		return &snapshot.Refusal{Reason: snapshot.ReasonApproval,
 			Message: fmt.Sprintf("%s%s. See tripodctl preflight %s", asks, t.NeedsApproval, snapshot.Key(o.app))}
 	case automatic.IsManual(o.Snapshot, o.app, from, t.Cluster):
 		return &snapshot.Refusal{Reason: snapshot.ReasonManual,
-			Message: fmt.Sprintf("the failover policy is Manual: after the loss of cluster %s, an operator would have to run tripodctl failover %s --to %s. %s",
+			Message: fmt.Sprintf("if cluster %s were lost, an operator would have to run tripodctl failover %s --to %s, because the failover policy is Manual. %s",
 				from, snapshot.Key(o.app), t.Cluster, change)}
 	case t.NeedsApproval == t.Held:
 		return &snapshot.Refusal{Reason: snapshot.ReasonApproval,
-			Message: fmt.Sprintf("%scluster %s is held (temporarily excluded from automatic failover). See tripodctl preflight %s",
+			Message: fmt.Sprintf("%scluster %s is temporarily excluded from automatic failover. See tripodctl preflight %s",
 				asks, t.Cluster, snapshot.Key(o.app))}
 	}
 	return &snapshot.Refusal{Reason: snapshot.ReasonApproval, Message: asks + t.NeedsApproval + ". " + change}
@@ -93,7 +93,7 @@ func (o forecast) plan() *snapshot.Refusal {
 	}
 	stop := func(why string) *snapshot.Refusal {
 		return &snapshot.Refusal{Reason: snapshot.ReasonPlanWouldStop,
-			Message: fmt.Sprintf("after the loss of center %s, the failover would wait for an operator: %s. To change that: kubectl edit recoveryplan %s",
+			Message: fmt.Sprintf("if data center %s were lost, the failover would wait for an operator, because %s. To change the plan: kubectl edit recoveryplan %s",
 				o.center, why, plan.Name)}
 	}
 	for i := range plan.Spec.Hooks {
@@ -103,13 +103,13 @@ func (o forecast) plan() *snapshot.Refusal {
 		}
 		why := o.HookFaults[snapshot.HookRef{Plan: plan.Name, Generation: plan.Generation, Hook: h.Name}]
 		if site := h.Site(); site.In == v1alpha1.HookActive || site.In == v1alpha1.HookNamed && o.CenterOf(site.Cluster) == o.center {
-			why = fmt.Sprintf("the hook's %s runs in the center that would be lost", site.Object)
+			why = fmt.Sprintf("the hook's %s runs in that same data center", site.Object)
 		}
 		if h.Ask != nil {
 			why = "the hook requires an approval"
 		}
 		if why != "" && (h.OfWholePlan() || planning.HookApplies(h, o.app)) {
-			return stop(fmt.Sprintf("hook %s of plan %s would fail: %s", h.Name, plan.Name, why))
+			return stop(fmt.Sprintf("hook %s of plan %s would stop the run (%s)", h.Name, plan.Name, why))
 		}
 	}
 	if planning.ReportingCenters(o.Snapshot, o.center) < o.Config.VantageCenters {
@@ -132,21 +132,21 @@ func (o forecast) classThen(c detection.Cluster) detection.Class {
 func (o forecast) confirmation() *snapshot.Refusal {
 	if n := planning.ReportingCenters(o.Snapshot, o.center); n < o.Config.VantageCenters && o.Fleet.Watching > o.Config.VantageAge {
 		return &snapshot.Refusal{Reason: snapshot.ReasonTooFewVantages, Message: fmt.Sprintf(
-			"hub members in %d other centers must confirm the loss of center %s, but members in only %d are reporting: restore or add hub members; "+
-				"see tripodctl hub status",
-			o.Config.VantageCenters, o.center, n)}
+			"automatic failover is not possible now. If data center %s were lost, hub members in %d other data centers would have to confirm the outage, "+
+				"but members in only %d are reporting. Restore or add hub members (see tripodctl hub status)",
+			o.center, o.Config.VantageCenters, n)}
 	}
 	breaker := func(why string) *snapshot.Refusal {
 		return &snapshot.Refusal{Reason: snapshot.ReasonBreaker,
-			Message: fmt.Sprintf("%s: if center %s were lost now, an operator would have to run tripodctl failover %s. See tripodctl clusters",
+			Message: fmt.Sprintf("%s. If data center %s were lost now, an operator would have to run tripodctl failover %s. See tripodctl clusters",
 				why, o.center, snapshot.Key(o.app))}
 	}
 	if o.detection.Breaker != "" {
-		return breaker("the circuit breaker is open, so automatic failover is suspended")
+		return breaker("automatic failover is suspended, because clusters in several data centers were lost at about the same time")
 	}
 	for _, l := range o.detection.Losses {
 		if l.Center != o.center && (o.Uptime-l.At < o.Config.BreakerWindow || o.detection.Classes[l.Cluster] == detection.Silent) {
-			return breaker(fmt.Sprintf("cluster %s was lost recently, and automatic failover is suspended if a second center is lost within %v",
+			return breaker(fmt.Sprintf("cluster %s was lost recently, and automatic failover is suspended if a second data center is lost within %v",
 				l.Cluster, o.Config.BreakerWindow))
 		}
 	}
@@ -165,7 +165,8 @@ func (o forecast) dependencies() *snapshot.Refusal {
 	for _, dep := range o.Graph().Nearest(snapshot.Key(o.app), first) {
 		if meta.IsStatusConditionFalse(o.FindApplication(dep).Status.Conditions, v1alpha1.ConditionReady) {
 			return &snapshot.Refusal{Reason: snapshot.ReasonDependencyNotReady,
-				Message: fmt.Sprintf("after the loss of center %s, the application would wait for its dependency %s, which is not Ready: see tripodctl preflight %[2]s",
+				Message: fmt.Sprintf("if data center %s were lost, this application's failover would wait for its dependency %s, which is not ready to fail over. "+
+					"See tripodctl preflight %[2]s",
 					o.center, dep)}
 		}
 	}

@@ -121,7 +121,8 @@ func (h *healthCheck) checkService(g *v1alpha1.GlobalService) {
 	case ready != nil && len(g.Status.Answers) == 0:
 		add(v1alpha1.HealthUnavailable, "NoEndpoint", ready.Message)
 	case len(endpoints) > 0 && !slices.ContainsFunc(endpoints, usable):
-		add(v1alpha1.HealthUnavailable, "NoEndpoint", fmt.Sprintf("every endpoint in the active clusters (%s) is lost or refuses connections",
+		add(v1alpha1.HealthUnavailable, "NoEndpoint", fmt.Sprintf(
+			"clients cannot connect, because every endpoint in the active clusters (%s) is down or refuses connections",
 			strings.Join(g.Status.Active, ", ")))
 	case ready != nil:
 		add(v1alpha1.HealthDegraded, "RouteNotApplied", ready.Message)
@@ -187,7 +188,8 @@ func (h *healthCheck) checkProtection(datasets []*v1alpha1.Dataset, recovery v1a
 
 // checkMove reports the move that is under way. The short write pause of a planned move is no outage.
 func (h *healthCheck) checkMove(run *v1alpha1.RecoveryRun) {
-	message := fmt.Sprintf("run %s is %s. See tripodctl run %[1]s", run.Name, cmp.Or(run.Status.Phase, "Pending"))
+	message := fmt.Sprintf("run %s is moving the application to another cluster, and is in phase %s. See tripodctl run %[1]s",
+		run.Name, cmp.Or(run.Status.Phase, "Pending"))
 	if run.WaitsForPerson() || run.Status.Phase == v1alpha1.RunPaused {
 		h.add(v1alpha1.HealthDegraded, "RunWaits", "RecoveryRun", run.Name, message)
 		return
@@ -213,7 +215,8 @@ func (h *healthCheck) conclude(datasets []*v1alpha1.Dataset, run *v1alpha1.Recov
 	h.addCondition(v1alpha1.ConditionObjectivesMet, v1alpha1.HealthNoncompliant, "")
 	h.addCondition(v1alpha1.ConditionDrillOnSchedule, v1alpha1.HealthNoncompliant, "")
 	if spec := h.app.Spec; len(h.app.DatasetNames())+len(spec.Placements)+len(spec.Services) == 0 {
-		h.add(v1alpha1.HealthUnknown, "Empty", "Application", h.app.Name, "the application lists no placement, dataset or service")
+		h.add(v1alpha1.HealthUnknown, "Empty", "Application", h.app.Name,
+			"the application's health is unknown, because its spec lists no placement, dataset or service to check")
 	}
 	slices.SortStableFunc(h.problems, func(a, b v1alpha1.HealthProblem) int { return cmp.Compare(a.State.Rank(), b.State.Rank()) })
 	health := &v1alpha1.ApplicationHealth{State: v1alpha1.HealthHealthy, Since: metav1.NewTime(h.Now), Recovery: recovery}
@@ -262,7 +265,8 @@ func singleCenter(s *snapshot.Snapshot, app *v1alpha1.Application, services []*v
 			clusters = append(clusters, p.Spec.Clusters.Names...)
 		}
 		if inOneCenter(clusters) && (p.Spec.WhenLost != v1alpha1.WhenLostMove || len(p.Spec.Clusters.Names) > 0) {
-			return fmt.Sprintf("placement %s runs only in cluster %s: place it in a second center", p.Name, clusters[0])
+			return fmt.Sprintf("the application would not survive a data center outage, because placement %s runs only in cluster %s. "+
+				"Add a cluster in a second data center to the Placement", p.Name, clusters[0])
 		}
 	}
 	for _, g := range services {
@@ -271,7 +275,8 @@ func singleCenter(s *snapshot.Snapshot, app *v1alpha1.Application, services []*v
 			clusters = append(clusters, e.Cluster)
 		}
 		if inOneCenter(clusters) {
-			return fmt.Sprintf("GlobalService %s has endpoints only in cluster %s: add one in a second center", g.Name, clusters[0])
+			return fmt.Sprintf("the application would not survive a data center outage, because GlobalService %s has endpoints only in cluster %s. "+
+				"Add an endpoint in a second data center", g.Name, clusters[0])
 		}
 	}
 	return ""

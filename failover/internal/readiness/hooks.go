@@ -31,17 +31,19 @@ func hookCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runbook snapsh
 		targetchecks.Fail(&c, fault)
 	case gates && site.In == v1alpha1.HookActive:
 		targetchecks.Fail(&c,
-			fmt.Sprintf("the hook's %s runs in the primary's cluster, which is already lost when the plan runs automatically: set onFailure: Continue, "+
-				"or run it in another cluster", site.Object))
+			fmt.Sprintf("the hook would block an automatic failover, because its %s runs in the primary's cluster, which would be down. "+
+				"Set \"onFailure: Continue\" on the hook, or run it in another cluster", site.Object))
 	case (site.In == v1alpha1.HookTarget || h.Weights != nil && h.Weights.Target != nil) &&
 		slices.Contains([]v1alpha1.HookPoint{"BeforeRun", "BeforeClose", "BeforeFence"}, h.At):
-		warn("at stage %s the run may not have chosen the target cluster that the hook needs: run the hook later, or request the run with --to",
+		warn("the hook may fail, because it needs the run's target cluster, which may not be chosen yet at stage %s. "+
+			"Move the hook to a later stage, or request the run with --to",
 			h.At)
 	case h.Wait != nil && strings.Contains(h.Wait.Condition, string(v1alpha1.DatasetSteady)) && (h.At == "AfterPromote" || h.At == "BeforeRoute"):
-		warn("the hook waits for the dataset phase Steady at stage %s, but a switchover reaches that phase only later: move the hook to stage AfterRoute",
+		warn("the hook would time out in a switchover. It waits at stage %s for the dataset phase \"Steady\", which is reached only after that stage. "+
+			"Move the hook to stage AfterRoute",
 			h.At)
 	case gates:
-		warn("if the hook fails at stage %s, a failover waits for an operator: set onFailure: Continue unless that is intended", h.At)
+		warn("if the hook fails at stage %s, a failover waits for an operator. To let the failover continue instead, set \"onFailure: Continue\" on the hook", h.At)
 	}
 	return c
 }
@@ -64,14 +66,18 @@ func validateHook(h *v1alpha1.PlanHook) string {
 	whole, site := h.OfWholePlan(), h.Site()
 	switch {
 	case h.Wave != "" && !wave:
-		return fmt.Sprintf("the hook specifies wave %s but runs at stage %s: a hook for a wave must run at BeforeWave or AfterWave", h.Wave, h.At)
+		return fmt.Sprintf("the hook is limited to wave %s (a group of the plan's applications), but its stage %s is not tied to a wave. "+
+			"Run the hook at BeforeWave or AfterWave, or remove its \"wave\" field", h.Wave, h.At)
 	case whole && site.In != "" && site.In != v1alpha1.HookNamed:
-		return fmt.Sprintf("a hook at stage %s belongs to no single application, so it has no %s cluster: set \"in: Named\" and specify a cluster", h.At, site.In)
+		return fmt.Sprintf("the hook must name its cluster. At stage %s it runs once for many applications, so \"in: %s\" does not identify one cluster. "+
+			"Set \"in: Named\" and specify a cluster", h.At, site.In)
 	case whole && site.Field != "" && site.Namespace == "":
-		return fmt.Sprintf("a hook at stage %s belongs to no single application, so its %s has no default namespace: set %s.namespace",
+		return fmt.Sprintf(
+			"the hook must name a namespace. At stage %s it runs once for many applications, so its %s has no default namespace. To fix that, set %s.namespace",
 			h.At, site.Object, site.Field)
 	case whole && h.Weights != nil && (h.Weights.Active != nil || h.Weights.Target != nil):
-		return fmt.Sprintf("a hook at stage %s belongs to no single application, so it cannot use weights.active or weights.target: set weights.clusters", h.At)
+		return fmt.Sprintf("the hook must set its traffic weights by cluster name, in weights.clusters. "+
+			"At stage %s it runs once for many applications, so there is no single source cluster (weights.active) or destination cluster (weights.target)", h.At)
 	}
 	return ""
 }

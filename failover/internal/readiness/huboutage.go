@@ -26,7 +26,7 @@ type outageRisk struct {
 // assessHubOutage adds a check for each guarded primary, and sets the condition SurvivesHubOutage.
 func assessHubOutage(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset) {
 	worst := outageRisk{metav1.ConditionTrue, "PledgersReachable",
-		"every primary would keep running during a hub outage, because its agent can reach the agents of its standbys"}
+		"if the hub went down, every primary would keep running, because its cluster's agent can reach the agents in its standbys' clusters"}
 	guarded := false
 	for _, d := range datasets {
 		if !s.Config.Pledges || !replicas.IsGuarded(s, d, d.Status.Primary) {
@@ -55,11 +55,12 @@ func assessHubOutage(s *snapshot.Snapshot, det detection.Detection, app *v1alpha
 // or errors, so that a change of those does not rewrite the status of every application.
 func hubOutageRisk(f detection.Fleet, det detection.Detection, d *v1alpha1.Dataset) *outageRisk {
 	stops := func(reason, why string) *outageRisk {
-		return &outageRisk{metav1.ConditionFalse, reason, fmt.Sprintf("dataset %s would stop during a hub outage: %s", d.Name, why)}
+		return &outageRisk{metav1.ConditionFalse, reason, fmt.Sprintf(
+			"the primary of dataset %s would stop during a hub outage. Without the hub, it runs only while in contact with its standbys' clusters, but %s", d.Name, why)}
 	}
 	primary, pledgers := d.Status.Primary, replicas.Pledgers(f, d)
 	if len(pledgers) == 0 {
-		return stops("NoPledger", "the dataset has no replica in another cluster. Add one to its spec.members")
+		return stops("NoPledger", "the dataset has no replica in another cluster. Add a replica to spec.members")
 	}
 	var unverified *outageRisk
 	for _, name := range pledgers {
@@ -67,22 +68,23 @@ func hubOutageRisk(f detection.Fleet, det detection.Detection, d *v1alpha1.Datas
 		switch reached, probed := f.AgentProbes[detection.AgentPair{From: primary, To: name}]; {
 		case det.Classes[name] == detection.Lost || det.Classes[name] == "":
 			return stops("PledgerDisconnected", fmt.Sprintf(
-				"the primary can run without the hub only while it reaches the agent of cluster %s, which is disconnected. See tripodctl clusters", name))
+				"cluster %s is disconnected. See tripodctl clusters", name))
 		case !cluster.HasAgentAddress:
-			return stops("NoAgentAddress", fmt.Sprintf("the agent of cluster %s has no address at which other agents can reach it. Upgrade that agent, "+
-				"or set one: tripodctl agent-manifest %s --upgrade --agent-address HOST:PORT", name, name))
+			return stops("NoAgentAddress", fmt.Sprintf("the agent of cluster %s has no address for other agents. "+
+				"Upgrade that agent, or set the address: tripodctl agent-manifest %s --upgrade --agent-address HOST:PORT", name, name))
 		case !probed:
-			unverified = &outageRisk{metav1.ConditionUnknown, "NotVerified", fmt.Sprintf("dataset %s might stop during a hub outage: "+
-				"the agent of cluster %s has not probed the agent of cluster %s yet. If this lasts, upgrade it: tripodctl agent-manifest %s --upgrade",
+			unverified = &outageRisk{metav1.ConditionUnknown, "NotVerified", fmt.Sprintf("dataset %s might stop during a hub outage. To keep running, it needs a "+
+				"connection from the agent of cluster %s to the agent of cluster %s, which is untested. "+
+				"If this persists, upgrade the agent: tripodctl agent-manifest %s --upgrade",
 				d.Name, primary, name, primary)}
 		case !reached:
 			return stops("AgentUnreachable", fmt.Sprintf(
-				"the agent of cluster %s cannot reach the agent of cluster %s. For the addresses and the error, see tripodctl clusters", primary, name))
+				"the agent of cluster %s cannot reach the agent of cluster %s. See tripodctl clusters", primary, name))
 		}
 	}
 	if unverified == nil && !d.Status.Failsafe {
-		return stops("PledgesNotEnabled", "failsafe mode, which keeps a primary running without the hub, is not enabled for the dataset yet. If this lasts, "+
-			"upgrade all hub members and agents: see tripodctl hub members")
+		return stops("PledgesNotEnabled",
+			"that feature is not enabled for the dataset yet. If this persists, upgrade all hub members and agents (see tripodctl hub members)")
 	}
 	return unverified
 }

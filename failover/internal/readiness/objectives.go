@@ -30,27 +30,30 @@ func evaluateObjectives(s *snapshot.Snapshot, app *v1alpha1.Application, dataset
 	for _, d := range datasets {
 		if rpo != nil && !hasCopyWithin(s, d, int64(*rpo)) {
 			return metav1.ConditionFalse, "RPOAtRisk",
-				fmt.Sprintf("no other replica of dataset %s is within the RPO of %d s: see tripodctl preflight %s", d.Name, *rpo, snapshot.Key(app))
+				fmt.Sprintf("a failover now could lose more data than allowed, because no standby or backup of dataset %s is known to be within the RPO of %d s. "+
+					"See tripodctl preflight %s", d.Name, *rpo, snapshot.Key(app))
 		}
 	}
 	run := outages.LastMeasuredMove(s, app)
 	switch {
 	case run == nil && rto > 0:
-		return metav1.ConditionUnknown, "NotMeasured", fmt.Sprintf("no switchover or failover has been measured yet: run tripodctl switchover %s", snapshot.Key(app))
+		return metav1.ConditionUnknown, "NotMeasured", fmt.Sprintf("it is unknown whether the application meets its RTO, "+
+			"because no switchover or failover has been timed yet. To measure it: tripodctl switchover %s", snapshot.Key(app))
 	case run == nil:
-		return metav1.ConditionTrue, "Met", "every dataset has a replica within the RPO"
+		return metav1.ConditionTrue, "Met", "every dataset has a replica that is recent enough to meet the RPO"
 	}
 	m := run.Status.Measured
 	took := m.RTO()
 	switch {
 	case rpo != nil && run.Status.LostMoreThan(int64(*rpo)):
 		return metav1.ConditionFalse, "RPOMissed",
-			fmt.Sprintf("the RPO is %d s, but the data loss of the last failover or switchover was %s: see tripodctl report %s", *rpo, m.RPO, run.Name)
+			fmt.Sprintf("the last failover or switchover missed the RPO of %d s. Its data loss was %s. See tripodctl report %s", *rpo, m.RPO, run.Name)
 	case rto > 0 && snapshot.ParseSeconds(took) > time.Duration(rto)*time.Second:
 		return metav1.ConditionFalse, "RTOMissed",
-			fmt.Sprintf("the RTO is %d s, but the last failover or switchover took %s s: see tripodctl report %s", rto, took, run.Name)
+			fmt.Sprintf("the last failover or switchover missed the RTO of %d s, because it took %s s. See tripodctl report %s", rto, took, run.Name)
 	}
-	return metav1.ConditionTrue, "Met", fmt.Sprintf("run %s took %s s, with RPO %s", run.Name, took, m.RPO)
+	return metav1.ConditionTrue, "Met", fmt.Sprintf("the last failover or switchover met the recovery objectives. Run %s took %s s, and its data loss was %s",
+		run.Name, took, m.RPO)
 }
 
 // hasCopyWithin is true if a standby is in the sync set, or lags by at most the given seconds. Only the

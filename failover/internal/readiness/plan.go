@@ -106,7 +106,7 @@ func memberChecks(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, apps []*v1a
 	}
 	if more > 0 {
 		c := targetchecks.NewCheck("Application", "")
-		targetchecks.Fail(&c, fmt.Sprintf("%d more applications are not ready", more))
+		targetchecks.Fail(&c, fmt.Sprintf("%d more applications of this plan are not ready to fail over", more))
 		checks = append(checks, c)
 	}
 	return checks
@@ -135,17 +135,17 @@ func safetyRulesCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan) v1alpha
 		var why string
 		switch {
 		case bounded && float64(clusters[center]) > most*float64(len(s.Fleet.Clusters)):
-			why = fmt.Sprintf("the safety rule maxLostFraction is %s, but %d of %d clusters are in center %s",
+			why = fmt.Sprintf("the safety rule maxLostFraction allows only %s of all clusters to be lost, but %d of %d clusters are in data center %s",
 				rules.MaxLostFraction, clusters[center], len(s.Fleet.Clusters), center)
 		case len(clusters)-1 < int(rules.MinActiveCenters):
-			why = fmt.Sprintf("the safety rule minActiveCenters is %d, but without center %s only %d centers have a cluster",
+			why = fmt.Sprintf("the safety rule minActiveCenters requires clusters in %d surviving data centers, but losing data center %s would leave %d",
 				rules.MinActiveCenters, center, len(clusters)-1)
 		case vantages < int(rules.MinVantageCenters):
-			why = fmt.Sprintf("the safety rule minVantageCenters is %d, but without center %s only %d centers have a hub member",
+			why = fmt.Sprintf("the safety rule minVantageCenters requires hub members in %d data centers to confirm an outage, but losing data center %s would leave %d",
 				rules.MinVantageCenters, center, vantages)
 		}
 		if why != "" {
-			targetchecks.Fail(&c, why+"; so the loss of that center always requires an operator, and the plan does not run automatically")
+			targetchecks.Fail(&c, why+". If that data center is lost, the plan will wait for an operator instead of running automatically")
 		}
 	}
 	return c
@@ -199,7 +199,7 @@ func capacityChecks(s *snapshot.Snapshot, det detection.Detection, apps []*v1alp
 		}
 		if (sum.CPU.Sign() > 0 || sum.Memory.Sign() > 0) && (free.CPU.Sign() < 0 || free.Memory.Sign() < 0) {
 			targetchecks.Fail(&c,
-				fmt.Sprintf("after the plan moves all applications from center %s to this cluster, the cluster would lack %s: add nodes or free up capacity",
+				fmt.Sprintf("if the plan moved all applications from data center %s here, this cluster would lack %s. Add nodes or free up capacity",
 					w.center, targetchecks.Shortage(free)))
 		}
 		checks = append(checks, c)
@@ -232,8 +232,8 @@ func overlapCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, apps []*v1a
 	c := targetchecks.NewCheck("Overlap", "")
 	for _, app := range apps {
 		if first := snapshot.AutomaticPlanFor(s, app); plan.Spec.Use == v1alpha1.PlanAutomatic && first != nil && first.Name != plan.Name {
-			targetchecks.Fail(&c, fmt.Sprintf("the automatic failover of application %s is handled by plan %s, not by this one: "+
-				"remove the application from one plan, or set spec.use to Ordered (run only on request) in one of them",
+			targetchecks.Fail(&c, fmt.Sprintf("two automatic plans select application %s, and a failover would use plan %s instead of this plan. "+
+				"Remove the application from one plan, or set that plan's spec.use to \"Ordered\" (run only on request)",
 				snapshot.Key(app), first.Name))
 			break
 		}

@@ -23,7 +23,7 @@ func assessReachable(s *snapshot.Snapshot, app *v1alpha1.Application) {
 	result, known := s.Probes[snapshot.Key(app)]
 	c := metav1.Condition{Type: v1alpha1.ConditionReachable, Status: metav1.ConditionTrue, ObservedGeneration: app.Generation,
 		LastTransitionTime: metav1.NewTime(s.Now)}
-	failures := fmt.Sprintf("the %s probe fails: %s", app.Spec.Probe.Protocol, strings.Join(result.Failures, "; "))
+	failures := fmt.Sprintf("the hub's %s health probe of the application fails: %s", app.Spec.Probe.Protocol, strings.Join(result.Failures, "; "))
 	switch {
 	case !known && meta.FindStatusCondition(app.Status.Conditions, c.Type) != nil:
 		return
@@ -36,7 +36,7 @@ func assessReachable(s *snapshot.Snapshot, app *v1alpha1.Application) {
 	case len(result.Failures) > 0:
 		c.Reason, c.Message = reasonProbePartlyFailed, failures
 	default:
-		c.Reason, c.Message = "ProbeSucceeded", fmt.Sprintf("every address of GlobalService %s passes the probe", app.Spec.Probe.Service)
+		c.Reason, c.Message = "ProbeSucceeded", fmt.Sprintf("every address of GlobalService %s passes the application's health probe", app.Spec.Probe.Service)
 	}
 	meta.SetStatusCondition(&app.Status.Conditions, c)
 }

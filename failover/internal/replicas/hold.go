@@ -28,7 +28,7 @@ func HoldTime(app *v1alpha1.Application) time.Duration {
 // WhyHeld explains why a cluster should not take over the datasets now, or is empty.
 func WhyHeld(s *snapshot.Snapshot, app *v1alpha1.Application, datasets []*v1alpha1.Dataset, cluster string) string {
 	if c, ok := s.Fleet.Cluster(cluster); ok && c.Hold != "" {
-		return fmt.Sprintf("cluster %s is held by an operator (%s), which excludes it from automatic failover. To release it: tripodctl hold %s --clear",
+		return fmt.Sprintf("an operator has excluded cluster %s from automatic failover (%s). To include it again: tripodctl hold %s --clear",
 			cluster, c.Hold, cluster)
 	}
 	if s.UnderMaintenance(cluster) && !OnlyLosslessTarget(s, datasets, cluster) {
@@ -40,8 +40,8 @@ func WhyHeld(s *snapshot.Snapshot, app *v1alpha1.Application, datasets []*v1alph
 			continue
 		}
 		hold := HoldTime(app)
-		return fmt.Sprintf("cluster %s is held (excluded from automatic failover) after a recent outage or change of primary, until it has been stable for %v; "+
-			"the hold ends in %v at the earliest", cluster, hold,
+		return fmt.Sprintf("cluster %s recently had an outage or a change of primary, "+
+			"and is excluded from automatic failover until it has been stable for %v (at least %v from now)", cluster, hold,
 			HoldRemaining(s, ms.HeldSince, cluster, hold).Round(time.Second))
 	}
 	return ""

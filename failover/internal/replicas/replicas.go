@@ -74,8 +74,8 @@ func WhyNotFollowing(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.
 	if o.Epoch >= d.Status.Epoch && !stopped {
 		return ""
 	}
-	return fmt.Sprintf("cluster %s has not yet replicated from cluster %s, which runs the current primary of dataset %s (epoch %d)", cluster,
-		d.Status.Primary, snapshot.Key(d), d.Status.Epoch)
+	return fmt.Sprintf("cluster %s has not yet replicated from cluster %s, which runs the current primary of dataset %s", cluster,
+		d.Status.Primary, snapshot.Key(d))
 }
 
 // ReportInterval is the interval at which changes of position alone are written to a dataset's
@@ -92,13 +92,13 @@ func WhyPauseTooLong(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.
 	switch {
 	case s.TraitsOf(d).FromBackup:
 		return fmt.Sprintf(
-			"cluster %s has only backups of dataset %s and no replica, so it can take over only with data loss: use tripodctl restore or tripodctl failover",
+			"cluster %s has only backups of dataset %s and no replica, so it can take over only with data loss. Use tripodctl restore or tripodctl failover",
 			target, snapshot.Key(d))
 	case det.Classes[source] != detection.Healthy:
-		return fmt.Sprintf("cluster %s cannot take over from cluster %s, which is %s", target, source, snapshot.OrUnknown(det.Classes[source]))
+		return fmt.Sprintf("cluster %s cannot take over from cluster %s, which is %s", target, source, snapshot.DescribeClass(det.Classes[source]))
 	case !ok || o.Role != v1alpha1.RolePrimary || o.State != v1alpha1.StateRunning || o.Epoch != d.Status.Epoch:
-		return fmt.Sprintf("cluster %s cannot take over from cluster %s, which does not report a running primary of dataset %s (epoch %d)",
-			target, source, snapshot.Key(d), d.Status.Epoch)
+		return fmt.Sprintf("cluster %s cannot take over from cluster %s, which does not report a running primary of dataset %s",
+			target, source, snapshot.Key(d))
 	case !slices.Contains(o.Streaming, target):
 		return fmt.Sprintf("cluster %s is not replicating dataset %s from the primary in cluster %s", target, snapshot.Key(d), source)
 	}
@@ -108,7 +108,7 @@ func WhyPauseTooLong(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.
 	for _, name := range o.Streaming {
 		if r, ok := snapshot.FreshObservation(s, d, name); ok && r.LagBytes != nil && *r.LagBytes > s.Config.SyncLagBytes {
 			return fmt.Sprintf(
-				"the replica in cluster %s is %d bytes behind the primary of dataset %s, and the primary shuts down only after that replica has caught up",
+				"the replica in cluster %s is %d bytes behind the primary of dataset %s, and writes would stay blocked until it has caught up",
 				name, *r.LagBytes, snapshot.Key(d))
 		}
 	}
@@ -121,15 +121,15 @@ func whyReplayTooSlow(s *snapshot.Snapshot, d *v1alpha1.Dataset, source snapshot
 	left := limit.Milliseconds() / 2
 	if o, ok := snapshot.FreshObservation(s, d, target); ok && o.ReplayMillis != nil {
 		if left -= *o.ReplayMillis; left < 0 {
-			return fmt.Sprintf("cluster %s has to replay the WAL or binlog of dataset %s first, which needs %s, but writes may pause for at most %v",
+			return fmt.Sprintf(
+				"cluster %s has to replay the WAL or binlog of dataset %s for %s before it can take over, but a switchover may block writes for at most %v",
 				target, snapshot.Key(d),
 				snapshot.FormatMillis(*o.ReplayMillis), limit)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(source.SendMillis)) {
 		if millis := source.SendMillis[name]; millis > left {
-			return fmt.Sprintf("the replica in cluster %s needs %s to catch up on the WAL or binlog of dataset %s before the primary can shut down, "+
-				"but writes may pause for at most %v",
+			return fmt.Sprintf("the replica in cluster %s needs %s to catch up with the primary of dataset %s, but a switchover may block writes for at most %v",
 				name, snapshot.FormatMillis(millis), snapshot.Key(d), limit)
 		}
 	}

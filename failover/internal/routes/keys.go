@@ -24,7 +24,8 @@ func KeyRoutingProblem(s *snapshot.Snapshot, k *v1alpha1.KeySpace) string {
 		return problem
 	}
 	if len(front.Spec.HTTP.Rules) > 0 {
-		return fmt.Sprintf("the rules of GlobalService %s can send a request to the wrong cell (shard). Remove its spec.http.rules", front.Name)
+		return fmt.Sprintf("requests may reach the wrong cell (shard), because GlobalService %s has its own HTTP routing rules. "+
+			"To route only by key, remove its spec.http.rules", front.Name)
 	}
 	for _, cell := range k.Spec.Cells {
 		app := s.FindApplication(types.NamespacedName{Namespace: k.Namespace, Name: cell.Name})
@@ -33,12 +34,12 @@ func KeyRoutingProblem(s *snapshot.Snapshot, k *v1alpha1.KeySpace) string {
 		}
 		g := cellService(s, app, front)
 		if g == nil {
-			return fmt.Sprintf("gateways cannot route requests to cell %s, because its Application has no suitable GlobalService. "+
-				"Add one like GlobalService %s, but with the cell's own host and backend, and with spec.mode ActiveOnly", cell.Name, front.Name)
+			return fmt.Sprintf("gateways cannot route requests to cell (shard) %s, because its Application has no suitable GlobalService. "+
+				"Add one with mode ActiveOnly, its own host, and the same traffic driver, spec.http.gateway and protocol as GlobalService %s", cell.Name, front.Name)
 		}
 		routed := g.RoutedClusters()
 		if missing := slices.DeleteFunc(front.RoutedClusters(), func(c string) bool { return slices.Contains(routed, c) }); len(missing) > 0 {
-			return fmt.Sprintf("the gateway of cluster %s cannot route requests to cell %s: add that cluster to spec.clientClusters of GlobalService %s",
+			return fmt.Sprintf("the gateway of cluster %s cannot route requests to cell (shard) %s. Add that cluster to spec.clientClusters of GlobalService %s",
 				missing[0], cell.Name, g.Name)
 		}
 	}
@@ -74,20 +75,21 @@ func frontService(s *snapshot.Snapshot, k *v1alpha1.KeySpace) (front *v1alpha1.G
 	if routing == nil {
 		return nil, ""
 	}
-	const consequence = "requests are not routed to the cell (shard) that owns their key, because "
+	const consequence = "requests are not routed to the shard that owns their key, because "
 	switch front = s.Index().Services[types.NamespacedName{Namespace: k.Namespace, Name: routing.Service}]; {
 	case front == nil:
-		return nil, fmt.Sprintf(consequence+"GlobalService %s/%s does not exist: create it, or correct spec.routing.service", k.Namespace, routing.Service)
+		return nil, fmt.Sprintf(consequence+"GlobalService %s/%s does not exist. Create it, or correct spec.routing.service", k.Namespace, routing.Service)
 	case front.Spec.HTTP == nil:
-		return nil, fmt.Sprintf(consequence+"GlobalService %s is not set up for HTTP. Set its spec.http, and add Gateway or Istio to its spec.drivers", front.Name)
+		return nil, fmt.Sprintf(consequence+"GlobalService %s is not attached to an HTTP gateway. "+
+			"Set its spec.http, and add \"Gateway\" or \"Istio\" to its spec.drivers", front.Name)
 	case routing.PathPrefix != "" && isGRPC(front):
-		return nil, consequence + "the path of a gRPC call cannot contain a key: set spec.routing.header instead of pathPrefix"
+		return nil, consequence + "the path of a gRPC call cannot contain a key. Set spec.routing.header instead of pathPrefix"
 	case strings.EqualFold(routing.Header, "Tripod-Cell"):
-		return nil, consequence + "the header Tripod-Cell is reserved for the name of a cell: choose another spec.routing.header"
+		return nil, consequence + "spec.routing.header is Tripod-Cell, which is reserved for Tripod's own use. Choose another header to carry the key"
 	}
 	switched := snapshot.FalseCondition(front.Status.Conditions, v1alpha1.ConditionSwitched)
 	if switched != nil && slices.Contains([]string{"HostTaken", "Unservable", "UnknownDriver"}, switched.Reason) {
-		return nil, fmt.Sprintf(consequence+"GlobalService %s cannot serve its host: see `tripodctl traffic %s`", front.Name, snapshot.Key(front))
+		return nil, fmt.Sprintf(consequence+"GlobalService %s cannot serve its host name. For the cause, see `tripodctl traffic %s`", front.Name, snapshot.Key(front))
 	}
 	return front, ""
 }

@@ -73,7 +73,7 @@ func decide(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1.
 func readyCondition(det detection.Detection, g *v1alpha1.GlobalService, decided bool, answers []string) metav1.Condition {
 	unknown := ""
 	if clusters := unknownClusters(det, g); len(clusters) > 0 {
-		unknown = fmt.Sprintf("spec.endpoints lists %s, which has not joined the fleet: see kubectl get clusters", clusters[0])
+		unknown = fmt.Sprintf("spec.endpoints lists cluster %s, which has not joined the hub. Check the name with kubectl get clusters", clusters[0])
 	}
 	switched := meta.FindStatusCondition(g.Status.Conditions, v1alpha1.ConditionSwitched)
 	switch {
@@ -81,7 +81,8 @@ func readyCondition(det detection.Detection, g *v1alpha1.GlobalService, decided 
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: "UnknownCluster", Message: unknown}
 	case len(answers) == 0:
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: "NoEndpoint",
-			Message: "the host name has no address: spec.endpoints lacks the active cluster (status.active), so add an endpoint for it"}
+			Message: "the host name resolves to no address, because spec.endpoints has no entry for the cluster that should receive the traffic (status.active). " +
+				"Add an endpoint for that cluster"}
 	case switched != nil && switched.Status == metav1.ConditionFalse:
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: switched.Reason, Message: switched.Message}
 	case unknown != "":

@@ -19,5 +19,5 @@ func (j *Journal) NoteApprovals(approved approvals.Approved, to string, loss *v1
 // NoteRejection adds a rejection to the evidence. It does not use NoteApproval, because those notes name the
 // approvers.
 func (j *Journal) NoteRejection(approved approvals.Approved) {
-	j.Note(snapshot.NoteDecision, approved.Rejected, "rejected; "+approved.CommentOf(approved.Rejected), 0)
+	j.Note(snapshot.NoteDecision, approved.Rejected, "the user rejected the run; "+approved.CommentOf(approved.Rejected), 0)
 }

@@ -79,7 +79,7 @@ func AbortedBeforeStart(c *Case) *Blocker {
 	if by == "" {
 		return nil
 	}
-	return &Blocker{Abort, snapshot.ReasonAborted, fmt.Sprintf("the run was aborted by %s: nothing was changed", by)}
+	return &Blocker{Abort, snapshot.ReasonAborted, fmt.Sprintf("the run was aborted by %s, and nothing was changed", by)}
 }
 
 // NothingToMove ends a run that has nothing to move.
@@ -90,17 +90,19 @@ func NothingToMove(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 	spec, message := c.Committed.Run.Spec, ""
 	switch {
 	case spec.Backup != "":
-		message = fmt.Sprintf("application %s/%s has no initialized dataset that is recovered from backups, so there is nothing to restore: nothing was changed",
+		message = fmt.Sprintf(
+			"there is nothing to restore, and nothing was changed, because application %s/%s has no initialized dataset that is recovered from backups",
 			spec.Application.Namespace, spec.Application.Name)
 	case spec.InsteadOf != "":
-		message = fmt.Sprintf("application %s/%s has no unfinished promotion in run %s, so --instead-of cannot replace that run: nothing was changed",
+		message = fmt.Sprintf("--instead-of can only replace a failover that is waiting to promote a replica. "+
+			"Application %s/%s has no unfinished promotion in run %s, so nothing was changed",
 			spec.Application.Namespace,
 			spec.Application.Name, spec.InsteadOf)
 	case spec.Action == v1alpha1.ActionFailback:
-		message = fmt.Sprintf("every dataset of application %s/%s already has its primary in its home cluster: nothing was changed",
+		message = fmt.Sprintf("no failback is needed, and nothing was changed. Every dataset of application %s/%s already has its primary in its home cluster",
 			spec.Application.Namespace, spec.Application.Name)
 	default:
-		message = fmt.Sprintf("no dataset of application %s/%s has its primary in %s%s: nothing was changed",
+		message = fmt.Sprintf("no dataset of application %s/%s has its primary in %s%s, so the run had nothing to move and nothing was changed",
 			spec.Application.Namespace, spec.Application.Name, spec.From.Cluster, spec.From.Center)
 	}
 	return &Blocker{Abort, snapshot.ReasonNothingToDo, message}
@@ -117,7 +119,7 @@ func OutageEnded(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 }
 
 func SourceBack() *Blocker {
-	return &Blocker{Abort, snapshot.ReasonSourceBack, "the lost site is connected again: nothing was changed"}
+	return &Blocker{Abort, snapshot.ReasonSourceBack, "the failover was cancelled, and nothing was changed, because the lost site is connected again"}
 }
 
 // outageUnconfirmed delays an automatic run while the outage is unconfirmed, or is not the only one.
@@ -138,7 +140,7 @@ func outageUnconfirmed(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 func ParentPaused(c *Case) *Blocker {
 	for _, p := range c.Ancestors()[1:] {
 		if p.Status.Phase == v1alpha1.RunPaused && p.Status.Reason == snapshot.ReasonPausedByPerson {
-			return &Blocker{Wait, snapshot.ReasonParentPaused, fmt.Sprintf("run %s is paused: %s", p.Name, p.BareMessage())}
+			return &Blocker{Wait, snapshot.ReasonParentPaused, fmt.Sprintf("this run waits, because its parent run %s is paused: %s", p.Name, p.BareMessage())}
 		}
 	}
 	return nil
@@ -151,7 +153,7 @@ func Overtaken(c *Case, d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) *Blocker {
 		slices.Contains([]string{"", c.Committed.Run.Name, c.Committed.Run.Spec.InsteadOf}, d.Status.Run) {
 		return nil
 	}
-	return &Blocker{Abort, snapshot.ReasonOvertaken, fmt.Sprintf("another failover or switchover has taken over dataset %s: this run makes no further changes",
+	return &Blocker{Abort, snapshot.ReasonOvertaken, fmt.Sprintf("this run has stopped, because another failover or switchover has taken over dataset %s",
 		rd.Name)}
 }
 
@@ -175,7 +177,8 @@ func DecisionOutdated(c *Case, moves []v1alpha1.RunDataset) *Blocker {
 	for _, rd := range moves {
 		if c.Committed.Run.Status.Timeline.ApprovedAt == nil && !replicas.Lossless(c.Snapshot, c.Detection, c.Committed.Dataset(rd.Name), rd.Target) {
 			return &Blocker{Abort, snapshot.ReasonNoTarget, fmt.Sprintf(
-				"cluster %s is no longer a synchronous standby of dataset %s, so a failover to it could lose writes: nothing was changed", rd.Target, rd.Name)}
+				"the run was cancelled, and nothing was changed. Cluster %s is no longer a synchronous standby of dataset %s, so a failover to it could lose writes",
+				rd.Target, rd.Name)}
 		}
 	}
 	return nil
@@ -205,5 +208,5 @@ func FailbackBlocker(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 	if reason == "" {
 		return nil
 	}
-	return &Blocker{Abort, reason, message + ": nothing was changed"}
+	return &Blocker{Abort, reason, message + ". The run has ended, and nothing was changed"}
 }

@@ -2,6 +2,7 @@ package runstate
 
 import (
 	"fmt"
+	"strings"
 
 	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/snapshot"
@@ -11,7 +12,7 @@ import (
 // DrillTarget returns the standby to drill: the requested one, or the first whose replicas all run.
 func DrillTarget(c *Case) (string, string) {
 	if len(c.Committed.Datasets) == 0 {
-		return "", "the application has no dataset: there is no data to drill with"
+		return "", "the drill cannot run, because it tests a database failover and the application has no dataset"
 	}
 	requested, why := c.Committed.Run.Spec.To.Cluster, ""
 	for _, m := range c.Committed.Datasets[0].Spec.Members {
@@ -27,13 +28,13 @@ func DrillTarget(c *Case) (string, string) {
 	if why == "" {
 		why = fmt.Sprintf("cluster %s has no replica; ", requested)
 	}
-	return "", fmt.Sprintf("no standby is available for a drill: %sstart the drill again when a standby is streaming", why)
+	return "", fmt.Sprintf("no standby is available for a drill (%s). Start the drill again when a standby is streaming", strings.TrimSuffix(why, "; "))
 }
 
 // whyNotDrillable explains why the replicas in a cluster cannot be drilled, or is empty.
 func whyNotDrillable(c *Case, cluster string) string {
 	if class := c.Detection.Classes[cluster]; class != detection.Healthy {
-		return fmt.Sprintf("cluster %s is %s", cluster, snapshot.OrUnknown(class))
+		return fmt.Sprintf("cluster %s is %s", cluster, snapshot.DescribeClass(class))
 	}
 	for _, d := range c.Committed.Datasets {
 		o, ok := snapshot.FreshObservation(c.Snapshot, d, cluster)
@@ -54,7 +55,7 @@ func (x *Step) StartDrillCleanup(reason, message string) {
 	x.Enter(v1alpha1.RunCleaning)
 	x.Wait(reason, message)
 	if reason != "" {
-		x.Note(snapshot.NoteDecision, x.Committed.Run.Name, "the drill ends: "+reason+": "+message, 0)
+		x.Note(snapshot.NoteDecision, x.Committed.Run.Name, "the drill ends early (reason "+reason+"): "+message, 0)
 	}
 	x.Commands = nil
 	for _, rd := range x.Status().Datasets {

@@ -51,7 +51,7 @@ func (j *Journal) Milestone(mark snapshot.Mark, kind snapshot.NoteKind, subject,
 func (j *Journal) Enter(phase v1alpha1.RunPhase) {
 	st := j.Status()
 	st.Phase, st.Reason, st.Message, st.ResumePhase = phase, "", "", ""
-	j.Note(snapshot.NoteDecision, j.Next.Run.Name, "phase "+string(phase), 0)
+	j.Note(snapshot.NoteDecision, j.Next.Run.Name, "the run entered the phase "+string(phase), 0)
 }
 
 func (j *Journal) Wait(reason, message string) {
@@ -65,7 +65,7 @@ func (j *Journal) Pause(reason, message string) {
 		if st.Phase == v1alpha1.RunPending {
 			st.ResumePhase = v1alpha1.RunPreflight
 		}
-		j.Note(snapshot.NoteDecision, j.Next.Run.Name, "paused: "+reason+": "+message, 0)
+		j.Note(snapshot.NoteDecision, j.Next.Run.Name, "the run was paused (reason "+reason+"): "+message, 0)
 	}
 	st.Phase, st.Reason, st.Message = v1alpha1.RunPaused, reason, message
 }
@@ -78,7 +78,7 @@ func (j *Journal) Resume(why string) {
 		phase = v1alpha1.RunFencing
 	}
 	j.Enter(phase)
-	j.Note(snapshot.NoteDecision, j.Next.Run.Name, "resumed: "+why, 0)
+	j.Note(snapshot.NoteDecision, j.Next.Run.Name, "the run was resumed: "+why, 0)
 	for i := range j.Status().Steps {
 		s := &j.Status().Steps[i]
 		if s.State == v1alpha1.StepRunning && !s.IsHook() {
@@ -91,7 +91,7 @@ func (j *Journal) Abort(reason, message string) {
 	j.Enter(v1alpha1.RunAborted)
 	j.Wait(reason, message)
 	j.Status().Timeline.FinishedAt = j.Timestamp()
-	j.Note(snapshot.NoteDecision, j.Next.Run.Name, "aborted: "+reason+": "+message, 0)
+	j.Note(snapshot.NoteDecision, j.Next.Run.Name, "the run ended without completing (reason "+reason+"): "+message, 0)
 }
 
 func (j *Journal) Complete() {
@@ -206,9 +206,9 @@ func (j *Journal) NoteDecision() {
 // RecordAction records that a user's action was applied.
 func (j *Journal) RecordAction(a *v1alpha1.Approval) {
 	j.Status().Orders = append(j.Status().Orders, v1alpha1.RunOrder{Approval: a.Name, UID: a.UID, Step: a.Spec.Step, By: a.Spec.Approver, At: *j.Timestamp()})
-	answers := "ordered"
+	answers := "requested the action"
 	if strings.HasPrefix(a.Spec.Step, snapshot.StepHook) {
-		answers = "said " + string(a.Spec.Decision) + " to"
+		answers = "answered " + string(a.Spec.Decision) + " to"
 	}
-	j.Note(snapshot.NoteApproval, a.Spec.Approver, fmt.Sprintf("%s %s: %s", answers, a.Spec.Step, snapshot.OrNoComment(a.Spec.Comment)), 0)
+	j.Note(snapshot.NoteApproval, a.Spec.Approver, fmt.Sprintf("the user %s %q (%s)", answers, a.Spec.Step, snapshot.OrNoComment(a.Spec.Comment)), 0)
 }

@@ -50,12 +50,13 @@ func (x *Step) keepPlan() {
 	}
 	if text, err := json.Marshal(kept); err != nil || len(text) > maxPlanCopyBytes {
 		x.Note(snapshot.NoteObservation, plan.Name,
-			fmt.Sprintf("plan %s is larger than %d KiB, so the run keeps no copy of it, "+
-				"and edits of the plan take effect during the run", plan.Name, maxPlanCopyBytes>>10), 0)
+			fmt.Sprintf("edits to plan %s will affect this run while it is in progress, because the plan is larger than %d KiB and the run cannot keep its own copy",
+				plan.Name, maxPlanCopyBytes>>10), 0)
 		return
 	}
 	x.Status().Plan = kept
-	x.Note(snapshot.NoteObservation, plan.Name, fmt.Sprintf("the run uses generation %d of plan %s", plan.Generation, plan.Name), 0)
+	x.Note(snapshot.NoteObservation, plan.Name, fmt.Sprintf("the run follows its own copy of generation %d of plan %s, taken when the run started",
+		plan.Generation, plan.Name), 0)
 }
 
 // RecordPlanEdits adds each change of the run's plan to the evidence.
@@ -67,7 +68,8 @@ func (x *Step) RecordPlanEdits() {
 	plan := planning.CurrentPlan(x.Snapshot, x.Committed.Run)
 	if plan == nil || plan.UID != kept.ObservedUID {
 		if kept.ObservedUID != "" {
-			x.Note(snapshot.NoteObservation, name, fmt.Sprintf("plan %s was deleted (the audit log shows by whom); the run keeps its copy of the plan", name), 0)
+			x.Note(snapshot.NoteObservation, name, fmt.Sprintf(
+				"plan %s was deleted during the run, which continues with its own copy of the plan. The audit log shows who deleted it", name), 0)
 		}
 		kept.ObservedUID, kept.ObservedGeneration = "", 0
 	}
@@ -81,7 +83,7 @@ func (x *Step) RecordPlanEdits() {
 	// The annotation holds only the latest edits, which also bounds this loop.
 	for generation := max(kept.ObservedGeneration+1, plan.Generation-int64(len(editors))); generation <= plan.Generation; generation++ {
 		editor := cmp.Or(editors[generation], "an unknown user (see the audit log)")
-		x.Note(snapshot.NoteObservation, name, fmt.Sprintf("plan %s was edited by %s (generation %d); the run keeps its copy of the earlier version",
+		x.Note(snapshot.NoteObservation, name, fmt.Sprintf("plan %s was edited by %s (generation %d) during the run, which continues with the earlier version",
 			name, editor, generation), 0)
 	}
 	kept.ObservedUID, kept.ObservedGeneration = plan.UID, plan.Generation
@@ -108,7 +110,7 @@ func (x *Step) AdoptFixedHooks(runs ...*v1alpha1.RecoveryRun) {
 			if snapshot.Differ(&now, &own) {
 				own, changed = now, true
 				x.Note(snapshot.NoteDecision, old.Name,
-					fmt.Sprintf("hook %s has failed, and was then edited or removed in plan %s: the run uses that change", old.Name, x.Committed.Run.Spec.Plan), 0)
+					fmt.Sprintf("hook %s failed, and was then edited or removed in plan %s. The run continues with that correction", old.Name, x.Committed.Run.Spec.Plan), 0)
 			}
 		}
 		hooks = append(hooks, own...)
@@ -140,7 +142,7 @@ func (c *Case) BypassesPlan(apps ...*v1alpha1.Application) *Blocker {
 	}
 	for _, app := range apps {
 		if why := run.Spec.BypassedPlan(app, c.Plans); why != "" {
-			return &Blocker{Abort, v1alpha1.ReasonPlanRequired, why + ": nothing was changed"}
+			return &Blocker{Abort, v1alpha1.ReasonPlanRequired, why + ". The run has ended, and nothing was changed"}
 		}
 	}
 	return nil

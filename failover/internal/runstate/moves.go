@@ -21,9 +21,9 @@ import (
 func ApprovalText(c *Case, t targets.Target) string {
 	text := t.NeedsApproval
 	if t.Loss.Possible {
-		text += fmt.Sprintf("; possible loss (%s): %s", snapshot.DescribeLoss(&t.Loss), t.Loss.Message)
+		text += fmt.Sprintf(". Approving accepts the possible loss (%s): %s", snapshot.DescribeLoss(&t.Loss), t.Loss.Message)
 	}
-	return fmt.Sprintf("%s. Approve with: tripodctl approve %s", text, c.Committed.Run.Name)
+	return fmt.Sprintf("the run needs an approval, because %s. Approve with: tripodctl approve %s", text, c.Committed.Run.Name)
 }
 
 // moves returns the datasets that the run moves, from its journal. If a leader died between the
@@ -90,7 +90,8 @@ func ChooseTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, string) 
 	if to.Cluster != "" {
 		t, why := targets.Evaluate(c.Snapshot, c.Detection, c.Committed.App, moving, to.Cluster)
 		if why != "" {
-			return targets.Target{}, fmt.Sprintf("the run waits for its target: %s. To use another target, abort the run and start a new one", why)
+			return targets.Target{}, fmt.Sprintf("the run waits for the requested target cluster, because %s. To use another target, abort the run and start a new run",
+				why)
 		}
 		if c.Committed.Run.Spec.Parent == "" { // otherwise the plan run has requested the approval
 			t.NeedsApproval = cmp.Or(t.NeedsApproval, c.ViolatedSafetyRule())
@@ -186,10 +187,12 @@ func switchoverTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, stri
 	}
 	if why != "" {
 		return targets.Target{},
-			fmt.Sprintf("the switchover cannot start yet: %s. The run waits, and nothing is changed; to cancel it: tripodctl run abort %s", why, c.Committed.Run.Name)
+			fmt.Sprintf("the switchover is waiting to start, because %s. Nothing has changed yet. To cancel the switchover: tripodctl run abort %s",
+				why, c.Committed.Run.Name)
 	}
 	to, _ := c.Fleet.Cluster(name)
-	t.Sync, t.Loss = true, v1alpha1.LossEstimate{Message: "no data loss is possible: the target is proven to have every write before it takes over"}
+	t.Sync, t.Loss = true, v1alpha1.LossEstimate{Message: "no data loss is possible, " +
+		"because a switchover promotes the standby only after it has received every write"}
 	t.NeedsApproval = targets.NeedsApproval(c.Committed.App, t, to)
 	return t.Target, ""
 }
@@ -206,18 +209,18 @@ func restoredDatasets(c *Case) []*v1alpha1.Dataset {
 // requires another user's approval.
 func restoreTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, string) {
 	spec := c.Committed.Run.Spec
-	t, why := targets.Target{Cluster: spec.To.Cluster, NeedsApproval: "a restore loses what was written after its backup"}, ""
+	t, why := targets.Target{Cluster: spec.To.Cluster, NeedsApproval: "a restore loses everything that was written after the backup was taken"}, ""
 	for _, d := range moving {
 		switch class := c.Detection.Classes[t.Cluster]; {
 		case class != detection.Healthy:
-			why = fmt.Sprintf("cluster %s is %s", t.Cluster, snapshot.OrUnknown(class))
+			why = fmt.Sprintf("cluster %s is %s", t.Cluster, snapshot.DescribeClass(class))
 		case snapshot.Member(d, t.Cluster) == nil:
 			why = fmt.Sprintf("cluster %s is not listed in spec.members of dataset %s", t.Cluster, snapshot.Key(d))
 		default:
 			why = backups.WhyUnusable(c.Snapshot, d, t.Cluster, spec.Backup)
 		}
 		if why != "" {
-			return targets.Target{}, fmt.Sprintf("the restore cannot start yet: %s. The run waits, and nothing is changed", why)
+			return targets.Target{}, fmt.Sprintf("the restore is waiting to start, because %s. Nothing has changed yet", why)
 		}
 		t.Loss, t.SoFar = backups.EstimateLoss(c.Snapshot, d, t.Cluster, spec.Backup)
 	}

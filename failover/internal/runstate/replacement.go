@@ -65,7 +65,7 @@ func ReplacementBlocker(c *Case) *Blocker {
 		return &Blocker{pause, snapshot.ReasonReplaced,
 			fmt.Sprintf("run %s was requested to replace this run, which is now paused. To continue this run instead: tripodctl run abort %s", next.Name, next.Name)}
 	case resting && st.Phase == v1alpha1.RunPaused:
-		return &Blocker{Action: resume, Message: "the run that was to replace this one has ended without changing anything, so this run continues"}
+		return &Blocker{Action: resume, Message: "the replacement run has ended without changing anything"}
 	}
 	return nil
 }
@@ -82,21 +82,22 @@ func awaitReplacedRun(c *Case) *Blocker {
 	case spec.InsteadOf == "":
 		return nil
 	case slices.ContainsFunc(c.Committed.Datasets, func(d *v1alpha1.Dataset) bool { return Inherits(c, d) && d.Status.UnsettledAfter == 0 }):
-		return ending("run %s cannot be replaced safely, because it was started by an older hub version: bring its target cluster back, "+
-			"so that it can finish. Nothing was changed",
+		return ending("this failover was refused, because it would replace the unfinished run %s, which an older hub version started and which cannot be "+
+			"redirected safely. Nothing was changed. Reconnect that run's target cluster, so that it can finish",
 			spec.InsteadOf)
 	case old == nil:
 		return nil
 	case old.Spec.Application != spec.Application:
-		return ending("run %s does not belong to application %s/%s: nothing was changed", old.Name, spec.Application.Namespace, spec.Application.Name)
+		return ending("--instead-of names run %s, which does not belong to application %s/%s, so nothing was changed",
+			old.Name, spec.Application.Namespace, spec.Application.Name)
 	case old.Spec.Action.Planned() && !replacedRunEnded(c):
-		return ending("run %s is a %s, which cannot be replaced but can be rolled back: tripodctl run abort %s. Nothing was changed",
+		return ending("--instead-of can only replace a failover, but run %s is a %s. Nothing was changed. To roll that run back: tripodctl run abort %s",
 			old.Name, old.Spec.Action, old.Name)
 	case snapshot.Finished(old.Status.Phase) || isStalled(c, old) && old.Status.Phase == v1alpha1.RunPaused:
 		return nil
 	}
 	return &Blocker{WaitInPreflight, snapshot.ReasonInsteadOf,
-		fmt.Sprintf("run %s is in phase %s: it can be replaced only while it is waiting to promote the replica in its target cluster. %s",
+		fmt.Sprintf("this run is waiting to replace run %s, which is in phase %s. A run can be replaced only while it is waiting to promote a replica. %s",
 			old.Name, old.Status.Phase, old.BareMessage())}
 }
 
@@ -128,7 +129,7 @@ func inheritedDatasets(c *Case) []*v1alpha1.Dataset {
 // ReplacementHint tells the user how to choose another replica when the target cannot take over.
 func ReplacementHint(c *Case) string {
 	run := c.Committed.Run
-	return fmt.Sprintf("; or choose another replica or the old primary: tripodctl failover %s/%s --instead-of %s",
+	return fmt.Sprintf(". To use another replica or the old primary instead: tripodctl failover %s/%s --instead-of %s",
 		run.Spec.Application.Namespace, run.Spec.Application.Name, run.Name)
 }
 

@@ -42,8 +42,8 @@ func (x *Step) PermitPromotion(d *v1alpha1.Dataset, former string, proof v1alpha
 // RevokeRole is the decision that moves a role: it starts the next epoch with target as the new primary.
 // After that commit no grant names the dataset to the old primary.
 func (j *Journal) RevokeRole(d *v1alpha1.Dataset, target string) {
-	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf("epoch %d: the primary moves from cluster %s to cluster %s",
-		d.Status.Epoch+1, d.Status.Primary, target),
+	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf("the primary moves from cluster %s to cluster %s (epoch %d)",
+		d.Status.Primary, target, d.Status.Epoch+1),
 		j.input.SinceRenewal(d.Status.Primary, 0))
 	if j.input.TraitsOf(d).FromBackup {
 		j.commitBackup(d, target)
@@ -59,7 +59,8 @@ func (j *Journal) RevokeRole(d *v1alpha1.Dataset, target string) {
 // CloseWrites closes a dataset for writes, so that a switchover's target can catch up.
 func (j *Journal) CloseWrites(d *v1alpha1.Dataset, target string) {
 	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(),
-		fmt.Sprintf("writes are stopped in cluster %s (epoch %d), so that cluster %s can take over", d.Status.Primary, d.Status.Epoch, target), 0)
+		fmt.Sprintf("the switchover stops writes in cluster %s, so that cluster %s can catch up and take over (epoch %d)",
+			d.Status.Primary, target, d.Status.Epoch), 0)
 	if d.Status.ReturnedRun == j.input.Committed.Run.Name { // an earlier run had this name
 		d.Status.ReturnedRun, d.Status.ReturnedUID = "", ""
 	}
@@ -90,6 +91,6 @@ func (j *Journal) commitBackup(d *v1alpha1.Dataset, target string) {
 	}
 	d.Status.Restored = &v1alpha1.RestoredBackup{Name: b.Name, Cluster: b.Cluster, StartedAt: b.StartedAt, Epoch: d.Status.Epoch + 1}
 	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf(
-		"the new primary (epoch %d) starts from backup %s, taken at %s and kept in store %s; the backup was verified in cluster %s",
-		d.Status.Epoch+1, b.Name, b.StartedAt.UTC().Format(time.RFC3339), b.Store, b.CheckedIn), 0)
+		"the new primary is restored from backup %s, taken at %s and kept in store %s. The backup was verified in cluster %s (epoch %d)",
+		b.Name, b.StartedAt.UTC().Format(time.RFC3339), b.Store, b.CheckedIn, d.Status.Epoch+1), 0)
 }

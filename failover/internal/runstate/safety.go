@@ -23,11 +23,12 @@ func (c *Case) PlanBlocker() *Blocker {
 		return nil
 	}
 	if _, no := planning.RunbookOf(c.Snapshot, run); no != nil {
-		return &Blocker{Abort, no.Reason, no.Message + ": nothing was changed"}
+		return &Blocker{Abort, no.Reason, no.Message + ". The run has ended, and nothing was changed"}
 	}
 	if faults := planning.UnknownNames(c.Snapshot, planning.PlanOf(c.Snapshot, run)); len(faults) > 0 && run.Spec.Action != v1alpha1.ActionFailover {
 		return &Blocker{Abort, snapshot.ReasonPlanNames,
-			fmt.Sprintf("%s: nothing was changed. An operator can fix that with: kubectl edit recoveryplan %s", snapshot.JoinFirst(faults), run.Spec.Plan)}
+			fmt.Sprintf("the run was refused, and nothing was changed, because its plan has errors (%s). To fix the plan: kubectl edit recoveryplan %s",
+				snapshot.JoinFirst(faults), run.Spec.Plan)}
 	}
 	return nil
 }

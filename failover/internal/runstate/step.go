@@ -35,26 +35,27 @@ func (x *Step) RecordRequest() {
 		policy = planning.ApprovalPolicy(x.Snapshot, parent)
 	}
 	x.Status().Approvals = (*v1alpha1.RunApprovals)(policy.DeepCopy())
-	text := "requested by " + cmp.Or(run.Spec.Requester, "the hub")
+	text := "the run was requested by " + cmp.Or(run.Spec.Requester, "the hub")
 	if run.Spec.Impersonator != "" {
-		text = fmt.Sprintf("requested by %s on behalf of %s", run.Spec.Impersonator, run.Spec.Requester)
+		text = fmt.Sprintf("the run was requested by %s on behalf of %s", run.Spec.Impersonator, run.Spec.Requester)
 	}
-	text += fmt.Sprintf("; approvals required for each decision: %d", max(1, policy.Required))
+	text += fmt.Sprintf(". If a step needs an approval, %d of the authorized users must approve it", max(1, policy.Required))
 	if len(policy.Groups) > 0 {
-		text += ", of the groups " + strings.Join(policy.Groups, ", ")
+		text += ". Approvers must be in one of the groups " + strings.Join(policy.Groups, ", ")
 	}
 	if len(policy.ServiceAccounts) > 0 {
-		text += "; service accounts that may approve: " + strings.Join(policy.ServiceAccounts, ", ")
+		text += ". These service accounts may also approve: " + strings.Join(policy.ServiceAccounts, ", ")
 	}
 	x.Note(snapshot.NoteObservation, run.Name, text, 0)
 	if run.Spec.ChangeNumber != "" {
-		x.Note(snapshot.NoteObservation, run.Name, "change number: "+run.Spec.ChangeNumber, 0)
+		x.Note(snapshot.NoteObservation, run.Name, "the run belongs to change number "+run.Spec.ChangeNumber, 0)
 	}
 	if run.Spec.Reason != "" {
-		x.Note(snapshot.NoteObservation, run.Name, "reason: "+run.Spec.Reason, 0)
+		x.Note(snapshot.NoteObservation, run.Name, "the run was requested for this reason: "+run.Spec.Reason, 0)
 	}
 	if run.Spec.Override == v1alpha1.OverrideBreakGlass {
-		x.Note(snapshot.NoteDecision, run.Spec.Requester, "break-glass: mandatory plans do not apply to this run", 0)
+		x.Note(snapshot.NoteDecision, run.Spec.Requester,
+			"the requester used the emergency override (break-glass), so this run does not have to follow a mandatory RecoveryPlan", 0)
 	}
 	x.keepPlan()
 }

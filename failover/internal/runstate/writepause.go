@@ -113,7 +113,8 @@ func WhyRollBack(c *Case) (reason, message string) {
 		switch {
 		case source == detection.Lost && closing:
 			return snapshot.ReasonSourceLost, fmt.Sprintf(
-				"cluster %s was lost before the switchover had transferred its primary role: the hub will evaluate an automatic failover", rd.PreviousPrimary)
+				"the switchover was cancelled, because the primary's cluster %s was lost before the handover. The hub will now consider an automatic failover",
+				rd.PreviousPrimary)
 		case source != detection.Healthy && source != detection.Unobservable && !closing:
 			return "", "" // there is nothing to return to: the target goes on
 		case target == detection.Lost:
@@ -124,7 +125,8 @@ func WhyRollBack(c *Case) (reason, message string) {
 		return snapshot.ReasonAborted, "the run was aborted by " + by
 	}
 	if limit := pauseLimit(c); reason == "" && writesClosedFor(c) >= limit {
-		return snapshot.ReasonPauseLimit, fmt.Sprintf("the switchover reached its pause limit, because writes were paused for %v and had not resumed: %s", limit,
+		return snapshot.ReasonPauseLimit, fmt.Sprintf(
+			"the switchover was cancelled, because it had blocked writes for %v, which is its pause limit (last status: %s)", limit,
 			cmp.Or(c.Committed.Run.BareMessage(), "the run was in phase "+string(c.Committed.Run.Status.Phase)))
 	}
 	return reason, message
@@ -143,7 +145,7 @@ func RollbackStarted(c *Case) *Blocker {
 		}
 		own := d.Status.Run == c.Committed.Run.Name
 		if own && (d.Status.Phase == v1alpha1.DatasetSteady || d.Status.Epoch > rd.Epoch) || snapshot.ReturnedBy(d, c.Committed.Run) {
-			return &Blocker{rollBack, snapshot.ReasonReturns, fmt.Sprintf("the rollback to the old primary in cluster %s has begun", rd.PreviousPrimary)}
+			return &Blocker{rollBack, snapshot.ReasonReturns, fmt.Sprintf("the switchover is being rolled back to the old primary in cluster %s", rd.PreviousPrimary)}
 		}
 	}
 	return nil

@@ -39,22 +39,24 @@ func (a *Answers) Condition(primary string) (status metav1.ConditionStatus, reas
 	switch {
 	case a == nil:
 		return metav1.ConditionUnknown, reasonNotKnown,
-			fmt.Sprintf("cluster %s does not report whether every commit waits for the synchronous standbys: its guard or driver has not been tracking this; "+
-				"update the guard or driver", primary)
+			fmt.Sprintf("it is unknown whether every commit waits for the synchronous standbys, because cluster %s does not report that. "+
+				"Update tripod-guard in the database pod, or the dataset's driver", primary)
 	case a.Enforced:
 		return metav1.ConditionTrue, reasonEnforced, "no write is acknowledged or visible to readers before it has reached the synchronous standbys"
 	case len(a.Lowered) > 0:
 		return metav1.ConditionFalse, ReasonLowered,
 			fmt.Sprintf(
-				"writes in cluster %s do not wait for the synchronous standbys because of a setting for %s: reset the setting and reconnect the affected sessions%s",
-				primary, strings.Join(a.Lowered, ", "), a.why())
+				"a failover could lose writes, because a setting for %s lets commits in cluster %s skip synchronous replication. "+
+					"Reset the setting, and reconnect the affected sessions%s",
+				strings.Join(a.Lowered, ", "), primary, a.why())
 	case a.Early > 0:
 		return metav1.ConditionFalse, reasonEarly, fmt.Sprintf(
 			"%d writes in cluster %s were acknowledged or visible to readers before they reached the synchronous standbys, "+
-				"because their wait for replication was cancelled%s", a.Early, primary, a.why())
+				"because their wait for replication was cancelled. A failover can lose such writes%s", a.Early, primary, a.why())
 	}
 	return metav1.ConditionFalse, reasonNotEnforced,
-		fmt.Sprintf("clients of the primary in cluster %s can bypass synchronous replication by canceling a commit or by lowering their synchronous commit setting%s",
+		fmt.Sprintf("clients of the primary in cluster %s can bypass synchronous replication by canceling a commit or by lowering their synchronous commit "+
+			"setting. A failover can lose such writes%s",
 			primary, a.why())
 }
 
@@ -62,7 +64,7 @@ func (a *Answers) why() string {
 	if a.Reason == "" {
 		return ""
 	}
-	return "; that is not prevented, because " + a.Reason
+	return ". Tripod cannot prevent this, because " + a.Reason
 }
 
 // FailedCheck returns the problem of the first of the named checks that a copy has failed, or "".

@@ -10,18 +10,20 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-func OrUnknown(c detection.Class) string {
-	if c == "" {
-		return "not an accepted cluster"
+// DescribeClass completes the sentence "the cluster is ...".
+func DescribeClass(c detection.Class) string {
+	switch c {
+	case detection.Healthy:
+		return "healthy"
+	case detection.Unobservable:
+		return "connected but unable to report its state"
+	case detection.Silent:
+		return "not sending heartbeats"
+	case detection.Lost:
+		return "unreachable and declared lost"
+	default:
+		return "not registered and accepted in the hub"
 	}
-	return string(c)
-}
-
-func OrNone(s string) string {
-	if s == "" {
-		return "not needed"
-	}
-	return s
 }
 
 // FormatMillis formats an estimated duration.

@@ -45,8 +45,8 @@ func replayCheck(app *v1alpha1.Application, o snapshot.Observed) []snapshot.Copy
 	}
 	c := snapshot.CopyCheck{Name: "Replay"}
 	if allowed := int64(cmp.Or(app.Spec.Objectives.RTOSeconds, defaultReplaySeconds)); *o.ReplayMillis > allowed*1000 {
-		c.Problem = fmt.Sprintf("a failover to this replica would be slow, because it must first replay WAL or binlog for more than %d s: "+
-			"tripodctl apps shows the progress", allowed)
+		c.Problem = fmt.Sprintf(
+			"a failover to this replica would be slow, because it must first replay WAL or binlog for more than %d s. To see the progress, run tripodctl apps", allowed)
 	}
 	return []snapshot.CopyCheck{c}
 }

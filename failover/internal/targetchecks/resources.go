@@ -36,7 +36,7 @@ func Resources(s *snapshot.Snapshot, app *v1alpha1.Application, services []*v1al
 		requireAll(&kinds, p, "kind", n.CustomKinds, k.CustomKinds)
 		for _, image := range n.Images {
 			if slices.Contains(k.MissingImages, image) {
-				Fail(&images, fmt.Sprintf("pods cannot pull image %s, which placement %s uses", image, p.Name))
+				Fail(&images, fmt.Sprintf("pods in this cluster cannot pull image %s, so the workloads of placement %s could not start after a failover", image, p.Name))
 			}
 		}
 	}
@@ -87,7 +87,8 @@ func endpointCheck(services []*v1alpha1.GlobalService, target string) v1alpha1.P
 	c := NewCheck("DNS", target)
 	for _, g := range services {
 		if !slices.ContainsFunc(g.Spec.Endpoints, func(e v1alpha1.ServiceEndpoint) bool { return e.Cluster == target }) {
-			Fail(&c, fmt.Sprintf("host %s has no endpoint in this cluster: add one to GlobalService %s", g.Spec.Host, g.Name))
+			Fail(&c, fmt.Sprintf("clients could not connect after a failover, because host %s has no endpoint in this cluster. Add an endpoint to GlobalService %s",
+				g.Spec.Host, g.Name))
 		}
 	}
 	return c

@@ -18,7 +18,8 @@ func Routes(services []*v1alpha1.GlobalService) (checks []v1alpha1.PreflightChec
 			}
 			switch report := g.RouteIn(cluster); report.State {
 			case "":
-				Fail(&checks[i], fmt.Sprintf("the agent has not reported on GlobalService %s: check that the agent is connected and up to date", g.Name))
+				Fail(&checks[i], fmt.Sprintf(
+					"this cluster's agent has not reported whether it can route traffic for GlobalService %s. Check that the agent is connected and up to date", g.Name))
 			case v1alpha1.RouteFailed:
 				Fail(&checks[i], fmt.Sprintf("GlobalService %s cannot be routed in this cluster: %s", g.Name, report.Message))
 			}

@@ -39,7 +39,7 @@ func estimate(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) (v1alpha
 		outlives = ""
 	}
 	if outlives == "" && replicas.PrimaryFaulty(s, d) {
-		outlives = "the failed primary may recover and accept writes before it is fenced"
+		outlives = "the failed primary may recover and accept writes before the hub has stopped it"
 	}
 	o, seen := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: target}]
 	switch {
@@ -59,14 +59,14 @@ func lossByTrail(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string, held,
 		soFar := max(0, held-silent) + s.Config.Transit()
 		loss.Seconds = snapshot.CeilSeconds(soFar + s.Config.LeaseBound())
 		loss.Message = fmt.Sprintf(
-			"dataset %s: cluster %s may lack up to %d s of acknowledged writes, and was %d bytes behind when both replicas were last observed",
+			"if dataset %s fails over to cluster %s, up to %d s of acknowledged writes may be lost. The replica there was %d bytes behind when last observed",
 			snapshot.Key(d), target, loss.Seconds, loss.Bytes)
 		return loss, snapshot.CeilSeconds(soFar)
 	}
 	soFar := snapshot.CeilSeconds(held + s.Config.Transit())
 	loss.Seconds = snapshot.CeilSeconds(held + s.Config.Transit() + s.Config.LeaseBound() + s.Config.Answer)
-	loss.Message = fmt.Sprintf("dataset %s: cluster %s may lack up to %d s of acknowledged writes so far, "+
-		"and any further writes until cluster %s is proven stopped, because %s. If fencing takes longer than %v, the run asks for approval again",
+	loss.Message = fmt.Sprintf("if dataset %s fails over to cluster %s, up to %d s of acknowledged writes may be lost. "+
+		"The loss can grow until the primary in cluster %s is stopped, because %s. If stopping it takes longer than %v, the run asks for approval again",
 		snapshot.Key(d), target, soFar, d.Status.Primary, outlives, s.Config.Answer)
 	return loss, soFar
 }
@@ -76,10 +76,10 @@ func lossByTrail(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string, held,
 func WhyOutlivesLease(s *snapshot.Snapshot, d *v1alpha1.Dataset, primary string) string {
 	switch {
 	case !replicas.IsGuarded(s, d, primary):
-		return fmt.Sprintf("not every process that can write to dataset %s in cluster %s runs under a guard, so the old primary may continue writing",
+		return fmt.Sprintf("not every process that can write to dataset %s in cluster %s stops automatically when the cluster is cut off",
 			snapshot.Key(d), primary)
 	case replicas.InFailsafe(s, d):
-		return fmt.Sprintf("cluster %s is disconnected, and may continue writing to dataset %s without the hub while it reaches its standbys (failsafe mode)",
+		return fmt.Sprintf("cluster %s is disconnected from the hub, but may continue writing to dataset %s while it can reach its standbys",
 			primary, snapshot.Key(d))
 	}
 	return ""
@@ -102,13 +102,15 @@ func missingBytes(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) int6
 func lossByLag(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, outlives string) v1alpha1.LossEstimate {
 	behind, known := ReportedLag(s, d, target)
 	if !known {
-		return snapshot.UnboundedLoss(fmt.Sprintf("cluster %s does not report its lag, and the hub leader has not seen it caught up with the primary in cluster %s",
+		return snapshot.UnboundedLoss(fmt.Sprintf(
+			"cluster %s does not report its replication lag, and the hub leader has not seen it caught up with the primary in cluster %s",
 			target, d.Status.Primary))
 	}
 	// The lease counts for a connected primary too: it may fall silent just as the approval is given, and
 	// the target then stops following it.
 	loss := v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(s.Config.LeaseBound() + behind), Bytes: missingBytes(s, d, target)}
-	loss.Message = fmt.Sprintf("dataset %s: cluster %s was %d s and %d bytes behind at most when last observed",
+	loss.Message = fmt.Sprintf(
+		"if dataset %s fails over to cluster %s, up to %d s of recent writes may be lost. The replica there was %d bytes behind when last observed",
 		snapshot.Key(d), target, loss.Seconds, loss.Bytes)
 	if outlives != "" {
 		return snapshot.UnboundedLoss(outlives + "; " + loss.Message)
@@ -170,8 +172,8 @@ func lossAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target strin
 		stopsBy, soFar = s.Config.LeaseBound(), max(0, lacks-silent)
 	}
 	loss := v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(soFar + stopsBy), Bytes: missingBytes(s, d, target)}
-	loss.Message = fmt.Sprintf("dataset %s: cluster %s may lack up to %d s of writes, because cluster %s, the target of an unfinished failover, "+
-		"may accept writes until it is proven stopped. If fencing takes longer than %v, the run asks for approval again",
+	loss.Message = fmt.Sprintf("if dataset %s fails over to cluster %s, up to %d s of writes may be lost, "+
+		"because an unfinished failover may have made cluster %s the primary. If stopping that primary takes longer than %v, the run asks for approval again",
 		snapshot.Key(d), target, loss.Seconds, named, s.Config.Answer)
 	return loss, snapshot.CeilSeconds(soFar)
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/replicas"
@@ -53,7 +54,7 @@ func ChooseBetween(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	for _, m := range datasets[0].Spec.Members {
 		c, reason := Evaluate(s, det, app, datasets, m.Cluster)
 		if site, _ := s.Fleet.Cluster(m.Cluster); reason == "" && !detection.MayTarget(site, from, to) {
-			reason = fmt.Sprintf("cluster %s is not the run's target", m.Cluster)
+			reason = fmt.Sprintf("cluster %s is ruled out by the source or destination that was requested for the run", m.Cluster)
 		}
 		if reason != "" {
 			if m.Cluster != datasets[0].Status.Primary {
@@ -64,7 +65,8 @@ func ChooseBetween(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 		found = append(found, c)
 	}
 	if len(found) == 0 {
-		return Candidate{}, fmt.Sprintf("no target cluster can take over: %sbring one of them back, or add a replica to the dataset's spec.members", why)
+		return Candidate{}, fmt.Sprintf("no target cluster can take over (%s). Repair one of the standbys, or add a replica to the dataset's spec.members",
+			strings.TrimSuffix(why, "; "))
 	}
 	slices.SortStableFunc(found, func(a, b Candidate) int {
 		return cmp.Or(snapshot.TrueFirst(a.differs == "", b.differs == ""), snapshot.TrueFirst(a.Sync, b.Sync), snapshot.TrueFirst(a.inSet, b.inSet),
@@ -83,7 +85,7 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 		return c, fmt.Sprintf("cluster %s is not registered with this hub, or its spec.admission is not Accepted", name)
 	}
 	if class := det.Classes[name]; class != detection.Healthy {
-		return c, fmt.Sprintf("cluster %s is %s", name, class)
+		return c, fmt.Sprintf("cluster %s is %s", name, snapshot.DescribeClass(class))
 	}
 	for _, d := range datasets {
 		if snapshot.Member(d, name) == nil {
@@ -135,20 +137,21 @@ func NeedsApproval(app *v1alpha1.Application, c Candidate, to detection.Cluster)
 	policy := app.Spec.Failover
 	switch {
 	case c.differs != "":
-		return fmt.Sprintf("%s: if this replica is promoted, its differing data permanently replaces the primary's", c.differs)
+		return fmt.Sprintf("%s. If this replica is promoted, its differing data permanently replaces the primary's", c.differs)
 	case c.restores:
-		return fmt.Sprintf("the data in cluster %s would be restored from a backup: the writes made after that backup are lost", c.Cluster)
+		return fmt.Sprintf("the data in cluster %s would be restored from a backup, which loses the writes made after that backup", c.Cluster)
 	case c.unresolved != "" && c.inSet:
-		return fmt.Sprintf("an unfinished failover to cluster %s may have let that cluster accept writes: they may be lost if cluster %s takes over",
+		return fmt.Sprintf("an unfinished failover to cluster %s may have let that cluster accept writes, which may be lost if cluster %s takes over",
 			c.unresolved, c.Cluster)
 	case !c.Sync && c.absent != "":
-		return fmt.Sprintf("cluster %s is unavailable, and may hold acknowledged writes that cluster %s lacks: they may be lost", c.absent, c.Cluster)
+		return fmt.Sprintf("cluster %s is unavailable, and may hold acknowledged writes that would be lost if cluster %s took over", c.absent, c.Cluster)
 	case !c.Sync:
-		return fmt.Sprintf("cluster %s is not a synchronous standby: acknowledged writes may be lost", c.Cluster)
+		return fmt.Sprintf("cluster %s is not a synchronous standby, so acknowledged writes may be lost", c.Cluster)
 	case !c.SameRegion && policy.AcrossRegions != v1alpha1.FailoverAutomatic:
-		return fmt.Sprintf("cluster %s is in another region, %s, and spec.failover.acrossRegions is not Automatic", c.Cluster, to.Region)
+		return fmt.Sprintf("cluster %s is in another region (%s), and the application does not allow automatic moves across regions (spec.failover.acrossRegions)",
+			c.Cluster, to.Region)
 	case c.SameRegion && (policy.WithinRegion == v1alpha1.FailoverApproval || policy.WithinRegion == v1alpha1.FailoverManual):
-		return "the application's spec.failover.withinRegion requires an approval"
+		return "the application's failover policy requires an approval even within a region (spec.failover.withinRegion)"
 	case c.Held != "":
 		return c.Held
 	}

@@ -16,7 +16,7 @@ func TestS30ARejectionAnswersOneLoss(t *testing.T) {
 	primary, standby, before := f.pair(t)
 	b := business(t, f)
 	must(t)(f.Tripodctl(t.Context(), "hold", standby, "--until", "5m", "--reason", "maintenance"))
-	f.awaitNotReady(t, "held")
+	f.awaitNotReady(t, "from automatic failover")
 	b.powerOff(t, primary)
 	run := f.awaitRunIn(t, v1alpha1.RunAwaitingApproval)
 	must(t)(f.Tripodctl(t.Context(), "approve", run, "--reject", "--comment", "the power is coming back"))

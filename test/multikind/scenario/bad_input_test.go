@@ -78,7 +78,7 @@ spec:
 	must(t)(f.Kubectl(t.Context(), nil, "--context", "hub", "-n", guest, "wait", "placement/empty", "--for", "condition=Scheduled=False", "--timeout", "20s"))
 	message := must(t)(f.Kubectl(t.Context(), nil, "--context", "hub", "-n", guest, "get", "placement/empty",
 		"-o", `jsonpath={.status.conditions[?(@.type=="Scheduled")].message}`))
-	says(t, message, guest+"/empty", "Deployment", "app=nowhere", "create one there, or correct spec.resources")
+	says(t, message, guest+"/empty", "Deployment", "app=nowhere", "Create such an object on the hub, or correct spec.resources")
 }
 
 func datasetOfNobody(t *testing.T, f *Fleet) {
@@ -199,7 +199,7 @@ func joinAgain(t *testing.T, f *Fleet, cluster, token, want string) string {
 		if strings.Contains(line, want) {
 			return line
 		}
-		if strings.Contains(line, "the agent has its identity") {
+		if strings.Contains(line, "the agent has a valid client certificate") {
 			t.Fatalf("the agent joined as %s", cluster)
 		}
 		seen = append(seen, line)

@@ -47,7 +47,7 @@ func TestS18FailbackAndHolds(t *testing.T) {
 	f.settled(t, home, away)
 	says(t, must(t)(f.Tripodctl(t.Context(), "hold", home, "--until", "1h", "--reason", "power works")), "cluster "+home+" is held until")
 	t.Cleanup(func() { _, _ = f.Tripodctl(context.WithoutCancel(t.Context()), "hold", home, "--clear") })
-	f.failbackRefused(t, "Held", "held by an operator (power works", "tripodctl hold "+home+" --clear")
+	f.failbackRefused(t, "Held", "from automatic failover (power works", "tripodctl hold "+home+" --clear")
 	says(t, must(t)(f.Tripodctl(t.Context(), "hold", home, "--clear")), "has no manual hold")
 	if err := b.AwaitTransfers(t.Context(), 100, time.Minute); err != nil {
 		t.Error(err)
@@ -62,7 +62,7 @@ func TestS18FailbackAndHolds(t *testing.T) {
 	if after.Status.Primary != home || after.Status.Epoch != before.Status.Epoch+2 {
 		t.Errorf("the primary is %s at epoch %d, want %s at %d: one failover, one failback", after.Status.Primary, after.Status.Epoch, home, before.Status.Epoch+2)
 	}
-	if _, err := f.Tripodctl(t.Context(), "failback", application); err == nil || !strings.Contains(err.Error(), "in its home cluster") {
+	if _, err := f.Tripodctl(t.Context(), "failback", application); err == nil || !strings.Contains(err.Error(), "nothing to fail back") {
 		t.Errorf("a failback of what is at home: %v", err)
 	}
 	audit(t, b)

@@ -115,7 +115,7 @@ func TestS23TheTargetLacksSomething(t *testing.T) {
 	err := f.awaitFailed(t, standby, map[string]string{
 		"StorageClass": "storage class s23-fast, which placement s23 refers to, does not exist",
 		"CustomKinds":  "kind Cache.s23.example.test, which placement s23 refers to, does not exist",
-		"Images":       "tripod.dev/s23:missing, which placement s23-web uses",
+		"Images":       "tripod.dev/s23:missing, so the workloads of placement s23-web",
 		"Capacity":     "this cluster would lack",
 	})
 	if err != nil {

@@ -116,7 +116,7 @@ func TestS35AnEvacuationBesideACircle(t *testing.T) {
 	notice.answer(http.StatusOK)
 	f.awaitPrimary(t, standby)
 	noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))
-	f.comesTo(t, run, v1alpha1.RunCompleted, "circle", "s35/one")
+	f.comesTo(t, run, v1alpha1.RunCompleted, "dependency cycle", "s35/one")
 	t.Log(must(t)(f.Tripodctl(t.Context(), "run", run)))
 	must(t)(f.atHub(t, "wait", "recoveryrun/"+run, "--for", "jsonpath={.metadata.deletionTimestamp}", "--timeout", "2m"))
 	must(t)(f.atHub(t, "patch", "recoveryrun", run, "--type", "merge", "-p", `{"metadata":{"finalizers":null}}`))

@@ -305,5 +305,5 @@ func (s *scribe) switchover(to string) {
 	if lost+double+late != 0 {
 		s.t.Error("the volume is not what its clients were told")
 	}
-	says(s.t, must(s.t)(s.fleet.Tripodctl(s.t.Context(), "run", run)), "the Kubernetes API lists no pod that uses", "verified without a write")
+	says(s.t, must(s.t)(s.fleet.Tripodctl(s.t.Context(), "run", run)), "the Kubernetes API lists no pod that uses", "verified by a status check")
 }

@@ -263,7 +263,7 @@ func killWitness(t *testing.T, b *Business) {
 			return "", err
 		}
 		ready := meta.FindStatusCondition(app.Status.Conditions, v1alpha1.ConditionReady)
-		if ready == nil || ready.Reason != "NotActing" || !strings.Contains(ready.Message, "only 1 of the required 2 centers (not counting its own, "+primary) {
+		if ready == nil || ready.Reason != "NotActing" || !strings.Contains(ready.Message, "only 1 of the required 2 data centers outside "+primary) {
 			return fmt.Sprintf("it says %+v", ready), nil
 		}
 		return "", nil

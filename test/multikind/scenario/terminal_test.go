@@ -196,7 +196,7 @@ func (s terminals) otherWaysAreClosed() {
 	for command, refusal := range map[string]string{
 		"attach -c database ledger-db-0": "does not allow the access method Attach",
 		"port-forward ledger-db-0 :5432": "does not allow the access method Tunnel",
-		"get --raw /api/v1/nodes/south-1/proxy/exec/pay/ledger-db-0/database?command=id": "nodes/proxy may only read",
+		"get --raw /api/v1/nodes/south-1/proxy/exec/pay/ledger-db-0/database?command=id": "nodes/proxy you may only read",
 	} {
 		_, err := s.kubectl(command)
 		saysError(s.t, err, refusal)

@@ -20,7 +20,7 @@ func TestS105BrokenGatewaysAreReported(t *testing.T) {
 	for _, c := range []struct{ missing, command, message string }{
 		{"Gateway", "delete gateway public", "Gateway edge/public does not exist"},
 		{"client listener", `patch gateway public --type json -p [{"op":"remove","path":"/spec/listeners/0"}]`, "has no HTTP or HTTPS listener"},
-		{"peer listener", `patch gateway public --type json -p [{"op":"remove","path":"/spec/listeners/1"}]`, "has no listener named peer"},
+		{"peer listener", `patch gateway public --type json -p [{"op":"remove","path":"/spec/listeners/1"}]`, "has no listener named \"peer\""},
 		{"certificate", "delete secret tripod-peer-tls", "Secret edge/tripod-peer-tls"},
 	} {
 		t.Run("missing "+c.missing, func(t *testing.T) {
