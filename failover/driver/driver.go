@@ -334,7 +334,7 @@ type Divergence struct {
 // Errors of a driver. Both are final for the call.
 var (
 	// ErrOlder: a newer incarnation or epoch has been seen (invariant I5).
-	ErrOlder = errors.New("the request is stale: this replica has already received a newer request from the hub")
+	ErrOlder = errors.New("the request is stale and was ignored")
 	// ErrRefused: not allowed, or the driver is not sure.
 	ErrRefused = errors.New("refused")
 )
@@ -349,13 +349,13 @@ type Diverged struct {
 
 // Error names what would be lost and what a person can do.
 func (d *Diverged) Error() string {
-	commits := fmt.Sprintf("%d transactions in %d bytes", d.Divergence.Commits, d.Divergence.Bytes)
+	commits := fmt.Sprintf("%d transactions (%d bytes)", d.Divergence.Commits, d.Divergence.Bytes)
 	if !d.Divergence.Measured {
 		commits = "an unknown number of transactions"
 	} else if d.Divergence.Commits == 0 {
 		commits = fmt.Sprintf("%d bytes", d.Divergence.Bytes)
 	}
-	return fmt.Sprintf("dataset %s: this replica has diverged: it holds %s after %s that the primary does not have, and %s. "+
-		"Approve discarding the diverged data; it is saved first",
+	return fmt.Sprintf("dataset %s: this replica has diverged and cannot rejoin until you approve discarding its extra data, which is saved first. "+
+		"It holds %s after %s that the primary does not have, and %s",
 		d.Dataset, commits, d.Divergence.Fork, d.Reason)
 }

@@ -18,14 +18,14 @@ func Password(ctx context.Context, secrets Secrets, set driver.Dataset, key stri
 	password := strings.TrimRight(string(data[key]), "\r\n")
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("dataset %s: credentials: %w", set.Key(), err)
+		return "", fmt.Errorf("dataset %s: cannot read the database credentials: %w", set.Key(), err)
 	case data == nil:
 		return "", fmt.Errorf(
-			"dataset %s: Secret %s/%s is missing or empty in cluster %s: create it there, "+
+			"dataset %s: the database credentials Secret %s/%s is missing or empty in cluster %s. Create it there, "+
 				"or name another Secret in the parameter credentialsSecret of that cluster's entry in spec.members",
 			set.Key(), set.Namespace, name, set.Cluster)
 	case password == "":
-		return "", fmt.Errorf("dataset %s: Secret %s/%s has no key %q", set.Key(), set.Namespace, name, key)
+		return "", fmt.Errorf("dataset %s: the database credentials Secret %s/%s has no key %q", set.Key(), set.Namespace, name, key)
 	}
 	return password, nil
 }

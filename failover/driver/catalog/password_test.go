@@ -20,7 +20,7 @@ func TestASecretThatIsMissingIsCalledMissing(t *testing.T) {
 	for name, want := range map[string]string{
 		"whole": "secret<nil>",
 		"other": `Secret shop/other has no key "monitor-password"`,
-		"":      "Secret shop/db-credentials is missing or empty in cluster north-1: create it there, or name another Secret in the parameter credentialsSecret of that cluster's entry in spec.members",
+		"":      "Secret shop/db-credentials is missing or empty in cluster north-1. Create it there, or name another Secret in the parameter credentialsSecret of that cluster's entry in spec.members",
 	} {
 		set := driver.Dataset{Namespace: "shop", Name: "db", Cluster: "north-1", Parameters: map[string]string{"credentialsSecret": name}}
 		if got := fmt.Sprint(Password(t.Context(), there, set, "monitor-password")); !strings.HasSuffix(got, want) {

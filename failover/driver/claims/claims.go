@@ -95,7 +95,7 @@ func (s Set) Stop(ctx context.Context) error {
 	}
 	for _, pod := range pods {
 		if metav1.GetControllerOf(&pod) == nil && pod.DeletionTimestamp == nil {
-			return fmt.Errorf("pod %s uses the dataset's volumes and belongs to no workload that Tripod can stop: delete the pod, "+
+			return fmt.Errorf("pod %s uses the dataset's volumes, and Tripod cannot stop the pod by scaling a workload down. Delete the pod, "+
 				"and request the switchover or failover again: %w", pod.Name, driver.ErrRefused)
 		}
 	}
@@ -170,7 +170,7 @@ func (s Set) pods(ctx context.Context) ([]corev1.Pod, error) {
 	}
 	list, err := s.cluster.Core.Pods(s.namespace).List(ctx, metav1.ListOptions{FieldSelector: "status.phase!=Succeeded,status.phase!=Failed"})
 	if err != nil {
-		return nil, fmt.Errorf("list the pods: %w", err)
+		return nil, fmt.Errorf("cannot list the pods: %w", err)
 	}
 	return slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool {
 		return !slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {

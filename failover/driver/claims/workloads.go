@@ -53,14 +53,14 @@ func (s Set) eachWorkload(ctx context.Context, change func(*unstructured.Unstruc
 		api := s.cluster.Objects.Resource(kind).Namespace(s.namespace)
 		list, err := api.List(ctx, metav1.ListOptions{})
 		if err != nil {
-			return fmt.Errorf("list the %s: %w", kind.Resource, err)
+			return fmt.Errorf("cannot list the %s: %w", kind.Resource, err)
 		}
 		for _, w := range list.Items {
 			if !change(&w) {
 				continue
 			}
 			if _, err := api.Update(ctx, &w, metav1.UpdateOptions{}); err != nil {
-				return fmt.Errorf("stop or start %s %s: %w", w.GetKind(), w.GetName(), err)
+				return fmt.Errorf("cannot scale %s %s: %w", w.GetKind(), w.GetName(), err)
 			}
 		}
 	}

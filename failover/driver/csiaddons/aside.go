@@ -26,7 +26,8 @@ func (v volumes) keepAside(ctx context.Context, r *replication) error {
 	for _, claim := range v.claims.Names {
 		name := asideName(claim, r)
 		if _, err := api.Create(ctx, v.newSnapshot(name, claim), metav1.CreateOptions{}); err != nil && !apierrors.IsAlreadyExists(err) {
-			return fmt.Errorf("dataset %s: cannot create VolumeSnapshot %s, which is required before diverged data is discarded: %w", v.Key(), name, err)
+			return fmt.Errorf("dataset %s: cannot create VolumeSnapshot %s, "+
+				"which must save this replica's diverged data before resynchronization overwrites it: %w", v.Key(), name, err)
 		}
 		err := claims.Await(ctx, func() (string, error) {
 			snapshot, err := api.Get(ctx, name, metav1.GetOptions{})
@@ -37,7 +38,8 @@ func (v volumes) keepAside(ctx context.Context, r *replication) error {
 				return "", nil
 			}
 			if why, failed, _ := unstructured.NestedString(snapshot.Object, "status", "error", "message"); failed {
-				return "", fmt.Errorf("dataset %s: diverged data is not discarded until its safety copy, VolumeSnapshot %s, is ready: %s", v.Key(), name, why)
+				return "", fmt.Errorf("dataset %s: resynchronization cannot start until VolumeSnapshot %s, which saves this replica's diverged data, is ready: %s",
+					v.Key(), name, why)
 			}
 			return "VolumeSnapshot " + name + " is not ready", nil
 		})
@@ -65,7 +67,7 @@ func (v volumes) dropAside(ctx context.Context, r *replication) error {
 	for _, claim := range v.claims.Names {
 		err := v.cluster.Objects.Resource(snapshots).Namespace(v.Namespace).Delete(ctx, asideName(claim, r), metav1.DeleteOptions{})
 		if err != nil && !apierrors.IsNotFound(err) {
-			return fmt.Errorf("delete the snapshot of claim %s: %w", claim, err)
+			return fmt.Errorf("cannot delete the VolumeSnapshot of PersistentVolumeClaim %s: %w", claim, err)
 		}
 	}
 	return nil

@@ -184,7 +184,8 @@ func (d *Driver) Probe(ctx context.Context, c driver.Call) (driver.Probed, error
 		return driver.Probed{Message: r.says()}, nil
 	}
 	if len(r.memory.WaitsFor) > 0 {
-		return driver.Probed{Listening: true, Message: "the volumes are promoted, but not yet open for writes"}, nil
+		return driver.Probed{Listening: true, Message: "the storage has promoted the volumes to primary, " +
+			"but the hub has not yet allowed the workloads to write to them"}, nil
 	}
 	unserved, err := v.claims.Unserved(ctx)
 	return driver.Probed{Writable: err == nil && unserved == "", Listening: true, Message: unserved}, err

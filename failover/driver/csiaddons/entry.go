@@ -79,9 +79,9 @@ func checkComplete(parameters map[string]string) error {
 	names, err := claims.Parse(parameters[claims.Parameter])
 	switch {
 	case err == nil && len(names) == 0:
-		return errors.New("name the PersistentVolumeClaims in the parameter claims")
+		return errors.New("the parameter \"claims\" is required and must list the PersistentVolumeClaims to replicate")
 	case parameters[replicationClass] == "":
-		return errors.New("name a VolumeReplicationClass in the parameter replicationClass")
+		return errors.New("the parameter \"replicationClass\" is required and must name a VolumeReplicationClass")
 	case len(names) > 1 && parameters[groupClass] == "":
 		return errors.New("multiple PersistentVolumeClaims are replicated as a consistency group: name a VolumeGroupReplicationClass in the parameter groupClass")
 	}

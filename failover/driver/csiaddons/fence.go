@@ -29,10 +29,11 @@ func (v volumes) fence(ctx context.Context) (*unstructured.Unstructured, error) 
 	}
 	fence, err := v.cluster.Objects.Resource(networkFences).Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("read NetworkFence %s: %w", name, err)
+		return nil, fmt.Errorf("cannot read NetworkFence %s: %w", name, err)
 	}
 	if !slices.Contains(strings.Fields(strings.ReplaceAll(fence.GetAnnotations()[annotationRaisedBy], ",", " ")), v.Key()) {
-		return nil, fmt.Errorf("NetworkFence %s does not list dataset %s in its annotation %s: ask the cluster's administrator to add it: %w",
+		return nil, fmt.Errorf("Tripod may not use NetworkFence %s to block the former primary's storage access. "+
+			"Ask the cluster's administrator to add dataset %s to its annotation %s: %w",
 			name, v.Key(), annotationRaisedBy, driver.ErrRefused)
 	}
 	return fence, nil
@@ -63,7 +64,7 @@ func (v volumes) raiseFence(ctx context.Context) error {
 		if status["result"] == "Succeeded" && status["message"] == "fencing operation successful" {
 			return "", nil
 		}
-		return fmt.Sprintf("NetworkFence %s has not taken effect: %v", fence.GetName(), status["message"]), nil
+		return fmt.Sprintf("NetworkFence %s has not blocked the former primary's access to the storage yet: %v", fence.GetName(), status["message"]), nil
 	})
 }
 

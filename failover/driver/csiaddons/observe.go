@@ -91,7 +91,7 @@ func (r *replication) observePrimary(o *driver.Observation, peers []string, now 
 	behind := now.Sub(last) + clockSkew
 	switch {
 	case last.IsZero() || len(peers) != 1:
-		o.Message = "the storage has reported no synchronization since the promotion; " + r.says()
+		o.Message = "the storage has not reported replicating any data since these volumes became primary; " + r.says()
 	case behind < 0:
 		clock.Problem = "the storage's clock is ahead of the agent's, so the possible data loss cannot be estimated: synchronize the two clocks"
 	case r.sending():
@@ -114,7 +114,7 @@ func (r *replication) observeReplica(o *driver.Observation) {
 	}
 	switch {
 	case r.copying():
-		o.State, o.Copy, o.Waits = driver.StateCopying, driver.CopyPartial, "is being copied by the storage"
+		o.State, o.Copy, o.Waits = driver.StateCopying, driver.CopyPartial, "is receiving a full copy of the volumes from the storage system"
 	case r.inStep() && m.Settled && r.Spec.State == stateSecondary:
 		o.State, o.Message = driver.StateStreaming, ""
 	case m.Diverged && !r.inStep():
@@ -123,6 +123,6 @@ func (r *replication) observeReplica(o *driver.Observation) {
 	case m.Settled:
 		o.State = driver.StateDetached
 	default:
-		o.Role, o.State, o.Waits = driver.RoleNone, driver.StateStopped, "is waiting for the storage to make its volumes secondary"
+		o.Role, o.State, o.Waits = driver.RoleNone, driver.StateStopped, "is waiting for the storage system to demote its volumes to secondary"
 	}
 }

@@ -64,7 +64,7 @@ func TestADatasetThatCannotWorkIsRefused(t *testing.T) {
 		"use Asynchronous":                   func(d *v1alpha1.Dataset) { d.Spec.Protection = v1alpha1.ZeroLoss },
 		"list exactly two clusters":          func(d *v1alpha1.Dataset) { d.Spec.Members = d.Spec.Members[:1] },
 		"the dataset's own namespace":        set("claims", "other/data"),
-		"name the PersistentVolume":          set("claims", " , "),
+		"list the PersistentVolume":          set("claims", " , "),
 		"consistency group":                  set("claims", "data, log"),
 		"supports only":                      set("cidrs", "0.0.0.0/0"),
 		"not a valid Kubernetes object name": set("networkFence", "../x"),

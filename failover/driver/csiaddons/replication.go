@@ -67,7 +67,7 @@ func decode(object *unstructured.Unstructured) (*replication, error) {
 		err = json.Unmarshal([]byte(remembered), &r.memory)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s %s with its annotation %s: %w", object.GetKind(), object.GetName(), annotationMemory, err)
+		return nil, fmt.Errorf("cannot read %s %s with its annotation %s: %w", object.GetKind(), object.GetName(), annotationMemory, err)
 	}
 	return r, nil
 }
@@ -128,7 +128,7 @@ func (r *replication) divergedBytes() int64 {
 // says is the storage's own word, for people.
 func (r *replication) says() string {
 	if r.Status.ObservedGeneration != r.Generation {
-		return fmt.Sprintf("the storage operator has not reconciled %s %s yet", r.Kind, r.Name)
+		return fmt.Sprintf("the csi-addons controller has not processed the latest change to %s %s yet", r.Kind, r.Name)
 	}
 	return fmt.Sprintf("%s %s is %s: %s", r.Kind, r.Name, cmp.Or(r.Status.State, "Unknown"), r.Status.Message)
 }

@@ -58,7 +58,7 @@ func (v volumes) get(ctx context.Context) (*unstructured.Unstructured, *replicat
 		object, err = v.newObject(), nil
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the volume replication object %s: %w", v.objectName(), err)
+		return nil, nil, fmt.Errorf("cannot read the volume replication object %s: %w", v.objectName(), err)
 	}
 	r, err := decode(object)
 	return object, r, err
@@ -137,7 +137,7 @@ func (v volumes) markClaims(ctx context.Context) error {
 	patch := fmt.Appendf(nil, `{"metadata":{"labels":{%q:%q}}}`, labelDataset, v.Name)
 	for _, name := range v.claims.Names {
 		if _, err := v.cluster.Core.PersistentVolumeClaims(v.Namespace).Patch(ctx, name, types.MergePatchType, patch, metav1.PatchOptions{}); err != nil {
-			return fmt.Errorf("label claim %s: %w", name, err)
+			return fmt.Errorf("cannot label PersistentVolumeClaim %s: %w", name, err)
 		}
 	}
 	return nil
@@ -153,7 +153,7 @@ func (v volumes) checkClaims(ctx context.Context) string {
 		case err != nil:
 			return err.Error()
 		case claim.Status.Phase != corev1.ClaimBound:
-			return fmt.Sprintf("PersistentVolumeClaim %s is not bound: no pod uses it in a standby cluster, so set its volumeName, "+
+			return fmt.Sprintf("PersistentVolumeClaim %s is not bound, and a standby cluster runs no pod that would trigger the binding. Set its volumeName, "+
 				"or use a StorageClass with volumeBindingMode Immediate", name)
 		case claim.Labels[labelDataset] != "" && claim.Labels[labelDataset] != v.Name:
 			return fmt.Sprintf("PersistentVolumeClaim %s already belongs to dataset %s, according to its label %s", name, claim.Labels[labelDataset], labelDataset)
@@ -165,7 +165,8 @@ func (v volumes) checkClaims(ctx context.Context) string {
 // mismatch says how the claims that the storage mirrors differ from the dataset's, or is empty.
 func (v volumes) mismatch(r *replication) string {
 	if mirrored := r.claims(); !slices.Equal(mirrored, v.claims.Names) {
-		return fmt.Sprintf("%s %s mirrors the PersistentVolumeClaims %v, but the dataset lists %v: a dataset's claims cannot be changed",
+		return fmt.Sprintf("%s %s mirrors the PersistentVolumeClaims %v, but the dataset lists %v. The list cannot be changed after replication is set up, "+
+			"so restore the parameter \"claims\"",
 			r.Kind, r.Name, mirrored, v.claims.Names)
 	}
 	return ""
@@ -181,7 +182,7 @@ func (v volumes) await(ctx context.Context, what string, wanted func(*replicatio
 		if r = read; wanted(r) {
 			return "", nil
 		}
-		return fmt.Sprintf("dataset %s is waiting for %s; %s", v.Key(), what, r.says()), nil
+		return fmt.Sprintf("dataset %s is waiting for %s (%s)", v.Key(), what, r.says()), nil
 	})
 	return r, err
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
@@ -20,7 +21,7 @@ const (
 	Primary = agentv1.DatabaseMode_DATABASE_MODE_PRIMARY
 )
 
-const notConnected = "the database's guard is not connected; check that the pod runs tripod-guard and can reach the agent"
+const notConnected = "tripod-guard in the database pod is not connected to the agent. Check that the pod is running and can reach the agent"
 
 // Host is the guard beside one database.
 type Host interface {
@@ -58,8 +59,8 @@ func Begin(hosts Hosts, c driver.Call) (*Copy, error) {
 		return nil, fmt.Errorf("dataset %s: %s", c.Dataset.Key(), notConnected)
 	}
 	if c.Incarnation < status.GetIncarnation() || c.Epoch < status.GetEpoch() {
-		return nil, fmt.Errorf("dataset %s: the request predates a hub recovery or a change of primary (it has incarnation %d and epoch %d, "+
-			"but the guard has seen incarnation %d and epoch %d): %w", c.Dataset.Key(),
+		return nil, fmt.Errorf("dataset %s: the hub was recovered or the primary changed after this request was sent (hub generation %d and failover epoch "+
+			"%d, now %d and %d): %w", c.Dataset.Key(),
 			c.Incarnation, c.Epoch, status.GetIncarnation(), status.GetEpoch(), driver.ErrOlder)
 	}
 	return &Copy{Call: c, Status: status, Address: address, host: host}, nil
@@ -78,7 +79,8 @@ func BeginIdle(ctx context.Context, hosts Hosts, c driver.Call) (*Copy, error) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return nil, fmt.Errorf("dataset %s: the guard's %s operation is still running (see tripodctl apps): %w", c.Dataset.Key(), g.Status.GetBusy(), ctx.Err())
+			return nil, fmt.Errorf("dataset %s: tripod-guard in the database pod is still busy with an earlier %q operation (tripodctl apps shows "+
+				"the progress): %w", c.Dataset.Key(), g.Status.GetBusy(), ctx.Err())
 		}
 	}
 }
@@ -107,9 +109,10 @@ func (g *Copy) Do(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.Guar
 	case agentv1.Outcome_OUTCOME_DONE:
 		return r, nil
 	case agentv1.Outcome_OUTCOME_REFUSED:
-		return r, fmt.Errorf("dataset %s: guard: %s: %w", key, r.GetMessage(), driver.ErrRefused)
+		// The text of guard.ErrRefused would only repeat driver.ErrRefused.
+		return r, fmt.Errorf("dataset %s: %s: %w", key, strings.TrimSuffix(r.GetMessage(), ": not allowed"), driver.ErrRefused)
 	}
-	return r, fmt.Errorf("dataset %s: guard: %s", key, r.GetMessage())
+	return r, fmt.Errorf("dataset %s: %s", key, r.GetMessage())
 }
 
 func (g *Copy) order(ctx context.Context, cmd *agentv1.GuardCommand) error {

@@ -24,7 +24,7 @@ func Observation(s *agentv1.GuardStatus) driver.Observation {
 	case Primary:
 		o.Role, o.State, o.Epoch = driver.RolePrimary, driver.StateRunning, s.GetHeldEpoch()
 		if o.ClientsAwait = s.GetClientsAwait(); len(o.ClientsAwait) > 0 {
-			o.Message = "connections are refused until standby " + strings.Join(o.ClientsAwait, ", ") + " has received the WAL written before the restart"
+			o.Message = "client connections are refused until standby " + strings.Join(o.ClientsAwait, ", ") + " has received the WAL written before the restart"
 		}
 	case Replica:
 		o.Role, o.State = driver.RoleReplica, driver.StateDetached
@@ -51,7 +51,7 @@ func stopped(s *agentv1.GuardStatus) (driver.State, string) {
 	case s.GetClosed():
 		return driver.StateClosed, s.GetLastStop()
 	case !s.GetFormed():
-		return driver.StateStopped, "the volume is empty"
+		return driver.StateStopped, "the replica's volume is empty and holds no database yet"
 	}
 	return driver.StateStopped, s.GetLastStop()
 }

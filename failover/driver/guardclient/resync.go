@@ -11,7 +11,8 @@ import (
 // MayFollow refuses a call that names no other cluster as the primary.
 func (g *Copy) MayFollow() error {
 	if c := g.Call; c.Primary == "" || c.Primary == c.Dataset.Cluster || c.PrimaryAddress == "" {
-		return fmt.Errorf("dataset %s: a replica must follow a primary in another cluster, but the request names cluster %q at address %q: %w",
+		return fmt.Errorf("dataset %s: cannot set up replication, "+
+			"because the hub's request lacks the name or address of a primary in another cluster (cluster %q, address %q): %w",
 			c.Dataset.Key(), c.Primary, c.PrimaryAddress, driver.ErrRefused)
 	}
 	return nil
@@ -65,7 +66,7 @@ func (g *Copy) Follow(ctx context.Context, lineage []byte) error {
 // that keeps no copy IDs, because every repeated call would then clone the primary again.
 func (g *Copy) NeedsReclone(copyID string) (bool, error) {
 	if !g.Status.GetCanVerify() {
-		return false, fmt.Errorf("dataset %s: re-cloning is not supported by this version of tripod-guard; update the guard image in the StatefulSet: %w",
+		return false, fmt.Errorf("dataset %s: re-cloning is not supported by this version of tripod-guard; update the tripod-guard image in the StatefulSet: %w",
 			g.Call.Dataset.Key(), driver.ErrRefused)
 	}
 	return g.Status.GetCopyId() == copyID, g.MayFollow()

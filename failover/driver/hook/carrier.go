@@ -72,7 +72,7 @@ func failure(code codes.Code, method, how string, complaint []byte) error {
 		code = codes.Unknown
 	}
 	complaint = bytes.TrimSpace(complaint[:min(len(complaint), complaintLimit)])
-	return status.Errorf(code, "the hook's call %s ended with %s: %s", method, how, bytes.ToValidUTF8(complaint, nil))
+	return status.Errorf(code, "the hook's call %s failed with %s: %s", method, how, bytes.ToValidUTF8(complaint, nil))
 }
 
 // poster follows no redirect and uses no proxy: a call goes where it was declared to go.
@@ -102,7 +102,7 @@ func (d Declared) post(ctx context.Context, client *http.Client, method string, 
 	if d.TokenFile != "" {
 		token, err := textfile.Read(d.TokenFile)
 		if err != nil {
-			return nil, fmt.Errorf("read tokenFile: %w", err)
+			return nil, fmt.Errorf("cannot read tokenFile: %w", err)
 		}
 		request.Header.Set("Authorization", "Bearer "+string(bytes.TrimSpace(token)))
 	}

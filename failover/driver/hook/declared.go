@@ -34,7 +34,7 @@ type Declared struct {
 func Load(path string) (map[string]Declared, error) {
 	text, err := textfile.Read(path)
 	if err != nil {
-		return nil, fmt.Errorf("read the hooks: %w", err)
+		return nil, fmt.Errorf("cannot read the file that declares the dataset hooks: %w", err)
 	}
 	var file struct {
 		Hooks map[string]Declared `json:"hooks"`

@@ -55,7 +55,8 @@ type target struct {
 func (d *Driver) target(dataset driver.Dataset) (target, error) {
 	name := dataset.Parameters[Name]
 	if !d.declared[name].serves(dataset.Namespace) {
-		return target{}, fmt.Errorf("dataset %s: cluster %s declares no hook %q for namespace %s: ask its administrator to declare the hook: %w",
+		return target{}, fmt.Errorf("dataset %s: the agent in cluster %s has no hook %q configured for namespace %s. "+
+			"Ask the cluster's administrator to declare the hook: %w",
 			dataset.Key(), dataset.Cluster, name, dataset.Namespace, driver.ErrRefused)
 	}
 	set, err := d.cluster.Of(dataset)
@@ -191,7 +192,8 @@ func (t target) confirmStop(ctx context.Context, c driver.Call, method string) e
 func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (driver.Resynced, error) {
 	return change(ctx, d, c, func(t target) (driver.Resynced, error) {
 		if c.Primary == "" || c.Primary == c.Dataset.Cluster {
-			return driver.Resynced{}, fmt.Errorf("dataset %s: the request does not name another cluster as the primary: %w", c.Dataset.Key(), driver.ErrRefused)
+			return driver.Resynced{}, fmt.Errorf("dataset %s: this replica cannot become a standby, "+
+				"because the hub's request does not name another cluster as the primary: %w", c.Dataset.Key(), driver.ErrRefused)
 		}
 		if err := t.claims.Evict(ctx); err != nil {
 			return driver.Resynced{}, err
@@ -229,7 +231,7 @@ func leads(o driver.Observation) bool {
 }
 
 func unconfirmed(c driver.Call, method string, o driver.Observation) error {
-	return fmt.Errorf("dataset %s: hook %s reported that the call %s (epoch %d) succeeded, but its status contradicts that: "+
-		"it reported role %s and state %s at epoch %d %s",
+	return fmt.Errorf("dataset %s: hook %s reported that the call %s (failover epoch %d) succeeded, but its status contradicts that. "+
+		"The hook shows role %s and state %s at epoch %d %s",
 		c.Dataset.Key(), c.Dataset.Parameters[Name], method, c.Epoch, o.Role, o.State, o.Epoch, o.Message)
 }

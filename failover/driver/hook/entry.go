@@ -59,18 +59,19 @@ func check(d *v1alpha1.Dataset) field.ErrorList {
 	})
 	if d.Spec.Protection == v1alpha1.ZeroLoss {
 		errs = append(errs,
-			field.Invalid(spec.Child("protection"), d.Spec.Protection, "the hook driver cannot stop a primary whose lease expires, "+
-				"so it cannot guarantee zero data loss: use MaxAvailability or Asynchronous"))
+			field.Invalid(spec.Child("protection"), d.Spec.Protection, "the hook driver cannot guarantee zero data loss, "+
+				"because it cannot stop a primary that is cut off from the hub. Use MaxAvailability or Asynchronous"))
 	}
 	for i, m := range d.Spec.Members {
 		member := spec.Child("members").Index(i)
 		if m.Parameters[Name] == "" {
-			errs = append(errs, field.Required(member.Child("parameters").Key(Name), "name a hook that the cluster's administrator has declared"))
+			errs = append(errs, field.Required(member.Child("parameters").Key(Name), "set this parameter to the name of a hook that the cluster's administrator "+
+				"has declared in the agent's configuration"))
 		}
 		if names, err := claims.Parse(m.Parameters[claims.Parameter]); err == nil && len(names) == 0 && m.Address == "" {
 			errs = append(errs,
-				field.Required(member.Child("address"), "the agent has no way to check that the hook has really stopped this replica: "+
-					"set an address that the agent can probe, or list the replica's PersistentVolumeClaims in the parameter claims"))
+				field.Required(member.Child("address"), "before a failover, the agent must verify that the hook has stopped this replica. "+
+					"Set an address that the agent can probe, or list the replica's PersistentVolumeClaims in the parameter \"claims\""))
 		}
 	}
 	return errs

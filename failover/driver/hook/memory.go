@@ -28,7 +28,7 @@ func (d *Driver) admit(ctx context.Context, c driver.Call) error {
 		err = json.Unmarshal([]byte(stored.Data["mark"]), &mark)
 	}
 	if err != nil {
-		return fmt.Errorf("dataset %s: read ConfigMap %s/%s: %w", c.Dataset.Key(), d.namespace, name, err)
+		return fmt.Errorf("dataset %s: cannot read ConfigMap %s/%s: %w", c.Dataset.Key(), d.namespace, name, err)
 	}
 	next, err := mark.Admit(c)
 	if err != nil {

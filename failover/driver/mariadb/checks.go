@@ -44,8 +44,8 @@ func (d *Driver) checks(set driver.Dataset, status *agentv1.GuardStatus) []drive
 	settings, guard := driver.Check{Name: "Settings"}, driver.Check{Name: traits.GuardCheck, Advisory: true}
 	switch facts := status.GetSettings(); {
 	case facts == nil: // only the guard of release 7db1377 sends none
-		guard.Problem = "this version of tripod-guard has a bug by which replicas can lack acknowledged transactions: update the guard image in the StatefulSet, " +
-			"delete the primary's pod when the replicas have restarted, and run tripodctl verify before any switchover"
+		guard.Problem = "this version of tripod-guard has a bug that can leave committed transactions missing on replicas. " +
+			"Update its image in the StatefulSet, wait for the replicas to restart, and delete the primary's pod. Run tripodctl verify before any switchover"
 	case facts.GetRefusal() != "":
 		settings.Problem = fmt.Sprintf("MariaDB rejected a parameter, so it is not used (%s): correct it with kubectl -n %s edit dset %s",
 			facts.GetRefusal(), set.Namespace, set.Name)
@@ -113,7 +113,8 @@ func serverChecks(ctx context.Context, c *server.Client, set driver.Dataset) ([]
 	connections := driver.Check{Name: "Connections"}
 	switch {
 	case row.Int("connections")-connected.Int("Value") < forAStandby:
-		connections.Problem = "too few connections are free for a standby to reconnect: close sessions, or raise the parameter max_connections"
+		connections.Problem = "the database has too few connections free for a standby to reconnect. Close client sessions, " +
+			"or raise the parameter max_connections"
 	case connected.Int("Value") >= row.Int("for_clients"):
 		connections.Problem, connections.Advisory = "nearly all connections are in use: reduce the clients' connection pools, "+
 			"or raise the parameter max_connections", true
@@ -148,7 +149,8 @@ func schemaChecks(ctx context.Context, c *server.Client, options map[string]stri
 		args                 []any
 	}{
 		{"Engines", "SELECT concat(table_schema, '.', table_name) AS name" + server.UserTables + " AND engine <> 'InnoDB'",
-			"only InnoDB tables are protected, and these tables use another engine: %s. Run ALTER TABLE ... ENGINE = InnoDB on the primary", nil},
+			"only InnoDB tables are protected against data loss in a failover, and these tables use another engine: %s. Run ALTER TABLE ... " +
+				"ENGINE = InnoDB on the primary", nil},
 		{"DefaultCollation", `SELECT schema_name AS name FROM information_schema.SCHEMATA WHERE ? AND default_collation_name <> @@GLOBAL.collation_server
 			AND schema_name NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', 'tripod')`,
 			"new tables in these databases do not use the collation in the parameter collation_server: %s. Run ALTER DATABASE ... COLLATE on the primary",
@@ -161,7 +163,7 @@ func schemaChecks(ctx context.Context, c *server.Client, options map[string]stri
 		// A statement that waits for the standby keeps its locks, and sessions must not pile up behind it.
 		rows, err := c.Rows(ctx, "SET STATEMENT lock_wait_timeout = 2 FOR "+s.query+" ORDER BY 1 LIMIT 4", s.args...)
 		if err != nil {
-			return nil, fmt.Errorf("check %s: %w", s.name, err)
+			return nil, fmt.Errorf("cannot run the health check %q: %w", s.name, err)
 		}
 		check := driver.Check{Name: s.name, Advisory: true}
 		if len(rows) > 0 {

@@ -32,7 +32,7 @@ func decide(status *agentv1.GuardStatus, found *agentv1.Divergence, discard bool
 	case found.GetForeign():
 		return choice{refusal: "the replica's data does not share a history with the primary's"}
 	case !found.GetMeasured():
-		return choice{refusal: "the extent of the divergence cannot be measured"}
+		return choice{refusal: "Tripod cannot measure how much data would be lost"}
 	case status.GetStandby() || status.GetHeldEpoch() == 0:
 		return choice{refusal: "the replica's former primary may have acknowledged those transactions to clients"}
 	case string(found.GetFacts()) != server.Unclean:

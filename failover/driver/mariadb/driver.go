@@ -86,7 +86,7 @@ func (d *Driver) prove(ctx context.Context, g *guardclient.Copy) error {
 		return c.Exec(ctx, "REPLACE INTO tripod.probe (cluster, epoch, at) VALUES (?, ?, UTC_TIMESTAMP(6))", set.Cluster, g.Call.Epoch)
 	})
 	if err != nil {
-		return fmt.Errorf("dataset %s: write a test row to the database: %w", set.Key(), err)
+		return fmt.Errorf("dataset %s: cannot write a test row to the database: %w", set.Key(), err)
 	}
 	return nil
 }
@@ -102,7 +102,8 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 	}
 	o := fromStatus(g.Status)
 	if o.State != driver.StateClosed || o.Position.Bytes <= 0 {
-		return o, fmt.Errorf("dataset %s: the primary's clean shutdown is not confirmed: the guard reports state %s and final binlog position %q",
+		return o, fmt.Errorf("dataset %s: the switchover cannot confirm that the primary shut down cleanly. "+
+			"Its pod reports state %s and final binlog position %q",
 			c.Dataset.Key(), o.State, o.Position.Text)
 	}
 	return o, nil
@@ -118,7 +119,8 @@ func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, 
 		return driver.Observation{}, err
 	}
 	if dial(ctx, g.Address) == nil {
-		return driver.Observation{}, fmt.Errorf("dataset %s: fencing is not proven. The guard reports the database as fenced, but its address %s still responds",
+		return driver.Observation{}, fmt.Errorf("dataset %s: the database may still be running. Its pod reports that it was stopped (fenced), "+
+			"but its address %s still responds",
 			c.Dataset.Key(), g.Address)
 	}
 	return d.Observe(ctx, c.Dataset), nil

@@ -85,7 +85,7 @@ func (r *resync) readSource(ctx context.Context) error {
 	defer cancel()
 	source, err := r.connect(ctx, c.Dataset, server.Login{Address: c.PrimaryAddress, User: server.MonitorUser})
 	if err != nil {
-		return fmt.Errorf("dataset %s: query the primary at %s: %w", c.Dataset.Key(), c.PrimaryAddress, err)
+		return fmt.Errorf("dataset %s: cannot query the primary at %s: %w", c.Dataset.Key(), c.PrimaryAddress, err)
 	}
 	defer source.Close()
 	proof, err := source.Row(ctx, "SELECT epoch FROM tripod.probe WHERE cluster = ?", c.Primary)
@@ -95,9 +95,9 @@ func (r *resync) readSource(ctx context.Context) error {
 	}
 	switch {
 	case err != nil:
-		return fmt.Errorf("dataset %s: query the primary at %s: %w", c.Dataset.Key(), c.PrimaryAddress, err)
+		return fmt.Errorf("dataset %s: cannot query the primary at %s: %w", c.Dataset.Key(), c.PrimaryAddress, err)
 	case !state.Writable || proof.Int("epoch") != c.Epoch:
-		return fmt.Errorf("dataset %s: the database at %s in cluster %s is not yet the primary (epoch %d), so this replica cannot follow it yet",
+		return fmt.Errorf("dataset %s: the database at %s in cluster %s is not yet the primary (failover epoch %d), so this replica cannot replicate from it yet",
 			c.Dataset.Key(), c.PrimaryAddress, c.Primary, c.Epoch)
 	}
 	r.source = &agentv1.SourceFacts{Address: c.PrimaryAddress, Position: state.History.End().String(), Facts: []byte(state.History.String())}
@@ -167,7 +167,7 @@ func (r *resync) account() string {
 	if r.discard {
 		why = "the loss of these transactions was approved"
 	}
-	return fmt.Sprintf("found %d transactions in %d bytes after position %s that the primary in cluster %s does not have; %s; "+
-		"the diverged data is saved in tripod/aside on the replica's volume",
+	return fmt.Sprintf("the replica had %d transactions (%d bytes) after position %s that the primary in cluster %s does not have. "+
+		"They were discarded because %s. A copy is in tripod/aside on the replica's volume",
 		found.Commits, found.Bytes, found.Fork, r.copy.Call.Primary, why)
 }

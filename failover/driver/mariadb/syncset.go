@@ -39,12 +39,12 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 	}
 	if g.Status.GetMode() != guardclient.Primary || g.Status.GetHeldEpoch() != c.Epoch {
 		return driver.Observation{}, fmt.Errorf("dataset %s: the synchronous standbys cannot be changed here, "+
-			"because this replica is not the running primary (epoch %d)", c.Dataset.Key(), c.Epoch)
+			"because this replica is not the running primary (failover epoch %d)", c.Dataset.Key(), c.Epoch)
 	}
 	if kept := choose(g.Standbys(), g.Status.GetWaitsFor(), nil); len(kept) > 0 || len(g.Standbys()) == 0 {
 		err = g.WaitFor(ctx, kept, true)
 	} else if err = d.grow(ctx, g); err != nil {
-		err = fmt.Errorf("dataset %s: set the synchronous standbys to %v: %w", c.Dataset.Key(), g.Standbys(), err)
+		err = fmt.Errorf("dataset %s: cannot set the synchronous standbys to %v: %w", c.Dataset.Key(), g.Standbys(), err)
 	}
 	if err != nil {
 		return driver.Observation{}, err
@@ -61,7 +61,7 @@ func (d *Driver) grow(ctx context.Context, g *guardclient.Copy) error {
 		standby = choose(g.Standbys(), nil, d.Observe(ctx, g.Call.Dataset).CaughtUp)
 		return standby != nil
 	}) {
-		return fmt.Errorf("no standby is replicating from this primary with a lag of at most %d transactions: one must connect and catch up first",
+		return fmt.Errorf("no standby is connected and within %d transactions of this primary. A standby must catch up before it can become synchronous",
 			caughtUpTransactions)
 	}
 	var before string
@@ -110,7 +110,7 @@ func (d *Driver) confirm(ctx context.Context, g *guardclient.Copy, standby strin
 	}
 	defer c.Close()
 	if err := c.Exec(ctx, server.Mark); err != nil {
-		return fmt.Errorf("standby %s did not confirm a write: %w", standby, err)
+		return fmt.Errorf("standby %s did not acknowledge a test write: %w", standby, err)
 	}
 	// A primary that has restarted meanwhile has answered without waiting.
 	waitsFor, err := awaited(ctx, c)

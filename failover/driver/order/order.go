@@ -25,8 +25,8 @@ func (m Mark) Admit(c driver.Call) (Mark, error) {
 		next.Revision = cmp.Or(c.Revision, m.Revision)
 	}
 	if c.Incarnation < m.Incarnation || c.Epoch < m.Epoch || same && next.Revision < m.Revision {
-		return m, fmt.Errorf("dataset %s: the hub's requests arrived out of order (incarnation %d, epoch %d, revision %d arrived after incarnation %d, epoch %d, "+
-			"revision %d): %w",
+		return m, fmt.Errorf("dataset %s: a newer request from the hub has superseded this request (hub generation %d, failover epoch %d and revision %d, "+
+			"now %d, %d and %d): %w",
 			c.Dataset.Key(), c.Incarnation, c.Epoch, c.Revision, m.Incarnation, m.Epoch, m.Revision, driver.ErrOlder)
 	}
 	return next, nil

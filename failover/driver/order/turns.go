@@ -21,6 +21,6 @@ func (t *Turns) Take(ctx context.Context, d driver.Dataset) (done func(), err er
 	case turn <- struct{}{}:
 		return func() { <-turn }, nil
 	case <-ctx.Done():
-		return nil, fmt.Errorf("dataset %s: wait for the previous driver call to finish: %w", d.Key(), ctx.Err())
+		return nil, fmt.Errorf("dataset %s: an earlier operation on this replica has not finished yet: %w", d.Key(), ctx.Err())
 	}
 }

@@ -28,7 +28,7 @@ type place struct{}
 
 func (place) Identity() driver.Identity {
 	return driver.Identity{Name: v1alpha1.DriverPlace, Version: "1", ZeroLoss: true, Empty: true,
-		Proof: "the dataset holds no data, and this cluster has the primary role"}
+		Proof: "the dataset holds no data and only records which cluster is active, which is now this cluster"}
 }
 
 func (place) Observe(_ context.Context, d driver.Dataset) driver.Observation {

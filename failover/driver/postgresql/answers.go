@@ -38,18 +38,20 @@ func answered(s *agentv1.GuardStatus) *driver.Answers {
 func early(a *driver.Answers, epoch int64) string {
 	switch {
 	case a == nil:
-		return fmt.Sprintf("the guard did not record whether the former primary (epoch %d) acknowledged commits before a standby had them", epoch)
+		return fmt.Sprintf("there is no record of whether the former primary (failover epoch %d) acknowledged commits before a standby had them", epoch)
 	case a.Enforced:
 		return ""
 	case a.Early > 0:
-		return fmt.Sprintf("on the former primary (epoch %d), %d transactions were acknowledged or visible to clients before a standby had them, "+
+		return fmt.Sprintf("on the former primary (failover epoch %d), %d transactions were acknowledged or visible to clients before a standby had them, "+
 			"most recently at %s",
 			epoch, a.Early, a.Last.UTC().Format(time.RFC3339))
 	case len(a.Lowered) > 0:
-		return fmt.Sprintf("synchronous_commit was lowered on the former primary (epoch %d) for %s: commits were acknowledged to clients before a standby had them",
+		return fmt.Sprintf("synchronous_commit was lowered on the former primary (failover epoch %d) for %s: "+
+			"commits were acknowledged to clients before a standby had them",
 			epoch, strings.Join(a.Lowered, ", "))
 	}
-	return fmt.Sprintf("the former primary (epoch %d) ran without the guard's PostgreSQL module, so commits that did not wait for a standby cannot be detected",
+	return fmt.Sprintf("the former primary (failover epoch %d) ran without tripod-guard's PostgreSQL module, "+
+		"so commits that did not wait for a standby cannot be detected",
 		epoch)
 }
 

@@ -30,20 +30,20 @@ func archivingCheck(ctx context.Context, conn *pgx.Conn) (driver.Check, error) {
 	var failing bool
 	var waitedSeconds int64
 	if err := conn.QueryRow(ctx, archiverQuery).Scan(&c.Advisory, &command, &dataDirectory, &socketDirectory, &failing, &waitedSeconds); err != nil {
-		return c, fmt.Errorf("read the state of the WAL archiver: %w", err)
+		return c, fmt.Errorf("cannot read the state of the WAL archiver: %w", err)
 	}
 	switch {
 	case failing:
-		c.Problem = "WAL archiving fails"
+		c.Problem = "WAL archiving is failing"
 	case time.Duration(waitedSeconds)*time.Second > maxArchiveDelay:
 		c.Problem = fmt.Sprintf("WAL has waited more than %.0f minutes to be archived", maxArchiveDelay.Minutes())
 	default:
 		return c, nil
 	}
 	// The message does not quote the command, which may hold credentials.
-	c.Problem += ", so pg_wal grows and point-in-time recovery falls behind: see the archiver's errors in the pod's log"
+	c.Problem += ", so pg_wal grows and point-in-time recovery falls behind. See the archiver's errors in the database pod's log"
 	if strings.Contains(command, "pgbackrest") {
-		c.Problem += fmt.Sprintf("; pgBackRest needs pg1-path=%s and pg1-socket-path=%s", dataDirectory, socketDirectory)
+		c.Problem += fmt.Sprintf(". pgBackRest must be configured with pg1-path=%s and pg1-socket-path=%s", dataDirectory, socketDirectory)
 	}
 	return c, nil
 }

@@ -55,7 +55,8 @@ func (d *Driver) kinship(ctx context.Context, c driver.Call, found *agentv1.Dive
 	case errors.As(err, &refused) && refused.Code == noSuchFile:
 		return kinUnknown, nil
 	case err != nil:
-		return kinUnknown, fmt.Errorf("dataset %s: read the start of timeline %d from primary %s: %w", c.Dataset.Key(), found.GetEndTimeline(), c.Primary, err)
+		return kinUnknown, fmt.Errorf("dataset %s: cannot read the start of timeline %d from the primary in cluster %s: %w",
+			c.Dataset.Key(), found.GetEndTimeline(), c.Primary, err)
 	case bytes.Equal(mine, theirs):
 		return kinSame, nil
 	}
@@ -86,7 +87,7 @@ func stream(ctx context.Context, conn *pgconn.PgConn, timeline int64, from wal.L
 				continue
 			}
 			if at := wal.LSN(binary.BigEndian.Uint64(m.Data[1:])); at != from+wal.LSN(len(log)) {
-				return nil, fmt.Errorf("the WAL stream continues at the unexpected position %s after %d bytes from %s", at, len(log), from)
+				return nil, fmt.Errorf("the primary sent WAL out of sequence: position %s arrived after %d bytes were read from position %s", at, len(log), from)
 			}
 			log = append(log, m.Data[xlogData:]...)
 		}

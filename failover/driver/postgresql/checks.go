@@ -32,10 +32,12 @@ func guardChecks(set driver.Dataset, status *agentv1.GuardStatus, databaseBytes 
 	settings := driver.Check{Name: "Settings"}
 	switch {
 	case facts.GetRefusal() != "":
-		settings.Problem = fmt.Sprintf("PostgreSQL is not running with the requested settings (%s): check the pod, and correct them with kubectl -n %s edit dset %s",
+		settings.Problem = fmt.Sprintf("PostgreSQL is not running with the requested settings (%s). Check the database pod's log, "+
+			"and correct the Dataset's parameters with kubectl -n %s edit dset %s",
 			facts.GetRefusal(), set.Namespace, set.Name)
 	case facts.GetBelowPrimary():
-		settings.Problem = "WAL replay has stopped because the primary has higher limits, such as max_connections: the standby will restart with those limits"
+		settings.Problem = "WAL replay has stopped because a setting such as max_connections is higher on the primary than on this standby. " +
+			"The standby will restart with the primary's values"
 	}
 	return []driver.Check{settings, roomCheck(status.GetVolumeBytes(), status.GetFreeBytes(), databaseBytes, low)}
 }
@@ -52,7 +54,8 @@ func roomCheck(volume, free, database int64, low []pginspection.Volume) driver.C
 func lowVolumeProblem(v pginspection.Volume) string {
 	least := size(pginspection.MinimumFree(v.Size))
 	if v.Link == "pg_wal" {
-		return fmt.Sprintf("the WAL volume at %s has less than %s free: enlarge it, and see whether the archive command or a replication slot retains WAL",
+		return fmt.Sprintf("the WAL volume at %s has less than %s free. Expand the volume, "+
+			"and check whether the archive command or a replication slot retains WAL",
 			v.Path, least)
 	}
 	return fmt.Sprintf("the tablespace at %s has less than %s free: enlarge its volume", v.Path, least)
@@ -73,8 +76,8 @@ func connectionsCheck(ctx context.Context, conn *pgx.Conn, set driver.Dataset) (
 	case clients < fewClients:
 		c.Problem, c.Advisory = "nearly all connections are in use: reduce the clients' connection pools, or raise the parameter max_connections", true
 	case raised > 0:
-		c.Problem, c.Advisory = fmt.Sprintf("max_connections is %d, inherited from the former primary: to lower it, delete the pod in cluster %s, "+
-			"which pauses writes",
+		c.Problem, c.Advisory = fmt.Sprintf("max_connections is %d, higher than configured, because this database had to match the former primary. "+
+			"To apply the configured value, delete the database pod in cluster %s, which pauses writes",
 			raised, set.Cluster), true
 	}
 	return c, err

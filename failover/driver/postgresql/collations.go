@@ -41,7 +41,7 @@ func (d *Driver) observeInspection(ctx context.Context, conn *pgx.Conn, set driv
 	d.record(set.Key(), func(r *record) {
 		if err != nil {
 			now = r.inspection
-			now.pending, now.Collations.Error = true, "read the guard's report: "+err.Error()
+			now.pending, now.Collations.Error = true, "the agent cannot read the result of the check from the database: "+err.Error()
 		}
 		if now.pending {
 			now.Collations.Mismatches = r.inspection.Collations.Mismatches
@@ -91,7 +91,7 @@ func (d *Driver) recordPrimaryMismatches(ctx context.Context, set driver.Dataset
 		CREATE TABLE IF NOT EXISTS `+mismatchTable+` (mismatch text NOT NULL); ALTER TABLE `+mismatchTable+` REPLICA IDENTITY FULL;
 		DELETE FROM `+mismatchTable+`; INSERT INTO `+mismatchTable+` SELECT unnest($1::text[]); COMMIT`, mismatches)
 	if err != nil {
-		return fmt.Errorf("record the primary's collation versions: %w", err)
+		return fmt.Errorf("cannot record the primary's collation versions: %w", err)
 	}
 	return nil
 }
@@ -105,7 +105,8 @@ func (i inspection) collationChecks(set driver.Dataset) []driver.Check {
 	checks := []driver.Check{i.collationCheck(accepted)}
 	if i.pending && i.replica {
 		checks = append(checks, driver.Check{Name: checkCollationPending, Advisory: accepted,
-			Problem: "the collation versions have not been checked since the server started: " + cmp.Or(i.Collations.Error, "the guard is checking them")})
+			Problem: "Tripod has not yet checked for collation version mismatches, which can corrupt indexes, " +
+				"since PostgreSQL started: " + cmp.Or(i.Collations.Error, "the check is in progress")})
 	}
 	return checks
 }
@@ -122,15 +123,18 @@ func (i inspection) collationCheck(accepted bool) driver.Check {
 	switch first := mismatches[0]; {
 	case !first.Indexed:
 		c.Problem, c.Advisory = first.String()+
-			". No index uses it yet, but text may sort differently here: run the same image in every cluster, and REFRESH the collation version", true
+			". No index uses this collation yet, but text may sort differently on this replica. Run the same image in every cluster, "+
+			"and REFRESH the collation version", true
 	case !i.replica:
 		c.Problem = first.String() + ". Indexes may miss rows or admit duplicates: " + rebuild
 	case unsafe < 0:
 		c.Problem, c.Advisory = first.String()+". The primary has the same mismatch: "+rebuild, true
 	case accepted:
-		c.Problem, c.Advisory = mismatches[unsafe].String()+". The parameter "+parameters.AcceptCollationMismatch+" allows a promotion: afterwards "+rebuild, true
+		c.Problem, c.Advisory = mismatches[unsafe].String()+". The parameter "+parameters.AcceptCollationMismatch+" allows promoting this replica anyway. "+
+			"After a promotion, run "+rebuild, true
 	default:
-		c.Problem = mismatches[unsafe].String() + ". A promotion would corrupt indexes: run the primary's image here, or accept a REINDEX with the parameter " +
+		c.Problem = mismatches[unsafe].String() + ". If this replica were promoted, its indexes would be corrupt. Run the primary's image here, " +
+			"or accept a REINDEX with the parameter " +
 			parameters.AcceptCollationMismatch + " (docs/databases.md#collation-versions)"
 	}
 	return c

@@ -72,7 +72,7 @@ func decide(e evidence) choice {
 	case e.discard:
 		return choice{method: driver.MethodCopy, keepAside: true}
 	case !d.GetMeasured():
-		return choice{refusal: "the extent of the divergence cannot be measured"}
+		return choice{refusal: "Tripod cannot measure how much data would be lost"}
 	case d.GetCommits() == 0:
 		return choice{method: driver.MethodRewind}
 	}
@@ -111,7 +111,8 @@ func (e evidence) acknowledged() string {
 	case e.promoter == "" || e.promoted <= 0:
 		return "there is no record of which cluster started the primary's timeline"
 	case s.GetHeldEpoch() > 0 && e.promoted <= s.GetHeldEpoch():
-		return fmt.Sprintf("this replica may have the newer data: cluster %s was promoted (epoch %d) no later than this replica was (epoch %d)",
+		return fmt.Sprintf("this replica may have the newer data, "+
+			"because the promotion of cluster %s (failover epoch %d) is not more recent than this replica's own (failover epoch %d)",
 			e.promoter, e.promoted, s.GetHeldEpoch())
 	case s.GetHeldEpoch() > 0 && !s.GetStandby():
 		if !e.lossless && !slices.Contains(s.GetWaitsFor(), e.promoter) {

@@ -84,7 +84,7 @@ func (d *Driver) Promote(ctx context.Context, c driver.Call) (_ driver.Observati
 	}
 	// The write is local: the sync set may have nobody yet to confirm it.
 	if err := d.withSession(ctx, c.Dataset, g.Address, func(s *session) error { return s.prove(ctx, c) }); err != nil {
-		return driver.Observation{}, fmt.Errorf("dataset %s: verify the promotion with a test write: %w", c.Dataset.Key(), err)
+		return driver.Observation{}, fmt.Errorf("dataset %s: a test write to the newly promoted primary failed: %w", c.Dataset.Key(), err)
 	}
 	d.record(c.Dataset.Key(), func(r *record) { r.diverged, r.account = nil, "" })
 	return d.Observe(ctx, c.Dataset), nil
@@ -105,7 +105,7 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 	d.sessions.drop(c.Dataset.Key())
 	o := fromStatus(g.Status)
 	if o.State != driver.StateClosed || o.Position.Bytes <= 0 {
-		return o, fmt.Errorf("dataset %s: the primary's clean shutdown is not confirmed: the guard reports state %s and final WAL position %q",
+		return o, fmt.Errorf("dataset %s: the switchover cannot confirm that the primary shut down cleanly. Its pod reports state %s and final WAL position %q",
 			c.Dataset.Key(), o.State, o.Position.Text)
 	}
 	return o, nil
@@ -140,8 +140,8 @@ func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, 
 	}
 	if probed.Listening {
 		return driver.Observation{},
-			fmt.Errorf("dataset %s: fencing is not proven. The guard reports the database as fenced, "+
-				"but its address %s still responds: %s", c.Dataset.Key(), g.Address, probed.Message)
+			fmt.Errorf("dataset %s: the database may still be running. Its pod reports that it was stopped (fenced), but its address %s still responds: %s",
+				c.Dataset.Key(), g.Address, probed.Message)
 	}
 	return d.Observe(ctx, c.Dataset), nil
 }

@@ -50,7 +50,7 @@ func (d *Driver) ownOrigins(ctx context.Context, g *guarded) map[int64]string {
 func (d *Driver) sharedOrigins(ctx context.Context, g *guarded) (map[int64]string, error) {
 	primary, err := d.lineageOf(ctx, g.Call.Dataset, g.Call.PrimaryAddress)
 	if err != nil {
-		return nil, fmt.Errorf("dataset %s: read the timeline history from primary %s: %w", g.Call.Dataset.Key(), g.Call.Primary, err)
+		return nil, fmt.Errorf("dataset %s: cannot read the timeline history from the primary in cluster %s: %w", g.Call.Dataset.Key(), g.Call.Primary, err)
 	}
 	if err := primary.check(g.Call); err != nil {
 		return nil, err // the replica has attached before the promotion

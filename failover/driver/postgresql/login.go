@@ -32,7 +32,7 @@ func (l login) open(ctx context.Context, address, password string) (*pgx.Conn, e
 	}
 	number, err := strconv.ParseUint(port, 10, 16)
 	if err != nil {
-		return nil, fmt.Errorf("address %q: %w", address, err)
+		return nil, fmt.Errorf("the database address %q is invalid: %w", address, err)
 	}
 	config, err := pgx.ParseConfig("sslmode=require")
 	if err != nil {

@@ -98,7 +98,7 @@ func keepLog(ctx context.Context, conn *pgx.Conn, peers []string) error {
 	}
 	for _, statement := range slotStatements {
 		if _, err := conn.Exec(ctx, wantedSlots+statement, peers, slots); err != nil {
-			return fmt.Errorf("retain WAL for the other replicas: %w", err)
+			return fmt.Errorf("cannot retain WAL for the other replicas: %w", err)
 		}
 	}
 	return nil

@@ -38,7 +38,7 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Obse
 	status, address, ok := d.hosts.Host(set.Namespace, set.Name).Status()
 	if !ok {
 		return driver.Observation{Role: driver.RoleNone, State: driver.StateUnknown,
-			Message: "the database's guard is not connected; check that the pod runs tripod-guard and can reach the agent"}
+			Message: "tripod-guard in the database pod is not connected to the agent. Check that the pod is running and can reach the agent"}
 	}
 	o = fromStatus(status)
 	o.SupportsQuorum = supportsQuorum(set, status)
@@ -92,7 +92,7 @@ func fromStatus(s *agentv1.GuardStatus) driver.Observation {
 			conjunction = " or "
 		}
 		if o.ClientsAwait = s.GetClientsAwait(); len(o.ClientsAwait) > 0 {
-			o.Message = fmt.Sprintf("connections are refused until standby %s has received the WAL written before the restart",
+			o.Message = fmt.Sprintf("client connections are refused until standby %s has received the WAL written before the restart",
 				strings.Join(o.ClientsAwait, conjunction))
 		}
 	case agentv1.DatabaseMode_DATABASE_MODE_REPLICA:
@@ -106,7 +106,7 @@ func fromStatus(s *agentv1.GuardStatus) driver.Observation {
 		case s.GetClosed():
 			o.State = driver.StateClosed
 		case !s.GetFormed():
-			o.Message = "the volume is empty"
+			o.Message = "the replica's volume is empty and holds no database yet"
 		}
 	}
 	return o
@@ -232,7 +232,7 @@ func (s *session) standbys(ctx context.Context) ([]standby, error) {
 func setPosition(o *driver.Observation, position string, timeline int64) error {
 	lsn, err := wal.ParseLSN(position)
 	if err != nil {
-		return fmt.Errorf("read the WAL position: %w", err)
+		return fmt.Errorf("cannot read the WAL position: %w", err)
 	}
 	o.Position = driver.Position{Text: position, Bytes: int64(lsn), Timeline: timeline}
 	return nil

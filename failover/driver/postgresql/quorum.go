@@ -88,7 +88,7 @@ func (d *Driver) Detach(ctx context.Context, c driver.Call) (driver.Observation,
 		var detached bool
 		err := d.withSession(ctx, c.Dataset, g.Address, func(s *session) error { return s.conn.QueryRow(ctx, detachedQuery).Scan(&detached) })
 		if err != nil {
-			return driver.Observation{}, fmt.Errorf("dataset %s: check whether the replica has stopped replicating: %w", c.Dataset.Key(), err)
+			return driver.Observation{}, fmt.Errorf("dataset %s: cannot check whether the replica has stopped replicating: %w", c.Dataset.Key(), err)
 		}
 		if detached {
 			break
@@ -96,7 +96,8 @@ func (d *Driver) Detach(ctx context.Context, c driver.Call) (driver.Observation,
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return driver.Observation{}, fmt.Errorf("dataset %s: the replica still receives or reads WAL: %w", c.Dataset.Key(), ctx.Err())
+			return driver.Observation{}, fmt.Errorf("dataset %s: the standby must stop replicating before the failover continues, "+
+				"but it still receives or reads WAL: %w", c.Dataset.Key(), ctx.Err())
 		}
 	}
 	o := d.Observe(ctx, c.Dataset)
@@ -121,7 +122,8 @@ func (d *Driver) repoint(ctx context.Context, c driver.Call) (guarded, error) {
 	case err != nil:
 		return g, err
 	case !g.Status.GetSupportsQuorum() || !g.Status.GetStandby():
-		return g, fmt.Errorf("dataset %s: this database is not a standby, or its guard does not support quorum commit: %w", c.Dataset.Key(), driver.ErrRefused)
+		return g, fmt.Errorf("dataset %s: cannot disconnect this database from the primary for the failover. Either it is not a standby, "+
+			"or its tripod-guard is too old for quorum commit: %w", c.Dataset.Key(), driver.ErrRefused)
 	}
 	return g, g.follow(ctx, nil)
 }

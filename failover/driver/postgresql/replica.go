@@ -63,7 +63,7 @@ func (s *session) observeReplay(o *driver.Observation, replayed int64, paused bo
 	left := s.replay.left(sample{time.Now(), replayed, o.Position.Bytes - caughtUpBytes}, assumedReplay)
 	switch {
 	case paused:
-		left, o.Waits = driver.Never, "has paused WAL replay: unless it restarts automatically, run SELECT pg_wal_replay_resume() there"
+		left, o.Waits = driver.Never, "has paused WAL replay. If the standby does not restart automatically, run SELECT pg_wal_replay_resume() on it"
 	case left > paceSettles:
 		o.Waits = replays(o.Position.Bytes-replayed, left)
 	}

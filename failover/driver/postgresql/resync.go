@@ -23,7 +23,8 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (_ dri
 		return driver.Resynced{}, err
 	}
 	if c.Primary == "" || c.Primary == c.Dataset.Cluster || c.PrimaryAddress == "" {
-		return driver.Resynced{}, fmt.Errorf("dataset %s: a replica must follow a primary in another cluster, but the request names cluster %q at address %q: %w",
+		return driver.Resynced{}, fmt.Errorf("dataset %s: cannot set up replication, "+
+			"because the hub's request lacks the name or address of a primary in another cluster (cluster %q, address %q): %w",
 			c.Dataset.Key(), c.Primary, c.PrimaryAddress, driver.ErrRefused)
 	}
 	if o, well, err := d.followsAlready(ctx, &g); err != nil || well {
@@ -152,8 +153,8 @@ func account(chosen choice, found driver.Divergence, primary string) string {
 	case found.Commits == 0:
 		why = "no transaction was committed in that WAL"
 	}
-	return fmt.Sprintf("found %d transactions in %d bytes after position %s that the primary in cluster %s does not have; %s; "+
-		"the diverged data is saved in tripod/aside on the replica's volume",
+	return fmt.Sprintf("the replica had %d transactions (%d bytes) after position %s that the primary in cluster %s does not have. "+
+		"That WAL is discarded because %s. A copy is in tripod/aside on the replica's volume",
 		found.Commits, found.Bytes, found.Fork, primary, why)
 }
 

@@ -125,7 +125,7 @@ func (d *dialer) connect(ctx context.Context, set driver.Dataset, address string
 		return d.connectAside(ctx, set, address)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", address, err)
+		return nil, fmt.Errorf("cannot connect to %s: %w", address, err)
 	}
 	return conn, nil
 }
@@ -136,15 +136,16 @@ func (d *dialer) connect(ctx context.Context, set driver.Dataset, address string
 func (d *dialer) connectAside(ctx context.Context, set driver.Dataset, address string) (*pgx.Conn, error) {
 	conn, err := d.open(ctx, set, address, asSender)
 	if full(err) {
-		return nil, fmt.Errorf("connect to %s: all client connections and all walsenders are in use (max_wal_senders): close some of them: %w",
+		return nil, fmt.Errorf("cannot connect to %s, because all client connections and all walsenders are in use (max_wal_senders). Close some connections: %w",
 			address, err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s, whose client connections are all in use, as a walsender: %w", address, err)
+		return nil, fmt.Errorf("cannot connect to %s. All client connections are in use, and the fallback to a replication connection failed: %w", address, err)
 	}
 	if _, err := conn.Exec(ctx, "SET ROLE "+monitorUser); err != nil {
 		hangUp(conn)
-		return nil, fmt.Errorf("connect to %s: all client connections are in use, and user %s cannot SET ROLE %s until a newer guard has started the database: %w",
+		return nil, fmt.Errorf("cannot query %s, because all client connections are in use. "+
+			"The fallback (user %s with SET ROLE %s) requires a newer tripod-guard image: %w",
 			address, replicationUser, monitorUser, err)
 	}
 	return conn, nil
@@ -198,7 +199,8 @@ func claim(ctx context.Context, tx pgx.Tx, timeline int64, c driver.Call) error 
 		ON CONFLICT (timeline) DO UPDATE SET epoch = greatest(tripod.lineage.epoch, excluded.epoch) RETURNING cluster`,
 		timeline, c.Epoch, c.Dataset.Cluster).Scan(&began)
 	if err == nil && began != c.Dataset.Cluster {
-		err = fmt.Errorf("this replica is on timeline %d, which cluster %s also started: two promotions used the same number; compare both replicas manually: %w",
+		err = fmt.Errorf("this replica's timeline %d conflicts with a timeline of the same number that cluster %s started in a separate promotion. "+
+			"Their data may differ, so compare both replicas manually: %w",
 			timeline, began, driver.ErrRefused)
 	}
 	return err
@@ -249,7 +251,7 @@ func hangUp(conn interface {
 func (d *dialer) replication(ctx context.Context, set driver.Dataset, address string, f func(*pgconn.PgConn) error) error {
 	conn, err := d.open(ctx, set, address, asSender)
 	if err != nil {
-		return fmt.Errorf("connect to %s for replication: %w", address, err)
+		return fmt.Errorf("cannot connect to %s for replication: %w", address, err)
 	}
 	defer hangUp(conn)
 	return f(conn.PgConn())

@@ -56,14 +56,17 @@ func settingsChecks(ctx context.Context, conn *pgx.Conn, set driver.Dataset) ([]
 	maps.DeleteFunc(options, func(name, _ string) bool { return everySetting || slices.Contains(ofEveryGuard, name) })
 	switch {
 	case leftOut != nil:
-		given.Problem = fmt.Sprintf("a parameter is ignored (%s): correct it with kubectl -n %s edit dset %s", strings.ReplaceAll(leftOut.Error(), "\n", "; "),
+		given.Problem = fmt.Sprintf("a parameter of the Dataset is invalid and is ignored (%s). Correct it with kubectl -n %s edit dset %s",
+			strings.ReplaceAll(leftOut.Error(), "\n", "; "),
 			set.Namespace, set.Name)
 	case len(options) > 0:
-		given.Problem = "the guard is too old to apply " + strings.Join(slices.Sorted(maps.Keys(options)), ", ") + ": update the guard image in the StatefulSet"
+		given.Problem = "tripod-guard in the database pod is " +
+			"too old to apply " + strings.Join(slices.Sorted(maps.Keys(options)), ", ") + ": update the tripod-guard image in " +
+			"the StatefulSet"
 	}
 	if slots != "" {
-		logical.Problem = "a switchover or failover loses the logical replication slots " + slots +
-			": to keep a slot, run PostgreSQL 17 with sync_replication_slots, and create the slot with the failover option"
+		logical.Problem = "a switchover or failover would lose the logical replication slots " + slots +
+			". To keep a slot, run PostgreSQL 17 with sync_replication_slots, and create the slot with the failover option"
 	}
 	return []driver.Check{given, logical, certificateCheck(conn)}, nil
 }
@@ -73,7 +76,7 @@ func certificateCheck(conn *pgx.Conn) driver.Check {
 	c := driver.Check{Name: "Certificate", Advisory: true}
 	if secured, ok := conn.PgConn().Conn().(*tls.Conn); ok {
 		if end := secured.ConnectionState().PeerCertificates[0].NotAfter; time.Until(end) < certificateWarning {
-			c.Problem = "the database's certificate expires on " + end.UTC().Format(time.DateOnly) + ": renew it in its Secret"
+			c.Problem = "the database's TLS certificate expires on " + end.UTC().Format(time.DateOnly) + ": renew it in its Secret"
 		}
 	}
 	return c

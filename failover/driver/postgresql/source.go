@@ -67,7 +67,7 @@ func (d *Driver) checkpointSource(ctx context.Context, c driver.Call) error {
 		_, err = conn.Exec(ctx, "CHECKPOINT")
 	}
 	if err != nil {
-		return fmt.Errorf("dataset %s: request a checkpoint on primary %s: %w", c.Dataset.Key(), c.Primary, err)
+		return fmt.Errorf("dataset %s: cannot request a checkpoint on the primary in cluster %s: %w", c.Dataset.Key(), c.Primary, err)
 	}
 	return nil
 }
@@ -83,7 +83,7 @@ func (d *Driver) readSource(ctx context.Context, c driver.Call) (source, error) 
 	}
 	defer hangUp(conn)
 	if err := src.read(ctx, conn); err != nil {
-		return src, fmt.Errorf("query primary %s at %s: %w", c.Primary, c.PrimaryAddress, err)
+		return src, fmt.Errorf("cannot query the primary in cluster %s at %s: %w", c.Primary, c.PrimaryAddress, err)
 	}
 	if src.recovery {
 		return src, fmt.Errorf("the database in cluster %s at %s is still in recovery and must be promoted first", c.Primary, c.PrimaryAddress)
@@ -194,10 +194,12 @@ func one(ctx context.Context, conn *pgconn.PgConn, command string, columns int) 
 func (s source) check(c driver.Call) error {
 	switch {
 	case s.epoch > c.Epoch:
-		return fmt.Errorf("dataset %s: the primary in cluster %s was promoted (epoch %d) after this request was issued (epoch %d): %w", c.Dataset.Key(),
+		return fmt.Errorf("dataset %s: the primary in cluster %s was promoted (failover epoch %d) after this request was issued (failover epoch %d): %w",
+			c.Dataset.Key(),
 			c.Primary, s.epoch, c.Epoch, driver.ErrOlder)
 	case s.epoch < c.Epoch:
-		return fmt.Errorf("dataset %s: the database in cluster %s has not completed its latest promotion yet (it is at epoch %d, expected %d)",
+		return fmt.Errorf("dataset %s: cannot replicate from cluster %s yet, "+
+			"because its database has not completed its promotion to primary (failover epoch %d, expected %d)",
 			c.Dataset.Key(), c.Primary, s.epoch, c.Epoch)
 	}
 	return nil

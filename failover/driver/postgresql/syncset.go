@@ -30,10 +30,10 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 	}
 	if g.Status.GetMode() != agentv1.DatabaseMode_DATABASE_MODE_PRIMARY || g.Status.GetHeldEpoch() != c.Epoch {
 		return driver.Observation{}, fmt.Errorf("dataset %s: the synchronous standbys cannot be changed here, "+
-			"because this replica is not the running primary (epoch %d)", c.Dataset.Key(), c.Epoch)
+			"because this replica is not the running primary (failover epoch %d)", c.Dataset.Key(), c.Epoch)
 	}
 	if err := d.setSyncSet(ctx, &g); err != nil {
-		return driver.Observation{}, fmt.Errorf("dataset %s: set the synchronous standbys to %v: %w",
+		return driver.Observation{}, fmt.Errorf("dataset %s: cannot set the synchronous standbys to %v: %w",
 			c.Dataset.Key(), slices.Concat(g.Standbys(), c.Alternates), err)
 	}
 	d.sessions.drop(c.Dataset.Key())
@@ -111,7 +111,7 @@ func (d *Driver) ready(ctx context.Context, g *guarded, added []string) error {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("standbys %v do not receive WAL from this primary or are more than %d bytes behind: they must connect and catch up first",
+			return fmt.Errorf("standbys %v are disconnected or more than %d bytes behind this primary. They must catch up before they can become synchronous",
 				missing, catchingUpBytes)
 		}
 	}
@@ -190,7 +190,7 @@ func (d *Driver) awaitMarker(ctx context.Context, g *guarded, union, added []str
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("standbys %v did not confirm WAL position %s: %w", missing, marker, ctx.Err())
+			return fmt.Errorf("standbys %v did not confirm receiving WAL position %s: %w", missing, marker, ctx.Err())
 		}
 	}
 }

@@ -24,7 +24,7 @@ func (d *Driver) work(set driver.Dataset, status *agentv1.GuardStatus) (sentence
 		case busy == "Copy":
 			sentence = fmt.Sprintf("is being cloned from the primary: %s of %s, %s", size(done), size(total), timeLeft(r.work.left(now, assumedLine)))
 		case busy == "Rewind":
-			sentence = fmt.Sprintf("is being rewound: %s of %s, %s", size(done), size(total), timeLeft(r.work.left(now, assumedLine)))
+			sentence = fmt.Sprintf("is being rewound with pg_rewind: %s of %s, %s", size(done), size(total), timeLeft(r.work.left(now, assumedLine)))
 		case strings.HasPrefix(busy, "Start"), busy == "Promote":
 			sentence = replays(total-done, r.work.left(now, assumedReplay))
 		}

@@ -42,7 +42,7 @@ func Entry() catalog.Entry {
 
 func check(d *v1alpha1.Dataset) field.ErrorList {
 	faults := catalog.EachParameter(d, func(string, string) error {
-		return errors.New("the driver velero has no parameters: the dataset covers its whole namespace")
+		return errors.New("the driver velero has no parameters, because it always backs up the whole namespace. Remove the parameters")
 	})
 	if d.Spec.Protection != v1alpha1.Asynchronous {
 		faults = append(faults,
@@ -119,7 +119,7 @@ func (d *Driver) become(ctx context.Context, c driver.Call, m *memory, p part) (
 // Demote implements driver.Driver.
 func (d *Driver) Demote(_ context.Context, c driver.Call) (driver.Observation, error) {
 	return driver.Observation{},
-		fmt.Errorf("dataset %s is protected only by backups and has no replica to switch over to: move it with tripodctl restore: %w",
+		fmt.Errorf("dataset %s is protected only by backups and has no replica to switch over to. Move it with tripodctl restore: %w",
 			c.Dataset.Key(), driver.ErrRefused)
 }
 
@@ -139,7 +139,7 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 func (d *Driver) Probe(ctx context.Context, c driver.Call) (driver.Probed, error) {
 	m, err := d.recall(ctx, c.Dataset)
 	if err != nil || m.Part != partPrimary || m.Epoch != c.Epoch {
-		return driver.Probed{Message: fmt.Sprintf("this replica is not the current primary (epoch %d)", c.Epoch)}, err
+		return driver.Probed{Message: fmt.Sprintf("this replica is not the current primary (failover epoch %d)", c.Epoch)}, err
 	}
 	waits, err := d.unavailable(ctx, c.Dataset.Namespace)
 	return driver.Probed{Writable: err == nil && waits == "", Listening: true, Message: waits}, err
@@ -159,7 +159,7 @@ func (d *Driver) await(ctx context.Context, set driver.Dataset, step func(contex
 		waits, err := step(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return fmt.Errorf("dataset %s has not reached the requested state yet: %s", set.Key(), last)
+			return fmt.Errorf("dataset %s: the operation has not finished yet (last status: %s)", set.Key(), last)
 		case err != nil:
 			return fmt.Errorf("dataset %s: %w", set.Key(), err)
 		case waits == "":

@@ -187,7 +187,7 @@ func TestAFenceWaitsForThePodsAndOutlivesTheAgent(t *testing.T) {
 		want(t, r.Update(t.Context(), stuck), nil, "")
 		_, err = r.driver().Fence(t.Context(), call(2, ""))
 		want(t, err, nil, "")
-		want(t, r.promote(1, ""), driver.ErrOlder, "arrived after incarnation 1, epoch 2")
+		want(t, r.promote(1, ""), driver.ErrOlder, "now 1, 2 and")
 	})
 }
 

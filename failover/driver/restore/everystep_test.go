@@ -194,7 +194,7 @@ func TestARestoreOntoTheRunningApplicationWithAFaultAtEveryStep(t *testing.T) {
 				w.Do(func() { c.trouble(w) })
 				want(t, w.ask(driver.Driver.Promote, 2, "ours"), nil, "")
 				w.serves(c.restores)
-				want(t, w.ask(driver.Driver.Promote, 1, ""), driver.ErrOlder, "after")
+				want(t, w.ask(driver.Driver.Promote, 1, ""), driver.ErrOlder, "superseded")
 			})
 		})
 	}

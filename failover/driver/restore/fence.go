@@ -54,22 +54,23 @@ func (s *stopper) step(ctx context.Context) (waits string, _ error) {
 	}
 	fence, err := velero.Ensure(ctx, s.cluster, fenceOf(s.namespace))
 	if err != nil {
-		return "", fmt.Errorf("block new pods in namespace %s: %w", s.namespace, err)
+		return "", fmt.Errorf("cannot block new pods in namespace %s: %w", s.namespace, err)
 	}
 	// Admission goes by the quota's status, and learns of it a moment later.
 	most, counted := fence.Status.Hard[podCount]
 	if err := s.tryPod(ctx, s.namespace); !counted || !most.IsZero() || !apierrors.IsForbidden(err) && !apierrors.IsInvalid(err) {
-		return fmt.Sprintf("the ResourceQuota %s/%s does not block new pods yet, so fencing is not complete", s.namespace, fenceName), nil
+		return fmt.Sprintf("the application is not confirmed as stopped yet, because ResourceQuota %s/%s does not block new pods yet",
+			s.namespace, fenceName), nil
 	}
 	var pods corev1.PodList
 	if err := s.cluster.List(ctx, &pods, client.InNamespace(s.namespace)); err != nil {
-		return "", fmt.Errorf("list the pods: %w", err)
+		return "", fmt.Errorf("cannot list the pods: %w", err)
 	}
 	for i := range pods.Items {
 		// The object goes when its kubelet has seen the containers end.
 		if pod := &pods.Items[i]; pod.DeletionTimestamp == nil {
 			if err := s.cluster.Delete(ctx, pod); client.IgnoreNotFound(err) != nil {
-				return "", fmt.Errorf("delete pod %s: %w", pod.Name, err)
+				return "", fmt.Errorf("cannot delete pod %s: %w", pod.Name, err)
 			}
 		}
 	}
@@ -78,7 +79,7 @@ func (s *stopper) step(ctx context.Context) (waits string, _ error) {
 	case !s.empty:
 		return fmt.Sprintf("pod %s on node %q has not terminated", pods.Items[0].Name, pods.Items[0].Spec.NodeName), nil
 	case !before: // a pod that was admitted before the fence closed may be stored after the list
-		return "is checking again that no pods remain", nil
+		return "is confirming that all pods in the namespace have stopped", nil
 	}
 	return "", nil
 }
@@ -87,12 +88,12 @@ func (s *stopper) step(ctx context.Context) (waits string, _ error) {
 func (d *Driver) Unused(ctx context.Context, set driver.Dataset) (string, error) {
 	var pods corev1.PodList
 	if err := d.cluster.List(ctx, &pods, client.InNamespace(set.Namespace), client.Limit(1)); err != nil {
-		return "", fmt.Errorf("list the pods: %w", err)
+		return "", fmt.Errorf("cannot list the pods: %w", err)
 	}
 	if len(pods.Items) > 0 {
-		return "", fmt.Errorf("pod %s/%s still exists", set.Namespace, pods.Items[0].Name)
+		return "", fmt.Errorf("the application is not confirmed as stopped, because pod %s/%s still exists", set.Namespace, pods.Items[0].Name)
 	}
-	return fmt.Sprintf("namespace %s has no pod", set.Namespace), nil
+	return fmt.Sprintf("no pods remain in namespace %s", set.Namespace), nil
 }
 
 // restoreAtWork waits for a restore that is about to make the namespace.
@@ -105,13 +106,15 @@ func (s *stopper) restoreAtWork(ctx context.Context) (string, error) {
 	case client.IgnoreNotFound(err) != nil:
 		return "", err
 	case err == nil && !velero.Ended(r):
-		return fmt.Sprintf("Velero's restore %s may still start pods: wait for it to finish, or delete it", s.restore), nil
+		return fmt.Sprintf("the application is not confirmed as stopped, because Velero's restore %s may still start pods. "+
+			"Wait for the restore to finish, or delete it", s.restore), nil
 	}
 	// It may have ended since the namespace was looked for.
 	if namespace, err := s.namespaceNamed(ctx, s.namespace); namespace == nil {
 		return "", err
 	}
-	return fmt.Sprintf("Velero's restore %s created the namespace during fencing, so the agent is checking again that no pods run there", s.restore), nil
+	return fmt.Sprintf("Velero's restore %s created the namespace while the application was being stopped, "+
+		"so the agent is checking again that no pods run there", s.restore), nil
 }
 
 // foreignPods leaves a namespace alone that the cluster does not lend to the hub.

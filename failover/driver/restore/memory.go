@@ -66,7 +66,7 @@ func (d *Driver) recall(ctx context.Context, set driver.Dataset) (*memory, error
 	}
 	m := &memory{version: stored.ResourceVersion}
 	if err := cmp.Or(err, json.Unmarshal([]byte(stored.Data[memoryKey]), m)); err != nil {
-		return nil, fmt.Errorf("dataset %s: read ConfigMap %s/%s: %w", set.Key(), stored.Namespace, stored.Name, err)
+		return nil, fmt.Errorf("dataset %s: cannot read ConfigMap %s/%s: %w", set.Key(), stored.Namespace, stored.Name, err)
 	}
 	return m, nil
 }
@@ -82,7 +82,7 @@ func (d *Driver) remember(ctx context.Context, set driver.Dataset, m *memory) (e
 		err = d.cluster.Update(ctx, stored)
 	}
 	if err != nil {
-		return fmt.Errorf("dataset %s: write ConfigMap %s/%s: %w", set.Key(), stored.Namespace, stored.Name, err)
+		return fmt.Errorf("dataset %s: cannot write ConfigMap %s/%s: %w", set.Key(), stored.Namespace, stored.Name, err)
 	}
 	m.version = stored.ResourceVersion
 	return nil

@@ -107,7 +107,7 @@ func (d *Driver) occupied(ctx context.Context, name string, used bool) (string, 
 	var pods corev1.PodList
 	if err := errors.Join(d.cluster.List(ctx, &claims, client.InNamespace(name)),
 		d.cluster.List(ctx, &pods, client.InNamespace(name), client.Limit(1))); err != nil {
-		return "", fmt.Errorf("list the claims and pods in namespace %s: %w", name, err)
+		return "", fmt.Errorf("cannot list the PersistentVolumeClaims and pods in namespace %s: %w", name, err)
 	}
 	for _, claim := range claims.Items {
 		if claim.Labels[v1alpha1.LabelManagedBy] != "" {
@@ -132,7 +132,7 @@ func (d *Driver) unavailable(ctx context.Context, namespace string) (string, err
 	var sets appsv1.StatefulSetList
 	if err := errors.Join(d.cluster.List(ctx, &deployments, client.InNamespace(namespace)),
 		d.cluster.List(ctx, &sets, client.InNamespace(namespace))); err != nil {
-		return "", fmt.Errorf("list the workloads: %w", err)
+		return "", fmt.Errorf("cannot list the workloads: %w", err)
 	}
 	for _, w := range deployments.Items {
 		if w.Status.ObservedGeneration < w.Generation || w.Status.AvailableReplicas < *w.Spec.Replicas {

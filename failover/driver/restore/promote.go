@@ -60,7 +60,7 @@ func (p *promotion) step(ctx context.Context) (waits string, err error) {
 	if now, err := p.recall(ctx, p.call.Dataset); err != nil {
 		return "", err
 	} else if now.version != p.version {
-		return "", fmt.Errorf("the promotion was interrupted by another request from the hub (epoch %d)", now.Epoch)
+		return "", fmt.Errorf("the restore into this cluster was interrupted by a newer request from the hub (failover epoch %d)", now.Epoch)
 	}
 	steps := map[part]func(context.Context) (string, error){partClearing: p.clear, partRestoring: p.restore, partStarting: p.start}
 	for p.Part != partPrimary && waits == "" && err == nil {
@@ -85,8 +85,8 @@ func (p *promotion) begin(ctx context.Context) (string, error) {
 		return p.adopt(ctx)
 	}
 	if name == "" {
-		return "", fmt.Errorf("the promotion names no backup, because an older hub member sent it; "+
-			"upgrade the hub, and request a failover instead of this run: %w", driver.ErrRefused)
+		return "", fmt.Errorf("the restore cannot start, because the request came from an older hub version and names no backup. Upgrade the hub, "+
+			"and start a new failover: %w", driver.ErrRefused)
 	}
 	if why, err := p.occupied(ctx, set.Namespace, p.Used); err != nil {
 		return "", err
@@ -113,7 +113,8 @@ func (p *promotion) adopt(ctx context.Context) (string, error) {
 	case err != nil:
 		return "", err
 	case namespace == nil:
-		return "", fmt.Errorf("namespace %s does not exist in the first cluster of the Dataset's spec.members: deploy the application there: %w",
+		return "", fmt.Errorf("namespace %s does not exist in the initial primary cluster (the first entry in the Dataset's spec.members). "+
+			"Deploy the application there: %w",
 			name, driver.ErrRefused)
 	case !lent(namespace):
 		return "", fmt.Errorf("%s: %w", notLent(name), driver.ErrRefused)
@@ -132,7 +133,7 @@ func (p *promotion) clear(ctx context.Context) (string, error) {
 	// A StatefulSet would make its claims again, empty. Its claims must outlive it, whatever it says.
 	var claims corev1.PersistentVolumeClaimList
 	if err := p.cluster.List(ctx, &claims, in); err != nil {
-		return "", fmt.Errorf("list the claims: %w", err)
+		return "", fmt.Errorf("cannot list the PersistentVolumeClaims: %w", err)
 	}
 	for i := range claims.Items {
 		if err := p.setAside(ctx, &claims.Items[i]); err != nil {
@@ -142,14 +143,14 @@ func (p *promotion) clear(ctx context.Context) (string, error) {
 	for _, list := range []client.ObjectList{&batchv1.CronJobList{}, &batchv1.JobList{}, &appsv1.DaemonSetList{},
 		&appsv1.DeploymentList{}, &appsv1.ReplicaSetList{}, &appsv1.StatefulSetList{}} {
 		if err := p.cluster.List(ctx, list, in); err != nil {
-			return "", fmt.Errorf("list the workloads: %w", err)
+			return "", fmt.Errorf("cannot list the workloads: %w", err)
 		}
 		if err := p.deleteAll(ctx, list); err != nil {
 			return "", err
 		}
 	}
 	if len(claims.Items) > 0 {
-		return fmt.Sprintf("is deleting claim %s so that it can be restored from the backup", claims.Items[0].Name), p.deleteAll(ctx, &claims)
+		return fmt.Sprintf("is deleting PersistentVolumeClaim %s so that it can be restored from the backup", claims.Items[0].Name), p.deleteAll(ctx, &claims)
 	}
 	return p.order(ctx)
 }
@@ -166,7 +167,7 @@ func (p *promotion) setAside(ctx context.Context, claim *corev1.PersistentVolume
 		return client.IgnoreNotFound(err) // a claim may name a volume that is another one's
 	}
 	if err := p.cluster.Patch(ctx, volume, client.RawPatch(types.MergePatchType, keep)); err != nil {
-		return fmt.Errorf("retain volume %s of claim %s: %w", volume.Name, claim.Name, err)
+		return fmt.Errorf("cannot set the reclaim policy Retain on PersistentVolume %s of PersistentVolumeClaim %s: %w", volume.Name, claim.Name, err)
 	}
 	return nil
 }
@@ -180,7 +181,7 @@ func (p *promotion) deleteAll(ctx context.Context, list client.ObjectList) error
 		}
 		err := p.cluster.Delete(ctx, o, client.Preconditions{UID: new(o.GetUID())}, client.PropagationPolicy(metav1.DeletePropagationBackground))
 		if client.IgnoreNotFound(err) != nil {
-			return fmt.Errorf("delete %s: %w", o.GetName(), err)
+			return fmt.Errorf("cannot delete %s: %w", o.GetName(), err)
 		}
 		return nil
 	})
@@ -231,7 +232,7 @@ func (p *promotion) giveUp(ctx context.Context) (string, error) {
 	if p.Failures%tries == 0 {
 		return "", fmt.Errorf("%d restores of backup %s have failed, the last one with: %s: %w", p.Failures, p.Backup, p.failure, driver.ErrRefused)
 	}
-	return "", fmt.Errorf("restore backup %s: %s", p.Backup, p.failure)
+	return "", fmt.Errorf("cannot restore backup %s: %s", p.Backup, p.failure)
 }
 
 // open takes the fence away before the restore is ordered, and never afterwards.
@@ -243,10 +244,10 @@ func (p *promotion) open(ctx context.Context) (string, error) {
 	}
 	p.stopper.empty = false
 	if err := p.cluster.Delete(ctx, fenceOf(namespace)); client.IgnoreNotFound(err) != nil {
-		return "", fmt.Errorf("allow pods again: %w", err)
+		return "", fmt.Errorf("cannot remove the ResourceQuota that blocks new pods: %w", err)
 	}
 	if err := p.tryPod(ctx, namespace); err != nil && strings.Contains(err.Error(), "quota: "+fenceName) {
-		return "the API server still rejects new pods in the namespace, because it has not noticed that the fence was removed", nil
+		return "the API server still rejects new pods in the namespace, because it has not noticed that Tripod's blocking ResourceQuota was removed", nil
 	}
 	return "", nil
 }

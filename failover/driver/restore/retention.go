@@ -18,7 +18,8 @@ func (d *Driver) holdBackups(ctx context.Context) {
 		err := d.cluster.HoldLegacyBackups(round)
 		cancel()
 		if err != nil && !failing && ctx.Err() == nil {
-			d.log.Warn("Velero may delete backups of an earlier release when their TTL ends; retrying", "error", err)
+			d.log.Warn("cannot extend the retention of backups taken by an earlier Tripod release, so Velero may delete them when their TTL ends; retrying",
+				"error", err)
 		}
 		failing = err != nil
 		select {

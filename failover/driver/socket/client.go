@@ -132,10 +132,12 @@ func (c *Client) Check(ctx context.Context) error {
 	}
 	switch {
 	case said.GetProtocol() != Protocol:
-		return fmt.Errorf("driver %s uses version %d of tripod.driver.v1, but this agent uses version %d: install a compatible version",
+		return fmt.Errorf("driver %s uses version %d of the driver protocol (tripod.driver.v1), but this agent uses version %d. "+
+			"Install a compatible version of the driver",
 			c.name, said.GetProtocol(), Protocol)
 	case said.GetName() != c.name:
-		return fmt.Errorf("driver %s: the server on its socket reports the name %q: correct the name in the agent's --drivers or hooks", c.name, said.GetName())
+		return fmt.Errorf("the driver configured as %s reports the name %q instead. Correct the name in the agent's --drivers flag or hooks file",
+			c.name, said.GetName())
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

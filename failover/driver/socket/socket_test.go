@@ -247,7 +247,7 @@ func TestADriverThatDiesInAStepIsAskedAgain(t *testing.T) {
 	if err == nil || errors.Is(err, driver.ErrRefused) || errors.Is(err, driver.ErrOlder) {
 		t.Fatalf("a driver that died says %v, want what may be tried again", err)
 	}
-	if o := c.Observe(context.Background(), dataset); o.State != driver.StateUnknown || !strings.Contains(o.Message, "runs beside the agent") {
+	if o := c.Observe(context.Background(), dataset); o.State != driver.StateUnknown || !strings.Contains(o.Message, "runs in the agent's pod") {
 		t.Errorf("while it is away it is %+v", o)
 	}
 	kill()

@@ -88,7 +88,8 @@ func fromStatus(name string, err error) error {
 	case codes.FailedPrecondition, codes.InvalidArgument, codes.Unimplemented:
 		return fmt.Errorf("driver %s: %s: %w", name, s.Message(), driver.ErrRefused)
 	case codes.Unavailable:
-		return fmt.Errorf("driver %s: %s: check that its container runs beside the agent and shares its socket", name, s.Message())
+		return fmt.Errorf("driver %s is unavailable (%s). Check that its container runs in the agent's pod and shares its socket with the agent",
+			name, s.Message())
 	}
 	return fmt.Errorf("driver %s: %s", name, s.Message())
 }

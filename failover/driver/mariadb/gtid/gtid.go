@@ -40,7 +40,7 @@ func Parse(text string) (History, error) {
 // Validate refuses a history of several domains, whose transactions have no one order.
 func (h History) Validate() error {
 	if slices.ContainsFunc(h, func(id ID) bool { return id.Domain != h[0].Domain }) {
-		return fmt.Errorf("the binlog has several GTID domains (%s): only the guard may set gtid_domain_id", h)
+		return fmt.Errorf("the binlog has several GTID domains (%s), but Tripod supports only one. Clients must not set gtid_domain_id", h)
 	}
 	return nil
 }

@@ -19,7 +19,8 @@ import (
 // asks as one and hangs up.
 func Acknowledge(ctx context.Context, l Login, file string, offset int64) error {
 	if offset > math.MaxUint32 {
-		return fmt.Errorf("acknowledge binlog file %s: offset %d is out of range for the replication protocol", file, offset)
+		return fmt.Errorf("cannot send the semi-synchronous acknowledgment for binlog file %s, because offset %d is out of range for the replication protocol",
+			file, offset)
 	}
 	var raw net.Conn
 	cfg := l.config()
@@ -50,7 +51,7 @@ func Acknowledge(ctx context.Context, l Login, file string, offset int64) error 
 		err = errors.New("MariaDB rejected the binlog position")
 	}
 	if err != nil {
-		return fmt.Errorf("acknowledge binlog file %s up to offset %d: %w", file, offset, err)
+		return fmt.Errorf("cannot send the semi-synchronous acknowledgment for binlog file %s up to offset %d: %w", file, offset, err)
 	}
 	return nil
 }

@@ -47,16 +47,16 @@ var (
 
 // owned are the settings of the guard, by the reason.
 var owned = map[string][]string{
-	"it manages the database's files": {"config_file", "data_directory", "external_pid_file", "hba_file", "ident_file"},
-	"it controls how clients connect to the database": {"listen_addresses", "port", "ssl", "ssl_cert_file", "ssl_key_file",
+	"Tripod manages the database's files": {"config_file", "data_directory", "external_pid_file", "hba_file", "ident_file"},
+	"Tripod controls how clients connect to the database": {"listen_addresses", "port", "ssl", "ssl_cert_file", "ssl_key_file",
 		"unix_socket_directories", "unix_socket_group", "unix_socket_permissions"},
 	"commits must survive a crash": {"data_sync_retry", "fsync", "full_page_writes", "ignore_invalid_pages",
 		"recovery_init_sync_method", "restart_after_crash", "wal_log_hints", "zero_damaged_pages"},
-	"it manages replication": {"archive_cleanup_command", "cluster_name", "hot_standby", "primary_conninfo", "primary_slot_name",
+	"Tripod manages replication": {"archive_cleanup_command", "cluster_name", "hot_standby", "primary_conninfo", "primary_slot_name",
 		"promote_trigger_file", "recovery_end_command", "recovery_min_apply_delay", "recovery_target", "recovery_target_action",
 		"recovery_target_inclusive", "recovery_target_lsn", "recovery_target_name", "recovery_target_time", "recovery_target_timeline",
 		"recovery_target_xid", "restore_command", "synchronized_standby_slots", Commits, "synchronous_standby_names"},
-	"it parses the server log": {"lc_messages", "log_destination", "log_line_prefix", "logging_collector"},
+	"Tripod parses the server log": {"lc_messages", "log_destination", "log_line_prefix", "logging_collector"},
 }
 
 // Owned lists the settings that only the guard sets.
@@ -70,7 +70,7 @@ func Owned() []string {
 func Harm(name, value string) error {
 	for reason, settings := range owned {
 		if slices.Contains(settings, name) {
-			return fmt.Errorf("the guard sets %s, because %s; remove this setting", name, reason)
+			return fmt.Errorf("%s cannot be changed, because %s. Remove this setting", name, reason)
 		}
 	}
 	const fewest = 10 // PostgreSQL's default
@@ -80,15 +80,15 @@ func Harm(name, value string) error {
 	case !wellNamed.MatchString(name) || slices.Contains([]string{"include", "include_dir", "include_if_exists"}, name):
 		return fmt.Errorf("%q is not a valid setting name", name)
 	case strings.HasPrefix(name, "tripod.") || strings.HasPrefix(name, "tripod_guard."):
-		return fmt.Errorf("the guard sets %s; remove this setting", name)
+		return fmt.Errorf("%s is reserved for Tripod and cannot be changed. Remove this setting", name)
 	case strings.ContainsRune(value, 0):
 		return fmt.Errorf("%s contains a NUL byte: save it as UTF-8", name)
 	case name == "wal_level" && word == "minimal":
-		return errors.New("standbys need wal_level replica or logical")
+		return errors.New("wal_level must be \"replica\" or \"logical\", because standbys cannot replicate otherwise")
 	case name == "log_min_messages" && slices.Contains([]string{"error", "log", "fatal", "panic"}, word):
-		return errors.New("log_min_messages must be warning or lower, because the guard reads warnings from the server log")
+		return errors.New("log_min_messages must be warning or lower, because tripod-guard reads warnings from the server log")
 	case (name == "max_wal_senders" || name == "max_replication_slots") && number < fewest:
-		return fmt.Errorf("%s must be at least %d, because standbys, base backups and the guard depend on it", name, fewest)
+		return fmt.Errorf("%s must be at least %d, because standbys, base backups and tripod-guard depend on it", name, fewest)
 	}
 	return nil
 }

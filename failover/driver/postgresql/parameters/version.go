@@ -10,9 +10,10 @@ var firstMinor = map[int]int{15: 13, 16: 9, 17: 5}
 func CheckVersion(major, minor int) error {
 	switch {
 	case major < 15:
-		return fmt.Errorf("PostgreSQL %d is too old: the guard requires 15.13, 16.9, 17.5 or newer", major)
+		return fmt.Errorf("PostgreSQL %d is too old: Tripod requires 15.13, 16.9, 17.5 or newer", major)
 	case minor < firstMinor[major]:
-		return fmt.Errorf("PostgreSQL %d.%d can acknowledge a commit before a standby has it, shortly after startup: use an image of %[1]d.%[3]d or newer",
+		return fmt.Errorf("PostgreSQL %d.%d is not supported, because it has a bug that can acknowledge a commit before the synchronous standby has it. "+
+			"Use an image of %[1]d.%[3]d or newer",
 			major, minor, firstMinor[major])
 	}
 	return nil

@@ -22,11 +22,11 @@ func ParseLSN(s string) (LSN, error) {
 	}
 	h, err := strconv.ParseUint(hi, 16, 32)
 	if err != nil {
-		return 0, fmt.Errorf("WAL position %q: %w", s, err)
+		return 0, fmt.Errorf("WAL position %q is invalid: %w", s, err)
 	}
 	l, err := strconv.ParseUint(lo, 16, 32)
 	if err != nil {
-		return 0, fmt.Errorf("WAL position %q: %w", s, err)
+		return 0, fmt.Errorf("WAL position %q is invalid: %w", s, err)
 	}
 	return LSN(h<<32 | l), nil
 }
@@ -57,15 +57,15 @@ func ParseHistory(text string, current int64) (History, error) {
 			continue
 		}
 		if len(fields) < 2 {
-			return h, fmt.Errorf("history of timeline %d: line %q has no position", current, strings.TrimSpace(line))
+			return h, fmt.Errorf("the history file of timeline %d is malformed: line %q has no WAL position", current, strings.TrimSpace(line))
 		}
 		timeline, err := strconv.ParseInt(fields[0], 10, 64)
 		if err != nil {
-			return h, fmt.Errorf("history of timeline %d: %w", current, err)
+			return h, fmt.Errorf("the history file of timeline %d is malformed: %w", current, err)
 		}
 		lsn, err := ParseLSN(fields[1])
 		if err != nil {
-			return h, fmt.Errorf("history of timeline %d: %w", current, err)
+			return h, fmt.Errorf("the history file of timeline %d is malformed: %w", current, err)
 		}
 		h.Ended = append(h.Ended, End{timeline, lsn})
 	}
