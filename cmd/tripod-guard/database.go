@@ -37,17 +37,18 @@ func (d *database) addTo(fs *pflag.FlagSet) {
 	}
 	released := d.kinds[slices.Index(names, guard.ReleasedDriver)]
 	fs.StringVar(&d.driver, "driver", cmp.Or(os.Getenv(guard.DriverVariable), released.Name),
-		"the dataset's driver, which has its own defaults for --programs, --port and --user: "+strings.Join(names, ", "))
+		"database engine to run, which also sets the defaults of --programs, --port and --user; one of: "+strings.Join(names, ", "))
 	fs.StringVar(&d.place.Secrets, "secrets", "/etc/tripod-db", "directory with the database's credentials")
 	fs.StringVar(&d.place.Programs, "programs", released.Programs, "directory with the database's binaries")
-	fs.StringVar(&d.user, "user", released.User, "user the database runs as when the guard is root")
+	fs.StringVar(&d.user, "user", released.User, "operating system user that runs the database when tripod-guard is started as root")
 }
 
 // choose returns the kind that --driver names, and completes the place with its defaults.
 func (d *database) choose(fs *pflag.FlagSet) (kind guard.Kind, err error) {
 	i := slices.IndexFunc(d.kinds, func(k guard.Kind) bool { return k.Name == d.driver })
 	if i < 0 {
-		return kind, fmt.Errorf("--driver is %q, which this guard cannot run: see tripod-guard run --help", d.driver)
+		return kind, fmt.Errorf("--driver is %q, which is not a database engine that this tripod-guard supports. To list the supported engines: "+
+			"tripod-guard run --help", d.driver)
 	}
 	if kind = d.kinds[i]; kind.Name != guard.ReleasedDriver {
 		for name, value := range map[string]string{"programs": kind.Programs, "port": fmt.Sprint(kind.Port), "user": kind.User} {

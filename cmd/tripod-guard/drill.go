@@ -21,7 +21,7 @@ func drillCommand() *cobra.Command {
 	var timeout time.Duration
 	var options map[string]string
 	c := &cobra.Command{
-		Use: "drill", Short: "Clone a standby, promote and probe the clone in isolation, and report the timings",
+		Use: "drill", Short: "Test a failover on an isolated clone of a standby, and report how long each step took",
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGTERM, syscall.SIGINT)
@@ -38,7 +38,7 @@ func drillCommand() *cobra.Command {
 				return err
 			})
 			if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				err = fmt.Errorf("the drill did not finish within %v: raise drillTimeout in hub.yaml: %w", timeout, err)
+				err = fmt.Errorf("the failover drill did not finish within %v (%w). To allow more time, raise drillTimeout in hub.yaml", timeout, err)
 			}
 			text, _ := json.Marshal(measured) // plain numbers
 			if err != nil {
@@ -49,7 +49,7 @@ func drillCommand() *cobra.Command {
 	}
 	fs := c.Flags()
 	d.addTo(fs)
-	fs.StringVar(&source, "source", "", "HOST:PORT of the standby")
+	fs.StringVar(&source, "source", "", "HOST:PORT of the standby database to clone")
 	fs.StringVar(&d.volume, "volume", "/var/lib/tripod-drill", "an empty directory for the clone")
 	fs.IntVar(&d.place.Port, "port", 5433, "port number in the name of the clone's Unix socket; the clone does not listen on the network")
 	fs.StringVar(&result, "result", "/dev/termination-log", "file to which the timings or the error are written")

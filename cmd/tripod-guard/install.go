@@ -36,11 +36,11 @@ func install(dest string) error {
 	defer in.Close()
 	out, err := os.OpenFile(dest+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o755)
 	if err != nil {
-		return fmt.Errorf("install to %s: %w", dest, err)
+		return fmt.Errorf("cannot copy the tripod-guard binary to %s: %w", dest, err)
 	}
 	_, err = io.Copy(out, in)
 	if err = errors.Join(err, out.Chmod(0o755), out.Close()); err != nil {
-		return fmt.Errorf("install to %s: %w", dest, err)
+		return fmt.Errorf("cannot copy the tripod-guard binary to %s: %w", dest, err)
 	}
 	return os.Rename(dest+".new", dest)
 }
@@ -55,13 +55,13 @@ func lowerUser(name string) (*syscall.Credential, error) {
 	if !strings.Contains(name, ":") {
 		u, err := user.Lookup(name)
 		if err != nil {
-			return nil, fmt.Errorf("look up the database's operating system user (set --user to a name or to UID:GID): %w", err)
+			return nil, fmt.Errorf("cannot look up the database's operating system user (set --user to a name or to UID:GID): %w", err)
 		}
 		ids = u.Uid + ":" + u.Gid
 	}
 	var c syscall.Credential
 	if _, err := fmt.Sscanf(ids+"\n", "%d:%d\n", &c.Uid, &c.Gid); err != nil || c.Uid == 0 {
-		return nil, fmt.Errorf("--user is %q, expected a name or UID:GID, and not root", name)
+		return nil, fmt.Errorf("--user is %q, but must be the name or UID:GID of a user other than root", name)
 	}
 	groups, err := os.Getgroups()
 	for _, group := range groups {

@@ -38,7 +38,7 @@ func main() {
 
 func newCommand() *cobra.Command {
 	root := &cobra.Command{
-		Use: "tripod-guard", Short: "Run a database, and stop it when it must be fenced", Long: help,
+		Use: "tripod-guard", Short: "Run a database, and stop it when it may no longer be the primary (fencing)", Long: help,
 		Version: version, SilenceUsage: true, SilenceErrors: true,
 	}
 	root.AddCommand(installCommand(), runCommand(), drillCommand(), releaseCommand())
@@ -54,7 +54,7 @@ type flags struct {
 func runCommand() *cobra.Command {
 	var f flags
 	c := &cobra.Command{
-		Use: "run", Short: "Guard a database", Args: cobra.NoArgs,
+		Use: "run", Short: "Run and supervise the database in this pod", Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
@@ -76,10 +76,11 @@ func (f *flags) addTo(c *cobra.Command) {
 	fs.StringSliceVar(&f.guard.Hubs, "hubs", nil, "HOST:PORT of hub members to contact while no agent responds, in addition to those in the credentials directory")
 	fs.StringVar(&f.guard.Address, "address", os.Getenv("POD_IP"), "address where pods of this cluster reach the database; the port is added when missing")
 	fs.StringVar(&f.guard.Pod, "pod", os.Getenv("HOSTNAME"), "this pod's name")
-	fs.DurationVar(&f.guard.Tick, "tick", time.Second, "how often the guard requests a renewal of its lease")
-	fs.DurationVar(&f.guard.Margin, "margin", 500*time.Millisecond, "how long before the lease expires the guard kills the database")
+	fs.DurationVar(&f.guard.Tick, "tick", time.Second, "how often tripod-guard asks to renew its lease (its permission to run the primary)")
+	fs.DurationVar(&f.guard.Margin, "margin", 500*time.Millisecond, "safety margin: tripod-guard kills the primary this long before its lease (permission "+
+		"to run the primary) expires")
 	fs.StringVar(&f.credentials, "credentials", "/etc/tripod-guard", "directory with tls.crt, tls.key, ca.crt and hubs, from the Secret that the agent creates")
-	fs.StringVar(&f.volume, "volume", "/var/lib/tripod-db", "directory for the replica's data and the guard's state")
+	fs.StringVar(&f.volume, "volume", "/var/lib/tripod-db", "directory for the replica's data and tripod-guard's state")
 	fs.IntVar(&f.place.Port, "port", 5432, "port of the database")
 	f.database.addTo(fs)
 }

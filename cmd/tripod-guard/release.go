@@ -17,7 +17,7 @@ func releaseCommand() *cobra.Command {
 	var epoch int64
 	var check bool
 	c := &cobra.Command{
-		Use: "release", Short: "Turn a stopped primary into a plain database; `tripodctl remove protection` runs this with the flags of run",
+		Use: "release", Short: "Convert a stopped primary to run without tripod-guard (used by `tripodctl remove protection`; takes the same flags as \"run\")",
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			kind, err := f.choose(c.Flags())
@@ -25,7 +25,8 @@ func releaseCommand() *cobra.Command {
 			case err != nil:
 				return err
 			case kind.Unguarded == nil:
-				return fmt.Errorf("the guard cannot be removed from a database of driver %s: dump it, and restore the dump elsewhere", kind.Name)
+				return fmt.Errorf("a %s database cannot be converted to run without tripod-guard. To stop using Tripod, "+
+					"dump the database and restore the dump elsewhere", kind.Name)
 			case check:
 				return checkRelease(f, kind, epoch, c.OutOrStdout())
 			}
@@ -34,7 +35,7 @@ func releaseCommand() *cobra.Command {
 	}
 	f.addTo(c)
 	c.Flags().Int64Var(&epoch, "epoch", 0, "the Dataset's status.epoch, which counts changes of primary; this replica must be the primary at that epoch")
-	c.Flags().BoolVar(&check, "check", false, "change nothing, and print how the released database is run")
+	c.Flags().BoolVar(&check, "check", false, "change nothing, and print how to run the database without tripod-guard")
 	return c
 }
 

@@ -15,8 +15,7 @@ import (
 // the command has an effect, also when it was refused.
 func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 	if cmd.GetIncarnation() < c.memory.Incarnation || cmd.GetEpoch() < c.memory.Epoch {
-		return fmt.Errorf("the command predates a hub recovery or a change of primary (it has incarnation %d and epoch %d, "+
-			"but the guard has already seen incarnation %d and epoch %d): %w",
+		return fmt.Errorf("the hub was recovered or the primary changed after this command was sent (hub generation %d and failover epoch %d, now %d and %d): %w",
 			cmd.GetIncarnation(), cmd.GetEpoch(), c.memory.Incarnation, c.memory.Epoch, ErrOlder)
 	}
 	c.advance(cmd.GetIncarnation(), cmd.GetEpoch())
@@ -25,7 +24,7 @@ func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 		return fmt.Errorf("internal error: the replication history in command %s is not valid JSON: %w", cmd.GetId(), ErrRefused)
 	}
 	if r := cmd.GetRevision(); r != 0 && r < c.memory.Revision {
-		return fmt.Errorf("the command is outdated: the hub issued it at revision %d, but the guard has already accepted a command of revision %d: %w",
+		return fmt.Errorf("a newer command from the hub has superseded this command (revision %d, now %d): %w",
 			r, c.memory.Revision, ErrOlder)
 	}
 	c.memory.Revision = max(c.memory.Revision, cmd.GetRevision())
@@ -47,7 +46,7 @@ func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 		return c.admitStopped()
 	case *agentv1.GuardCommand_Rewind:
 		if !c.memory.Formed || c.memory.Torn {
-			return fmt.Errorf("rewind requires a complete database, and this volume has none; re-clone the replica: %w", ErrRefused)
+			return fmt.Errorf("the replica cannot be rewound, because its volume holds no complete database. Re-clone the replica: %w", ErrRefused)
 		}
 		return c.admitReplace(cmd.GetEpoch())
 	case *agentv1.GuardCommand_Copy:
@@ -55,7 +54,8 @@ func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 	case *agentv1.GuardCommand_WaitFor:
 		return c.admitWaitFor(work.WaitFor)
 	}
-	return fmt.Errorf("the guard does not recognize command %s because the agent is newer than the guard; update the guard image in the StatefulSet: %w",
+	return fmt.Errorf("tripod-guard is older than the agent and does not recognize its command; "+
+		"update the tripod-guard image in the StatefulSet (command ID %s): %w",
 		cmd.GetId(), ErrRefused)
 }
 
@@ -70,7 +70,7 @@ func lineageOf(cmd *agentv1.GuardCommand) []byte {
 // happens to the guard then, nothing starts it again by itself.
 func (c *Core) admitClose(epoch, revision int64) error {
 	if c.memory.Held != epoch || c.memory.Standby || c.mode == agentv1.DatabaseMode_DATABASE_MODE_REPLICA {
-		return fmt.Errorf("a switchover can shut down only the current primary (epoch %d), and this replica is not that primary: %w", epoch, ErrRefused)
+		return fmt.Errorf("a switchover can shut down only the current primary (failover epoch %d), and this replica is not that primary: %w", epoch, ErrRefused)
 	}
 	c.memory.Closed = max(1, revision)
 	return nil
@@ -80,7 +80,8 @@ func (c *Core) admitClose(epoch, revision int64) error {
 // an agent does by itself has no revision.
 func (c *Core) admitOpen(revision int64) error {
 	if c.memory.Closed != 0 && revision <= c.memory.Closed {
-		return fmt.Errorf("a switchover shut this primary down (hub revision %d); only a later command from the hub can make it writable again: %w",
+		return fmt.Errorf("this former primary stays stopped, "+
+			"because a switchover shut it down (at hub revision %d) and the command to start it is not newer than that: %w",
 			c.memory.Closed, ErrRefused)
 	}
 	return nil
@@ -88,7 +89,7 @@ func (c *Core) admitOpen(revision int64) error {
 
 func (c *Core) proven(epoch int64, now Instant) error {
 	if !c.MayBePrimary(now) || c.claim.GetEpoch() != epoch {
-		return fmt.Errorf("the database cannot run as the primary (epoch %d): %w", epoch, ErrNoProof)
+		return fmt.Errorf("the database cannot run as the primary (failover epoch %d): %w", epoch, ErrNoProof)
 	}
 	return nil
 }
@@ -99,12 +100,12 @@ func (c *Core) admitPrimary(epoch int64, now Instant, form bool) error {
 	}
 	switch {
 	case c.memory.Torn:
-		return fmt.Errorf("a rewind did not finish on this volume; re-clone the replica: %w", ErrRefused)
+		return fmt.Errorf("the data directory is unusable, because a rewind did not finish. Re-clone the replica: %w", ErrRefused)
 	case form && c.memory.Formed:
 		return fmt.Errorf("the volume already contains a database, so it cannot be initialized again: %w", ErrRefused)
 	case form && epoch > 1:
-		return fmt.Errorf("an empty volume cannot be the primary, because the dataset has had a primary before (epoch %d) and a new database would lack "+
-			"its data: %w", epoch, ErrRefused)
+		return fmt.Errorf("the primary was not started, because its volume is empty although the dataset has had a primary before (failover epoch %d). A new, "+
+			"empty database would lack that data: %w", epoch, ErrRefused)
 	case !form && !c.memory.Formed:
 		return fmt.Errorf("the volume is empty, so there is no database to start as the primary: %w", ErrRefused)
 	case !form && c.memory.Standby:
@@ -118,7 +119,7 @@ func (c *Core) admitPromote(epoch int64, now Instant) error {
 		return err
 	}
 	if c.mode == agentv1.DatabaseMode_DATABASE_MODE_STOPPED {
-		return fmt.Errorf("the replica is not running; start it before promoting it: %w", ErrRefused)
+		return fmt.Errorf("the replica cannot be promoted, because it is not running: %w", ErrRefused)
 	}
 	return nil
 }
@@ -126,7 +127,7 @@ func (c *Core) admitPromote(epoch int64, now Instant) error {
 func (c *Core) admitReplica() error {
 	switch {
 	case c.mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY:
-		return fmt.Errorf("the database is running as the primary; stop it first: %w", ErrRefused)
+		return fmt.Errorf("the database is still running as the primary, and must be stopped before it can become a standby: %w", ErrRefused)
 	case !c.memory.Formed || c.memory.Torn:
 		return fmt.Errorf("the volume does not contain a complete database; re-clone the replica: %w", ErrRefused)
 	}
@@ -135,7 +136,7 @@ func (c *Core) admitReplica() error {
 
 func (c *Core) admitStopped() error {
 	if c.mode != agentv1.DatabaseMode_DATABASE_MODE_STOPPED {
-		return fmt.Errorf("the database is running; stop it first: %w", ErrRefused)
+		return fmt.Errorf("this operation requires a stopped database, but the database is running: %w", ErrRefused)
 	}
 	return nil
 }
@@ -148,7 +149,7 @@ func (c *Core) admitReplace(epoch int64) error {
 	}
 	primary := c.claim.GetRole() == agentv1.Role_ROLE_PRIMARY && c.claim.GetEpoch() == c.memory.Epoch
 	if primary || (c.memory.Held != 0 && c.memory.Held >= epoch) {
-		return fmt.Errorf("this replica is the current primary (epoch %d), so it cannot be rewound or re-cloned: %w", epoch, ErrRefused)
+		return fmt.Errorf("this replica is the current primary (failover epoch %d), so it cannot be rewound or re-cloned: %w", epoch, ErrRefused)
 	}
 	return nil
 }
@@ -171,7 +172,8 @@ func (c *Core) admitWaitFor(w *agentv1.WaitFor) error {
 	}
 	for _, s := range c.memory.WaitsFor {
 		if !slices.Contains(w.GetStandbys(), s) {
-			return fmt.Errorf("standby %s is synchronous, and cannot be removed until the change of the synchronous standbys is confirmed: %w", s, ErrRefused)
+			return fmt.Errorf("synchronous standby %s cannot be removed yet, because the new list of synchronous standbys has not been confirmed to work: %w",
+				s, ErrRefused)
 		}
 	}
 	return nil
@@ -183,16 +185,15 @@ func (c *Core) admitQuorum(w *agentv1.WaitFor) error {
 	standbys, alternates := slices.Clone(w.GetStandbys()), slices.Clone(w.GetAlternates())
 	switch {
 	case len(alternates) > 0 && (!w.GetConfirmed() || len(standbys) != 1 || !slices.Equal(standbys, c.memory.WaitsFor)):
-		return fmt.Errorf("quorum commit can be enabled only when the primary has exactly one confirmed synchronous standby, "+
-			"and its synchronous standbys are %v: %w",
+		return fmt.Errorf("quorum commit cannot be enabled yet. The primary must first have exactly one confirmed synchronous standby, but it has %v: %w",
 			c.memory.WaitsFor, ErrRefused)
 	case !w.GetConfirmed() && len(standbys) == 0:
-		return fmt.Errorf("while quorum commit is enabled, a proposed list of synchronous standbys must not be empty: %w", ErrRefused)
+		return fmt.Errorf("the list of synchronous standbys cannot be empty while quorum commit is enabled: %w", ErrRefused)
 	case !w.GetConfirmed():
 		c.narrowed = standbys
 		return nil
 	case len(alternates) == 0 && slices.ContainsFunc(standbys, func(s string) bool { return !slices.Contains(c.narrowed, s) }):
-		return fmt.Errorf("the guard cannot confirm %v as the synchronous standbys: the running database is not configured to wait for them on commit", standbys)
+		return fmt.Errorf("standbys %v are not synchronous yet, because the running primary is not configured to wait for them on commit", standbys)
 	}
 	c.memory.WaitsFor, c.memory.Alternates, c.narrowed = standbys, alternates, nil
 	return nil

@@ -15,7 +15,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-var errNotNeeded = errors.New("the guard is connected to an agent again")
+var errNotNeeded = errors.New("tripod-guard closed its fallback connection to the hub, because an agent is reachable again")
 
 // quietTicks without any answer from an agent make the guard ask the hub.
 const quietTicks = 2

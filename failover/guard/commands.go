@@ -53,7 +53,7 @@ func enqueue(queue chan<- job, j job) {
 	select {
 	case queue <- j:
 	default:
-		j.reply(failed(j.command, errors.New("the guard has too many commands waiting, and has refused this one")))
+		j.reply(failed(j.command, errors.New("tripod-guard in the database pod refused the command, because too many commands are already queued")))
 	}
 }
 

@@ -55,11 +55,11 @@ func (c Config) withDefaults() Config {
 func (c Config) Validate() error {
 	switch {
 	case c.Identity.Cluster == "" || c.Identity.Namespace == "" || c.Identity.Dataset == "":
-		return errors.New("the guard's certificate must name a cluster, a namespace and a dataset: mount the Secret that the agent creates for the dataset")
+		return errors.New("tripod-guard's certificate must name a cluster, a namespace and a dataset: mount the Secret that the agent creates for the dataset")
 	case len(c.Agents) == 0:
-		return errors.New("no agent address is configured; specify at least one HOST:PORT")
+		return errors.New("no agent address is configured. Set --agents to at least one HOST:PORT")
 	case c.Address == "":
-		return errors.New("the address is empty; specify the HOST:PORT where pods reach the database")
+		return errors.New("the database's address is empty. Set --address to the HOST:PORT where other pods reach the database")
 	case c.Margin < 0 || c.Tick < 0:
 		return fmt.Errorf("--tick (%v) and --margin (%v) must be positive", c.Tick, c.Margin)
 	}

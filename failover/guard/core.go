@@ -19,8 +19,8 @@ func (i Instant) Add(d time.Duration) Instant { return i + Instant(d) }
 // Errors of Core. ErrOlder is final; ErrNoProof may be tried again after the
 // next proof.
 var (
-	ErrOlder   = errors.New("the request is stale: the guard has already received a newer command from the hub")
-	ErrNoProof = errors.New("the guard has no valid lease for the primary role")
+	ErrOlder   = errors.New("the request is stale and was ignored")
+	ErrNoProof = errors.New("its pod has no valid lease (the hub's permission to run the primary)")
 	ErrRefused = errors.New("not allowed")
 )
 
@@ -77,7 +77,7 @@ func (c *Core) Deadline() Instant {
 func (c *Core) Learn(asked Instant, proof *agentv1.Proof) (changed bool, err error) {
 	role := proof.GetRole()
 	if proof.GetIncarnation() < c.memory.Incarnation {
-		return false, fmt.Errorf("the lease predates the hub's latest recovery (it has incarnation %d, but the guard has already seen incarnation %d): %w",
+		return false, fmt.Errorf("the lease (permission to run the primary) was issued before the hub's latest recovery (hub generation %d, now %d): %w",
 			proof.GetIncarnation(), c.memory.Incarnation, ErrOlder)
 	}
 	if role == nil {
@@ -85,7 +85,7 @@ func (c *Core) Learn(asked Instant, proof *agentv1.Proof) (changed bool, err err
 		return false, nil
 	}
 	if role.GetEpoch() < c.memory.Epoch {
-		return false, fmt.Errorf("the lease predates the latest change of primary (it has epoch %d, but the guard has already seen epoch %d): %w",
+		return false, fmt.Errorf("the lease (permission to run the primary) was issued before the latest change of primary (failover epoch %d, now %d): %w",
 			role.GetEpoch(), c.memory.Epoch, ErrOlder)
 	}
 	changed = c.advance(proof.GetIncarnation(), role.GetEpoch())
@@ -156,13 +156,13 @@ func (c *Core) Check(now Instant) (kill bool, reason string) {
 	}
 	switch {
 	case c.claim == nil:
-		return true, "the guard has no lease for the primary role"
+		return true, "the database was stopped because it has no lease (the hub's permission to run the primary)"
 	case c.claim.GetEpoch() < c.memory.Epoch:
-		return true, "the hub has reassigned the primary role (a newer epoch was committed)"
+		return true, "the database was stopped because the hub has reassigned the primary role"
 	case c.claim.GetRole() != agentv1.Role_ROLE_PRIMARY:
-		return true, "another cluster has the primary role"
+		return true, "the database was stopped because another cluster has the primary role"
 	}
-	return true, "the lease for the primary role expired"
+	return true, "the database was stopped because its lease (the hub's permission to run the primary) expired"
 }
 
 // Waits returns the standbys that a primary starting now must wait for: those

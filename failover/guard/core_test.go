@@ -12,6 +12,11 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
+const (
+	stoppedWithoutLease = "the database was stopped because it has no lease (the hub's permission to run the primary)"
+	stoppedAtExpiry     = "the database was stopped because its lease (the hub's permission to run the primary) expired"
+)
+
 const margin = 500 * time.Millisecond
 
 func at(d time.Duration) Instant { return Instant(d) }
@@ -40,36 +45,36 @@ func TestCheck(t *testing.T) {
 		now    time.Duration
 		want   string
 	}{
-		"a guard that has just started has no proof": {now: time.Second, want: "the guard has no lease for the primary role"},
+		"a guard that has just started has no proof": {now: time.Second, want: stoppedWithoutLease},
 		"a fresh proof keeps the primary": {
 			steps: []step{{0, proofOf(asPrimary, 1, 1, 5*time.Second)}}, now: 4 * time.Second},
 		"the kill comes the margin before the deadline": {
-			steps: []step{{0, proofOf(asPrimary, 1, 1, 5*time.Second)}}, now: 4500 * time.Millisecond, want: "the lease for the primary role expired"},
+			steps: []step{{0, proofOf(asPrimary, 1, 1, 5*time.Second)}}, now: 4500 * time.Millisecond, want: stoppedAtExpiry},
 		"the deadline counts from asking, whenever the answer comes": {
 			steps: []step{{0, proofOf(asPrimary, 1, 1, 5*time.Second)}}, now: 4499 * time.Millisecond},
 		"an answer to an earlier request does not shorten the deadline": {
 			steps: []step{{2 * time.Second, proofOf(asPrimary, 1, 1, 5*time.Second)}, {0, proofOf(asPrimary, 1, 1, 5*time.Second)}}, now: 6 * time.Second},
 		"a newer epoch that is another's kills at once": {
 			steps: []step{{0, proofOf(asPrimary, 1, 1, 5*time.Second)}, {0, proofOf(asNone, 2, 2, 5*time.Second)}},
-			now:   time.Second, want: "another cluster has the primary role"},
+			now:   time.Second, want: "the database was stopped because another cluster has the primary role"},
 		"an older agent's word after that does not bring the role back": {
 			steps: []step{{0, proofOf(asNone, 2, 2, 5*time.Second)}, {time.Second, proofOf(asPrimary, 1, 1, 5*time.Second)}},
-			now:   2 * time.Second, want: "another cluster has the primary role"},
+			now:   2 * time.Second, want: "the database was stopped because another cluster has the primary role"},
 		"an agent that has heard less does not take the role away at its epoch": {
 			steps: []step{{0, proofOf(asPrimary, 1, 5, 5*time.Second)}, {time.Second, proofOf(asReplica, 1, 4, 5*time.Second)}}, now: 4 * time.Second},
 		"and does not lengthen it": {
 			steps: []step{{0, proofOf(asPrimary, 1, 5, 5*time.Second)}, {3 * time.Second, proofOf(asReplica, 1, 4, 5*time.Second)}},
-			now:   5 * time.Second, want: "the lease for the primary role expired"},
+			now:   5 * time.Second, want: stoppedAtExpiry},
 		"the promotion at an epoch follows its replica's proof": {
 			steps: []step{{0, proofOf(asReplica, 2, 2, 5*time.Second)}, {time.Second, proofOf(asPrimary, 2, 3, 4*time.Second)}}, now: 4 * time.Second},
 		"a grant that does not name the dataset is no instruction": {
 			steps: []step{{0, proofOf(asPrimary, 1, 1, 5*time.Second)}, {time.Second, &agentv1.Proof{Incarnation: 1, Revision: 2}}}, now: 4 * time.Second},
 		"the volume's epoch outlives the guard": {
 			memory: Memory{Incarnation: 1, Epoch: 3}, steps: []step{{0, proofOf(asPrimary, 2, 9, 5*time.Second)}}, now: time.Second,
-			want: "the guard has no lease for the primary role"},
+			want: stoppedWithoutLease},
 		"an older incarnation of the hub proves nothing": {
 			memory: Memory{Incarnation: 2, Epoch: 3}, steps: []step{{0, proofOf(asPrimary, 3, 9, 5*time.Second)}}, now: time.Second,
-			want: "the guard has no lease for the primary role"},
+			want: stoppedWithoutLease},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

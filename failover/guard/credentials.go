@@ -41,7 +41,7 @@ func ParseIdentity(cert *x509.Certificate) (Identity, error) {
 	parts := strings.Split(strings.TrimPrefix(cert.Subject.CommonName, guardPrefix), ":")
 	if !strings.HasPrefix(cert.Subject.CommonName, guardPrefix) || len(parts) != 3 ||
 		!contains(cert.Subject.Organization, GuardsOrganization) {
-		return Identity{}, fmt.Errorf("the certificate of %q is not a guard certificate; "+
+		return Identity{}, fmt.Errorf("the certificate of %q is not a tripod-guard certificate; "+
 			"expected the common name %sCLUSTER:NAMESPACE:DATASET and the organization %s",
 			cert.Subject.CommonName, guardPrefix, GuardsOrganization)
 	}
@@ -86,11 +86,11 @@ func (c Credentials) hubs() []string {
 func (c Credentials) Load() (tls.Certificate, *x509.CertPool, Identity, error) {
 	pair, err := tls.LoadX509KeyPair(c.Certificate, c.Key)
 	if err != nil {
-		return pair, nil, Identity{}, fmt.Errorf("read the guard's certificate: %w", err)
+		return pair, nil, Identity{}, fmt.Errorf("cannot read tripod-guard's certificate: %w", err)
 	}
 	pem, err := os.ReadFile(c.Authority)
 	if err != nil {
-		return pair, nil, Identity{}, fmt.Errorf("read the hub's CA certificate: %w", err)
+		return pair, nil, Identity{}, fmt.Errorf("cannot read the hub's CA certificate: %w", err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {
@@ -98,7 +98,7 @@ func (c Credentials) Load() (tls.Certificate, *x509.CertPool, Identity, error) {
 	}
 	leaf, err := x509.ParseCertificate(pair.Certificate[0])
 	if err != nil {
-		return pair, nil, Identity{}, fmt.Errorf("read the guard's certificate: %w", err)
+		return pair, nil, Identity{}, fmt.Errorf("cannot read tripod-guard's certificate: %w", err)
 	}
 	id, err := ParseIdentity(leaf)
 	return pair, pool, id, err
@@ -141,7 +141,7 @@ func AgentOf(cert *x509.Certificate) (string, error) {
 
 func verifyPeer(state tls.ConnectionState, pool *x509.CertPool, cluster string, hub bool) error {
 	if len(state.PeerCertificates) == 0 {
-		return errors.New("the peer presented no certificate")
+		return errors.New("the other side of the TLS connection presented no certificate")
 	}
 	leaf := state.PeerCertificates[0]
 	intermediates := x509.NewCertPool()

@@ -32,7 +32,7 @@ type absent struct{}
 
 func (absent) Prepare(context.Context) {}
 func (absent) Enforced() (bool, string) {
-	return false, "the guard does not monitor whether this database's commits wait for a standby"
+	return false, "tripod-guard does not monitor whether this database's commits wait for a standby"
 }
 func (absent) Awaits() []string                        { return nil }
 func (absent) Progress() (*agentv1.WorkProgress, bool) { return nil, false }
@@ -47,5 +47,5 @@ func (absent) Cancelled(ctx context.Context) (int64, error) {
 }
 
 func (absent) SetOptions(context.Context, map[string]string) error {
-	return errors.New("this database applies new options at its next start")
+	return errors.New("the database cannot change these settings while running, and will apply them at its next start")
 }

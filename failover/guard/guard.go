@@ -96,7 +96,7 @@ func New(cfg Config, parts Parts) (*Guard, error) {
 	return &Guard{
 		cfg: cfg, parts: parts.withDefaults(), work: make(chan job, 16), verifyJobs: make(chan job, 4), cellJobs: make(chan job, 16),
 		core: NewCore(memory, cfg.Margin), askEvery: cfg.Tick, results: map[string]*agentv1.GuardResult{},
-		lastStop: "the guard has just started", changed: make(chan struct{}), ended: make(chan struct{}, 1),
+		lastStop: "the database is not running yet, because its container has just started", changed: make(chan struct{}), ended: make(chan struct{}, 1),
 	}, nil
 }
 
@@ -153,7 +153,7 @@ func (g *Guard) enforce() {
 	if replica {
 		// A replica that someone promoted behind the guard's back is a writer.
 		if writable, err := g.parts.Engine.Writable(); err == nil && writable && g.mode() == agentv1.DatabaseMode_DATABASE_MODE_REPLICA {
-			kill, reason = true, "the standby became writable although the hub had not promoted it"
+			kill, reason = true, "the standby was stopped because it became writable although the hub had not promoted it"
 		}
 	}
 	if kill {
@@ -310,11 +310,12 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 
 func (g worker) proveStopped(ctx context.Context) error {
 	if left := g.kill("fenced"); len(left) > 0 {
-		return fmt.Errorf("%d database processes survived SIGKILL; power the machine off to fence the database (processes: %v)", len(left), left)
+		return fmt.Errorf("the database cannot be stopped, because %d of its processes survived SIGKILL. "+
+			"Power the node off so that the database cannot accept writes (processes: %v)", len(left), left)
 	}
 	g.stopped(nil)
 	if g.parts.Probe(ctx) {
-		return errors.New("a process that this guard did not start is still listening on the database's port")
+		return errors.New("the database is not confirmed as stopped, because a process that tripod-guard did not start is still listening on the database's port")
 	}
 	return nil
 }

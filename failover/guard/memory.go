@@ -76,7 +76,8 @@ type Known struct {
 // MayRun refuses the copy of another driver, whose files this one would take for damaged.
 func (m *Memory) MayRun(driver string) error {
 	if theirs := cmp.Or(m.Driver, ReleasedDriver); m.Formed && theirs != driver {
-		return fmt.Errorf("the volume contains a database of driver %s, not of %s: specify --driver=%s, or use another volume", theirs, driver, theirs)
+		return fmt.Errorf("the volume contains a %s database, but tripod-guard was started for %s. Specify --driver=%s, or use another volume",
+			theirs, driver, theirs)
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ const (
 	defaultDeadline = 30 * time.Second
 )
 
-var errStalled = fmt.Errorf("the operation made no progress for %v", patience)
+var errStalled = fmt.Errorf("the operation was canceled because it made no progress for %v", patience)
 
 // Gauge measures the work under way and the volume. Its methods are called beside the
 // engine's, each from one goroutine at a time.

@@ -6,8 +6,8 @@ import "fmt"
 // be a second writer, or lack writes.
 func (m *Memory) MayRelease(epoch int64) error {
 	if !m.Formed || m.Standby || m.Fenced || m.Torn || m.Closed != 0 || m.Held != epoch || m.Epoch != epoch {
-		return fmt.Errorf("the guard can be removed only from the primary, and this replica is not the writable primary (current epoch %d, "+
-			"epoch known to the replica %d, its last epoch as primary %d)",
+		return fmt.Errorf("tripod-guard can be removed only from the current primary, "+
+			"and this replica is not the writable primary (the dataset is at failover epoch %d; the replica has seen epoch %d and was last primary at epoch %d)",
 			epoch, m.Epoch, m.Held)
 	}
 	return nil

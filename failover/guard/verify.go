@@ -123,7 +123,7 @@ func (v *verification) admit(cmd *agentv1.GuardCommand, response *agentv1.Verify
 	case step == agentv1.VerifyStep_VERIFY_STEP_CLOSE:
 		return nil
 	case cmd.GetIncarnation() < memory.Incarnation || cmd.GetEpoch() < memory.Epoch:
-		return fmt.Errorf("the primary changed during the verification: %w", ErrOlder)
+		return fmt.Errorf("the primary changed while its data was being compared with the replicas: %w", ErrOlder)
 	case step == agentv1.VerifyStep_VERIFY_STEP_EXPORT && (mode != primary || memory.Held != cmd.GetEpoch()):
 		return errors.New("the database is not running as the primary")
 	case step == agentv1.VerifyStep_VERIFY_STEP_PREPARE && (mode != replica || memory.Epoch != cmd.GetEpoch()):
@@ -152,7 +152,7 @@ func (v *verification) step(ctx context.Context, r *agentv1.VerifyRequest, respo
 		}
 	}
 	if v.released == nil || r.GetSnapshot() != v.id {
-		return errors.New("the verification's database snapshot was released before the comparison finished")
+		return errors.New("the data comparison cannot continue, because its database snapshot was released early. Run tripodctl verify again")
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -176,7 +176,7 @@ func (v *verification) reserve(id string) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.busy != "" {
-		return fmt.Errorf("the verification cannot start while the guard is busy with its %s operation", v.busy)
+		return fmt.Errorf("the data comparison cannot start while tripod-guard in the database pod is busy with its %q operation", v.busy)
 	}
 	lifetime, cancel := context.WithCancel(context.Background())
 	v.id, v.released, v.cancelVerify = id, lifetime.Done(), cancel
@@ -198,7 +198,7 @@ func (v *verification) useSnapshot(ctx context.Context, r *agentv1.VerifyRequest
 			response.Chunk.LastKey, response.Chunk.Reason = printable(response.Chunk.GetLastKey()), printable(response.Chunk.GetReason())
 		}
 	default:
-		err = fmt.Errorf("verification step %v is not supported at this point: %w", step, ErrRefused)
+		err = fmt.Errorf("tripod-guard received step %v of the data comparison out of order, or is too old to support that step: %w", step, ErrRefused)
 	}
 	return err
 }

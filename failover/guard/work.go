@@ -74,7 +74,7 @@ func (g worker) startPrimary(ctx context.Context, epoch int64, w *agentv1.StartP
 		return g.configure(ctx, epoch, s)
 	}
 	if g.mode() == replica {
-		return fmt.Errorf("the database is running as a standby, so it must be promoted: %w", ErrRefused)
+		return fmt.Errorf("the database is running as a standby, so it must be promoted instead of started as the primary: %w", ErrRefused)
 	}
 	if w.GetForm() {
 		if err := g.parts.Vacant(); err != nil {
@@ -177,10 +177,10 @@ func (g worker) stop(ctx context.Context) error {
 		return nil
 	}
 	if err := g.parts.Engine.Stop(ctx); err != nil {
-		if errors.Is(context.Cause(ctx), errStalled) && len(g.kill("the shutdown made no progress")) == 0 {
+		if errors.Is(context.Cause(ctx), errStalled) && len(g.kill("the database was killed because its shutdown made no progress")) == 0 {
 			g.stopped(nil)
 		}
-		return fmt.Errorf("shut the database down cleanly: %w", err)
+		return fmt.Errorf("cannot shut the database down cleanly: %w", err)
 	}
 	g.set(func() { g.lastStop = "the database was shut down cleanly" })
 	g.stopped(nil)
@@ -196,13 +196,13 @@ func (g worker) close(ctx context.Context) error {
 			return fmt.Errorf("shut the database down cleanly: %w; %d processes survived SIGKILL", err, len(left))
 		}
 		g.stopped(nil)
-		return fmt.Errorf("shut the database down cleanly: %w", err)
+		return fmt.Errorf("cannot shut the database down cleanly: %w", err)
 	}
 	g.set(func() { g.lastStop = "the database was shut down by a switchover" })
 	g.stopped(nil)
 	position, branch, err := g.parts.Copier.Position(ctx)
 	if err != nil {
-		return fmt.Errorf("read the final WAL or binlog position: %w", err)
+		return fmt.Errorf("cannot read the final WAL or binlog position: %w", err)
 	}
 	g.set(func() { g.position, g.branch = position, branch })
 	return nil
@@ -251,7 +251,7 @@ func (g worker) waitFor(ctx context.Context, w *agentv1.WaitFor) error {
 
 func (g worker) setOptions(ctx context.Context, options map[string]string) error {
 	if g.mode() == agentv1.DatabaseMode_DATABASE_MODE_STOPPED {
-		return errors.New("the database stopped before the options could be applied")
+		return errors.New("the database stopped before its new settings could be applied")
 	}
 	g.set(func() {
 		if g.serving != nil {

@@ -78,7 +78,7 @@ func (c clone) fill(ctx context.Context) error {
 		return err
 	}
 	if before.renames != after.renames || !slices.Equal(before.views, after.views) || !maps.EqualFunc(before.floats, after.floats, slices.Equal) {
-		return errors.New("the clone is repeated, because the schema changed during the dump (a renamed table, or a changed view or FLOAT column)")
+		return errors.New("cloning must start over, because the source's schema changed during the dump (a renamed table, or a changed view or FLOAT column)")
 	}
 	if err := c.createViews(ctx, before.views); err != nil {
 		return err
@@ -88,7 +88,7 @@ func (c clone) fill(ctx context.Context) error {
 		return err
 	}
 	if err := c.converge(ctx); err != nil {
-		return fmt.Errorf("apply the writes made to non-transactional tables during the dump: %w", err)
+		return fmt.Errorf("cannot apply the writes made to non-transactional tables during the dump: %w", err)
 	}
 	return c.inherit(ctx)
 }
@@ -112,7 +112,7 @@ func (c clone) readUnversioned(ctx context.Context) (u unversioned, err error) {
 		u.floats, err = floatColumns(ctx, c.source)
 	}
 	if err != nil {
-		return u, fmt.Errorf("read the source's schema: %w", err)
+		return u, fmt.Errorf("cannot read the source's schema: %w", err)
 	}
 	return u, nil
 }
@@ -154,7 +154,7 @@ func (c clone) loadDump(ctx context.Context, schema unversioned) error {
 	}
 	host, port, err := net.SplitHostPort(c.login.Address)
 	if err != nil {
-		return fmt.Errorf("parse the address of the database to clone: %w", err)
+		return fmt.Errorf("cannot parse the address of the database to clone: %w", err)
 	}
 	dump.Args = append(dump.Args, "--protocol=tcp", "--host="+host, "--port="+port, "--ssl", "--skip-ssl-verify-server-cert")
 	return c.load(ctx, dump)
@@ -212,7 +212,7 @@ func (c clone) converge(ctx context.Context) error {
 func (c clone) inherit(ctx context.Context) error {
 	state, err := c.source.State(ctx)
 	if err != nil {
-		return fmt.Errorf("read the source's GTID history: %w", err)
+		return fmt.Errorf("cannot read the source's GTID history: %w", err)
 	}
 	row, err := c.fresh.Row(ctx, "SELECT @@gtid_slave_pos AS dumped")
 	if err != nil {

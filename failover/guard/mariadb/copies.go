@@ -65,7 +65,7 @@ func (c copies) Form(ctx context.Context, s *agentv1.DatabaseSettings) error {
 		for user, key := range map[string]string{secrets["client-user"]: "client-password", server.MonitorUser: "monitor-password",
 			server.ReplicationUser: "replication-password"} {
 			if err := db.Exec(ctx, "CREATE USER ? IDENTIFIED BY ?", user, secrets[key]); err != nil {
-				return fmt.Errorf("create the account %s: %w", user, err)
+				return fmt.Errorf("cannot create the account %s: %w", user, err)
 			}
 		}
 		database := server.Quote(secrets["database"])
@@ -155,12 +155,12 @@ func (c copies) vacant() error {
 	return filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil && filepath.Base(path) != "lost+found":
-			return fmt.Errorf("look for a database on the volume: %w", err)
+			return fmt.Errorf("cannot check whether the volume already holds a database: %w", err)
 		case path == c.Volume.Path(coming), path == c.data() && exists(c.data(unused)), path == c.Volume.Path("tripod"):
 			return fs.SkipDir
 		case entry.Name() == "ibdata1", entry.Name() == "aria_log_control", filepath.Dir(path) == c.data(), filepath.Dir(path) == c.Volume.Path(going):
-			return fmt.Errorf("the directory %s contains files that this guard did not create, and nothing was changed: "+
-				"give the guard an empty volume and restore a dump into its database, or move those files off the volume", filepath.Dir(path))
+			return fmt.Errorf("cannot create the database, because the directory %s contains files that Tripod did not create; nothing was changed. "+
+				"Use an empty volume and restore a dump into the new database, or move those files off the volume", filepath.Dir(path))
 		}
 		return nil
 	})

@@ -63,7 +63,7 @@ func (d *daemon) shutDown(ctx context.Context) error {
 	case <-d.child.Done():
 		return d.child.Err()
 	case <-ctx.Done():
-		return fmt.Errorf("wait for MariaDB to exit: %w", errors.Join(ctx.Err(), refused))
+		return fmt.Errorf("MariaDB has not exited yet: %w", errors.Join(ctx.Err(), refused))
 	}
 }
 

@@ -123,7 +123,7 @@ func (e *engine) prepareSystemTables(ctx context.Context, d *daemon, upgrade boo
 	}
 	// A copy works without time zones, and the preflight check TimeZones reports their absence.
 	if err := e.loadTimeZones(ctx, d.Client); err != nil {
-		slog.Warn("time zones are not loaded", "error", err)
+		slog.Warn("cannot load MariaDB's time zone tables, so named time zones may not work", "error", err)
 	}
 	return ctx.Err()
 }

@@ -68,7 +68,7 @@ func (k *eventKeeper) restore(ctx context.Context) error {
 		name := server.Quote(event["db"], event["name"])
 		// Without the definer the event would run with the guard's permissions from now on.
 		if failure := k.db.Exec(ctx, "ALTER DEFINER = "+quoteAccount(event["definer"])+" EVENT "+name+" "+action); failure != nil {
-			err = errors.Join(err, fmt.Errorf("restore the event %s: %w", name, failure))
+			err = errors.Join(err, fmt.Errorf("cannot restore the event %s: %w", name, failure))
 		}
 	}
 	if k.scheduler {

@@ -36,7 +36,7 @@ type follower struct {
 
 func (f *follower) run(ctx context.Context) {
 	defer f.hangUp()
-	keepUp(ctx, lookEvery, "follow the primary at "+f.address, func() error {
+	keepUp(ctx, lookEvery, "replicate from the primary at "+f.address, func() error {
 		err := f.step(ctx)
 		if err != nil {
 			f.hangUp()
@@ -62,7 +62,7 @@ func (f *follower) step(ctx context.Context) (err error) {
 	}
 	awaited, err := f.primary.Row(asking, "SELECT cluster FROM tripod.awaited")
 	if err != nil {
-		return fmt.Errorf("query the primary: %w", err)
+		return fmt.Errorf("cannot query the primary: %w", err)
 	}
 	account := server.ReplicationUser
 	if awaited["cluster"] == f.Cluster {
@@ -137,7 +137,7 @@ func changeSource(ctx context.Context, replica *server.Client, source server.Log
 // rest away, although the replica has confirmed it.
 func detach(ctx context.Context, c *server.Client) error {
 	if err := c.Exec(context.WithoutCancel(ctx), "STOP SLAVE IO_THREAD"); err != nil {
-		return fmt.Errorf("stop receiving the binlog: %w", err)
+		return fmt.Errorf("cannot stop receiving the binlog: %w", err)
 	}
 	r, err := c.Replication(ctx)
 	if err != nil {

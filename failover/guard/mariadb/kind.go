@@ -21,7 +21,7 @@ func open(at guard.Place) (guard.Database, error) {
 	}
 	e, c := newEngine(p), copies{p}
 	if err := c.finishSwap(); err != nil {
-		return guard.Database{}, fmt.Errorf("recover the volume: %w", err)
+		return guard.Database{}, fmt.Errorf("cannot prepare the database volume at startup: %w", err)
 	}
 	return guard.Database{
 		Parts: guard.Parts{Engine: e, Copier: c, Probe: p.listening, Waits: e.early, Gate: e, Tuner: e.options, Gauge: &gauge{place: p}, Vacant: c.vacant,

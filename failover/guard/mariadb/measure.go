@@ -45,7 +45,7 @@ func (c copies) Measure(ctx context.Context, source *agentv1.SourceFacts) (*agen
 func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found *agentv1.Divergence, files []string, err error) {
 	theirs, err := gtid.Parse(string(source.GetFacts()))
 	if err != nil {
-		return nil, nil, fmt.Errorf("parse the source's GTID history: %w", err)
+		return nil, nil, fmt.Errorf("cannot parse the source's GTID history: %w", err)
 	}
 	own, unapplied, err := c.holds(ctx)
 	if err != nil {
@@ -100,14 +100,15 @@ func (c copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch i
 		}
 	}
 	if err != nil {
-		return false, fmt.Errorf("save a copy of the diverged binlog: %w", err)
+		return false, fmt.Errorf("cannot save a copy of the diverged binlog: %w", err)
 	}
 	if err := c.recoverAsReplica(ctx); err != nil {
 		return false, err
 	}
 	left, err := c.Measure(ctx, source)
 	if err == nil && (left.GetCommits() > 0 || left.GetForeign()) {
-		err = fmt.Errorf("%d transactions after GTID %s were committed, so crash recovery did not roll them back", left.GetCommits(), left.GetForkPosition())
+		err = fmt.Errorf("the replica still has %d transactions after GTID %s that the primary lacks. They were committed, "+
+			"so crash recovery could not roll them back", left.GetCommits(), left.GetForkPosition())
 	}
 	return false, err
 }

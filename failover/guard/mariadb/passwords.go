@@ -84,7 +84,7 @@ func (k *passwordKeeper) renewClient(ctx context.Context) error {
 
 func (k *passwordKeeper) alter(ctx context.Context, user, password string) error {
 	if err := k.db.Exec(ctx, "ALTER USER IF EXISTS ? IDENTIFIED BY PASSWORD ?", user, server.PasswordHash(password)); err != nil {
-		return fmt.Errorf("change the password of %s: %w", user, err)
+		return fmt.Errorf("cannot change the password of %s: %w", user, err)
 	}
 	return nil
 }
@@ -103,7 +103,7 @@ func (p *place) connectToSource(ctx context.Context, address string) (*server.Cl
 	}
 	source, password, err := server.Connect(ctx, server.Login{Address: address, User: server.ReplicationUser}, passwords)
 	if err != nil {
-		return nil, "", fmt.Errorf("log in to the replica at %s: %w", address, err)
+		return nil, "", fmt.Errorf("cannot log in to the replica at %s: %w", address, err)
 	}
 	if password != string(last) {
 		_ = durable.WriteFile(file, []byte(password), 0o600) // the Secret's password works without the file

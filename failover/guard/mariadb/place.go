@@ -38,12 +38,12 @@ type place struct {
 func newPlace(at guard.Place) (*place, error) {
 	self, err := user.LookupId(strconv.Itoa(os.Geteuid()))
 	if err != nil {
-		return nil, fmt.Errorf("the guard's user needs a name in /etc/passwd to log in to MariaDB: %w", err)
+		return nil, fmt.Errorf("cannot log in to MariaDB, because the UID that runs tripod-guard has no entry in /etc/passwd: %w", err)
 	}
 	p := &place{Place: at, admin: self.Username}
 	if p.User != nil {
 		if err := dirmode.AllowTraversal(p.Volume.Path()); err != nil {
-			return nil, fmt.Errorf("give the database's user access to the volume: %w", err)
+			return nil, fmt.Errorf("cannot give the database's user access to the volume: %w", err)
 		}
 	}
 	return p, p.makeFolder(p.Volume.Path("run"))

@@ -28,28 +28,28 @@ func (r rehearsal) run(ctx context.Context, source string, options map[string]st
 	var m measured
 	e, began := r.engine, time.Now()
 	if !e.Apart {
-		return m, errors.New("internal error: a drill's database must be isolated from production")
+		return m, errors.New("the drill was not started, because its test database is not isolated from production. This is a bug in Tripod; please report it")
 	}
 	if err := r.copies.vacant(); err != nil {
 		return m, err
 	}
 	if err := r.copies.Copy(ctx, &agentv1.SourceFacts{Address: source}, 0, false); err != nil {
-		return m, fmt.Errorf("clone the standby: %w", err)
+		return m, fmt.Errorf("cannot clone the standby: %w", err)
 	}
 	m.CopySeconds, began = time.Since(began).Seconds(), time.Now()
 	settings := &agentv1.DatabaseSettings{Options: options}
 	if err := e.Start(ctx, agentv1.DatabaseMode_DATABASE_MODE_REPLICA, settings, func(error) {}); err != nil {
-		return m, fmt.Errorf("start the drill's database: %w", err)
+		return m, fmt.Errorf("cannot start the drill's test database: %w", err)
 	}
 	if err := e.Promote(ctx, settings); err != nil {
-		return m, fmt.Errorf("promote the drill's database: %w", err)
+		return m, fmt.Errorf("cannot promote the drill's test database: %w", err)
 	}
 	if err := e.current.Load().Exec(ctx, "REPLACE INTO tripod.probe VALUES ('drill', 0, UTC_TIMESTAMP(6))"); err != nil {
-		return m, fmt.Errorf("write to the drill's database: %w", err)
+		return m, fmt.Errorf("cannot write to the drill's test database: %w", err)
 	}
 	m.PromoteSeconds = time.Since(began).Seconds()
 	if err := r.count(ctx, &m); err != nil {
-		return m, fmt.Errorf("read from the drill's database: %w", err)
+		return m, fmt.Errorf("cannot read from the drill's test database: %w", err)
 	}
 	return m, e.Stop(ctx)
 }

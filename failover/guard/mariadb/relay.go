@@ -76,7 +76,7 @@ func (p *place) stageRelayLog(ctx context.Context) (applied, received gtid.ID, e
 	}
 	applied = own.history.End()
 	if received, err = p.salvage(ctx, own.history); err != nil {
-		return applied, received, fmt.Errorf("salvage the relay log: %w", err)
+		return applied, received, fmt.Errorf("cannot recover the transactions in the relay log: %w", err)
 	}
 	index := p.data(relayLogs + ".index")
 	old, err := p.series(relayLogs)
@@ -141,7 +141,7 @@ func (p *place) applyRelayLog(ctx context.Context, d *daemon, last gtid.ID, prom
 		err = p.rememberApplyFailure(err)
 	}
 	if err != nil {
-		return fmt.Errorf("apply the transactions that the replica received before it stopped: %w", err)
+		return fmt.Errorf("cannot apply the transactions that the replica received before it stopped: %w", err)
 	}
 	if err := resetReplication(ctx, d.Client); err != nil {
 		return err

@@ -41,7 +41,8 @@ var owned = []string{
 	// A promotion must not wait long for the dead primary.
 	"--rpl-semi-sync-slave-kill-conn-timeout=1", "--slave-net-timeout=4",
 	// The guard says when the copy follows, runs events, is written to, and lets clients in.
-	"--skip-slave-start", "--event-scheduler=OFF", "--read-only", "--init-connect=SIGNAL SQLSTATE '08004' SET MESSAGE_TEXT = 'the guard lets no client in yet'",
+	"--skip-slave-start", "--event-scheduler=OFF", "--read-only", "--init-connect=SIGNAL SQLSTATE '08004' SET MESSAGE_TEXT = 'the database is not accepting " +
+		"client connections yet'",
 	"--skip-name-resolve", "--log-warnings=1",
 }
 
@@ -77,7 +78,7 @@ func (p *place) network() ([]string, error) {
 			err = durable.WriteFile(pair, content, 0o600)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("create the database's certificate: %w", err)
+			return nil, fmt.Errorf("cannot create the database's certificate: %w", err)
 		}
 	}
 	return []string{fmt.Sprint("--port=", p.Port), "--ssl-cert=" + pair, "--ssl-key=" + pair, "--require-secure-transport"}, p.own(pair)

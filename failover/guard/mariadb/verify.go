@@ -102,7 +102,7 @@ func (v verifier) Tables(ctx context.Context, database string) (tables []*agentv
 	rows, err := c.Rows(ctx, `SELECT table_name AS name, data_length AS size, avg_row_length AS width FROM information_schema.TABLES
 		WHERE table_schema = ? AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')`, database)
 	if err != nil {
-		return nil, fmt.Errorf("list the tables: %w", err)
+		return nil, fmt.Errorf("cannot list the tables: %w", err)
 	}
 	for _, row := range rows {
 		width := row.Int("width")

@@ -16,7 +16,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-var errSchemaChanged = errors.New("the table's definition changed during the verification")
+var errSchemaChanged = errors.New("the table's definition changed while the replica was being compared with the primary")
 
 // tableScan is a running SELECT. It holds the table's metadata lock until it ends. The scan of a
 // table without a primary key stays open between chunks, and the server waits for the guard to read on.
@@ -64,7 +64,7 @@ func stateOf(err error) (agentv1.ChunkState, string) {
 func (s *snapshot) readChunk(ctx context.Context, r *agentv1.VerifyRequest) (*agentv1.VerifyChunk, error) {
 	if s.scan != nil {
 		if s.scan.table.name != server.Quote(s.database, r.GetTable().GetName()) || string(r.GetCursor()) != strconv.FormatInt(s.scan.read, 10) {
-			return nil, errors.New("the verification cannot read these rows, because its scan of another range of rows is still open")
+			return nil, errors.New("the data comparison requested a new range of rows before finishing the previous range. Run tripodctl verify again")
 		}
 		return s.scan.next(ctx, r.GetLimit())
 	}

@@ -100,7 +100,7 @@ func (v verifier) Export(ctx context.Context, database string) (guard.Snapshot, 
 	}
 	if s.position.GTID = row["gtid"]; err != nil || s.position.GTID == "" {
 		s.Close()
-		return nil, nil, errors.Join(errors.New("the GTID position of the verification's snapshot is not known"), err)
+		return nil, nil, errors.Join(errors.New("the replica cannot be compared with the primary, because the GTID position of the snapshot is not known"), err)
 	}
 	position, _ := json.Marshal(s.position) // strings and a number
 	return s, position, nil
@@ -139,7 +139,7 @@ func (v verifier) Prepare(ctx context.Context, database string, release func()) 
 func (s *snapshot) pause(ctx context.Context, lock *replayLock, release func()) error {
 	unlock := lock.try(release)
 	if unlock == nil {
-		return errors.New("the guard is reconfiguring replication")
+		return errors.New("the replica cannot be compared with the primary while tripod-guard is reconfiguring replication")
 	}
 	if r, err := s.admin.Replication(ctx); err != nil || !r.Receives || !r.Applies {
 		unlock()
@@ -158,10 +158,10 @@ func (s *snapshot) stopSQLThread() error {
 func (s *snapshot) Import(ctx context.Context, position []byte) error {
 	var wanted binlogPosition
 	if err := json.Unmarshal(position, &wanted); err != nil {
-		return fmt.Errorf("read the primary's snapshot: %w", err)
+		return fmt.Errorf("cannot read the primary's snapshot: %w", err)
 	}
 	if err := s.replayUntil(ctx, wanted); err != nil {
-		return fmt.Errorf("wait for the replica to apply the binlog up to %s: %w", wanted.GTID, err)
+		return fmt.Errorf("the replica has not applied the binlog up to the primary's snapshot at GTID %s: %w", wanted.GTID, err)
 	}
 	// The position is exact only while no transaction is being applied.
 	if err := s.stopSQLThread(); err != nil {
@@ -201,7 +201,8 @@ func (s *snapshot) replayUntil(ctx context.Context, wanted binlogPosition) error
 		}
 		reached, err := s.isAt(ctx, wanted)
 		if err == nil && !reached && !r.Applies {
-			err = fmt.Errorf("the replica's SQL thread stopped at a position other than that of the primary's snapshot: %q", r.Error)
+			err = fmt.Errorf("the replica cannot be compared with the primary, "+
+				"because its SQL thread did not stop at the position of the primary's snapshot: %q", r.Error)
 		}
 		return reached, err
 	})
@@ -233,7 +234,7 @@ func (s *snapshot) resume() error {
 
 func (s *snapshot) Close() {
 	if err := s.resume(); err != nil {
-		slog.Warn("replay was not resumed after a verification", "error", err)
+		slog.Warn("cannot restart the replication SQL thread, which was paused to compare the replica with the primary", "error", err)
 	}
 	s.endScan()
 	s.close()

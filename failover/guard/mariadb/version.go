@@ -21,7 +21,7 @@ func (p *place) version(ctx context.Context) (server.Version, error) {
 	}
 	out, err := p.Processes.Output(ctx, p.tool("sbin/mariadbd", "--version"), "")
 	if err != nil {
-		return server.Version{}, fmt.Errorf("read the MariaDB version (the image must be a MariaDB image): %w", err)
+		return server.Version{}, fmt.Errorf("cannot read the MariaDB version (the image must be a MariaDB image): %w", err)
 	}
 	version, err := server.ParseVersion(string(out))
 	if err == nil {
@@ -61,7 +61,7 @@ func (p *place) upgrade(ctx context.Context) error {
 		return err
 	}
 	if _, err := p.Processes.Output(ctx, p.adminTool("bin/mariadb-upgrade", "--force", "--upgrade-system-tables", "--skip-write-binlog"), ""); err != nil {
-		return fmt.Errorf("upgrade the system tables to MariaDB %s: %w", installed, err)
+		return fmt.Errorf("cannot upgrade the system tables to MariaDB %s: %w", installed, err)
 	}
 	return p.recordVersion(p.data(), installed)
 }

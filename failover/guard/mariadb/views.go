@@ -64,7 +64,7 @@ func undumpableViews(ctx context.Context, source *server.Client) ([]view, error)
 func (c clone) createViews(ctx context.Context, views []view) error {
 	for _, v := range views {
 		if err := c.createView(ctx, v); err != nil {
-			return fmt.Errorf("copy the view %s: %w", v.quoted(), err)
+			return fmt.Errorf("cannot copy the view %s: %w", v.quoted(), err)
 		}
 	}
 	return c.fresh.Exec(ctx, "FLUSH TABLES")

@@ -46,7 +46,7 @@ func (e *engine) waitForOne(ctx context.Context, l *life, standby string, grace 
 		return err
 	}
 	if err := l.Exec(ctx, "GRANT REPLICATION SLAVE, CONNECTION ADMIN ON *.* TO ? IDENTIFIED BY ?", account, password); err != nil {
-		return fmt.Errorf("create the account %s: %w", account, err)
+		return fmt.Errorf("cannot create the account %s: %w", account, err)
 	}
 	if err := l.Exec(ctx, "REPLACE INTO tripod.awaited VALUES (1, ?)", standby); err != nil {
 		return err
@@ -70,7 +70,7 @@ func dropStandbys(ctx context.Context, c *server.Client, but string) error {
 	for _, account := range accounts {
 		for _, statement := range []string{"DROP USER ?", "KILL CONNECTION USER ?"} {
 			if err := c.Exec(ctx, statement, account["user"]); err != nil {
-				return fmt.Errorf("remove the account %s: %w", account["user"], err)
+				return fmt.Errorf("cannot remove the account %s: %w", account["user"], err)
 			}
 		}
 	}
@@ -128,7 +128,7 @@ func (a *earlyAnswers) look(ctx context.Context, c *server.Client) {
 func (*earlyAnswers) Prepare(context.Context) {}
 
 func (*earlyAnswers) Enforced() (bool, string) {
-	return false, "in MariaDB, KILL can make a commit, and the others in its group commit, complete without waiting for the standby"
+	return false, "in MariaDB, a KILL statement can make commits complete without waiting for the synchronous standby"
 }
 
 func (a *earlyAnswers) Cancelled(ctx context.Context) (int64, error) {

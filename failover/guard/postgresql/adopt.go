@@ -76,7 +76,7 @@ func (a adopter) adopt(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	}
 	if !exists(a.begun()) {
 		if err := a.check(); err != nil {
-			return fmt.Errorf("cannot take over %s, and nothing was changed: %w", a.cfg.Adopt, err)
+			return fmt.Errorf("cannot take over the existing database in %s, and nothing was changed: %w", a.cfg.Adopt, err)
 		}
 		if err := a.saveAutoConf(); err != nil {
 			return err
@@ -103,7 +103,7 @@ func (a adopter) adopt(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	}
 	statements = append(append([]string{takeOver}, statements...), "GRANT CONNECT ON DATABASE postgres TO "+MonitorUser+", "+ReplicationUser)
 	if err := a.alone(ctx, statements, "-D", a.data(), "--config-file="+a.configuration()); err != nil {
-		return fmt.Errorf("create Tripod's roles in the database: %w", err)
+		return fmt.Errorf("cannot create Tripod's roles in the database: %w", err)
 	}
 	return nil
 }
@@ -121,13 +121,13 @@ func (a adopter) check() error {
 	case !exists(l.own, "PG_VERSION") || !exists(l.own, "global", "pg_control"):
 		return errors.New("the directory contains no database; the first entry in the Dataset's spec.members must be the cluster that has the database")
 	case l.own != l.data && len(inTheWay) > 0:
-		return fmt.Errorf("the guard must move the database into the directory %s, which is not empty", l.data)
+		return fmt.Errorf("tripod-guard must move the database into the directory %s, which is not empty", l.data)
 	case exists(l.own, "standby.signal") || exists(l.own, "recovery.signal") || exists(l.own, "backup_label"):
 		return errors.New("the database is a standby or a backup: recover and promote it with plain PostgreSQL first")
 	case len(tablespaces) > 0:
 		return errors.New("the database has tablespaces, which re-cloning does not support: move their tables to pg_default, and drop the tablespaces")
 	case log != "" && (!filepath.IsAbs(log) || l.own == l.root && within(l.root, log)):
-		return fmt.Errorf("pg_wal is a symbolic link to %s, which would break when the data directory is moved", log)
+		return fmt.Errorf("pg_wal is a symbolic link to %s, which would break when tripod-guard moves the data directory", log)
 	}
 	i, err := choose(a.installed, l.own)
 	if err != nil {

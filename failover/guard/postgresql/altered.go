@@ -85,7 +85,7 @@ func (u *upkeep) shareAltered(ctx context.Context, primary bool) error {
 	if !u.asPrimary && (primary || time.Since(u.looked) > alteredEvery) {
 		u.looked = time.Now()
 		if err := u.takeShared(ctx); err != nil {
-			return fmt.Errorf("apply the primary's ALTER SYSTEM settings: %w", err)
+			return fmt.Errorf("cannot apply the primary's ALTER SYSTEM settings: %w", err)
 		}
 		u.asPrimary = primary
 	}
@@ -100,7 +100,7 @@ func (u *upkeep) shareAltered(ctx context.Context, primary bool) error {
 		return err
 	}
 	if _, err := u.ask(ctx, fmt.Sprintf(writeShared, parameters.Format(own))); err != nil {
-		return fmt.Errorf("publish the ALTER SYSTEM settings to the standbys: %w", err)
+		return fmt.Errorf("cannot publish the ALTER SYSTEM settings to the standbys: %w", err)
 	}
 	return u.writeSettings(u.agreedFile(), own)
 }

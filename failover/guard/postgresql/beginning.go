@@ -55,7 +55,7 @@ func (e *Copies) beginning(ctx context.Context, own wal.History) (log []byte, po
 	defer func() { _ = file.Close() }() // only read
 	log = make([]byte, stats.end-from)
 	if _, err := file.ReadAt(log, offset); err != nil {
-		return nil, "", fmt.Errorf("read where timeline %d begins: %w", own.Current, err)
+		return nil, "", fmt.Errorf("cannot read where timeline %d begins: %w", own.Current, err)
 	}
 	return log, from.String(), nil
 }

@@ -38,7 +38,7 @@ func (p *place) serveCertificate() (changed bool, err error) {
 	}
 	if len(pair) == 0 {
 		if pair, err = p.ownCertificate(); err != nil {
-			return false, fmt.Errorf("create the database's certificate: %w", err)
+			return false, fmt.Errorf("cannot create the database's certificate: %w", err)
 		}
 	}
 	if bytes.Equal(pair, inUse) {

@@ -54,7 +54,8 @@ func nameUser(uid, gid uint32) error {
 	}
 	users, err := os.OpenFile("/etc/passwd", os.O_APPEND|os.O_WRONLY, 0)
 	if err != nil {
-		return fmt.Errorf("the image has no user %d, and PostgreSQL needs one: set readOnlyRootFilesystem to false: %w", uid, err)
+		return fmt.Errorf("PostgreSQL needs an entry for UID %d in /etc/passwd, and tripod-guard cannot add it. "+
+			"Set readOnlyRootFilesystem to false: %w", uid, err)
 	}
 	_, err = fmt.Fprintf(users, "postgres-%d:x:%[1]d:%d::/:/bin/sh\n", uid, gid)
 	return errors.Join(err, users.Close())

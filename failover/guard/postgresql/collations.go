@@ -83,14 +83,14 @@ func (e *Engine) inspectCollations(ctx context.Context) (pginspection.Collations
 		Databases   []string
 	}
 	if err := e.queryJSON(ctx, "postgres", listDatabases, &server); err != nil {
-		return pginspection.Collations{}, fmt.Errorf("list the databases: %w", err)
+		return pginspection.Collations{}, fmt.Errorf("cannot list the databases: %w", err)
 	}
 	var indexed, others []pginspection.Mismatch
 	for _, database := range server.Databases {
 		var found []pginspection.Mismatch
 		if err := e.queryJSON(ctx, database, findMismatches, &found); err != nil {
 			if !strings.Contains(err.Error(), missingLocale) {
-				return pginspection.Collations{}, fmt.Errorf("inspect database %q: %w", database, err)
+				return pginspection.Collations{}, fmt.Errorf("cannot check the collation versions of database %q: %w", database, err)
 			}
 			found = []pginspection.Mismatch{{Database: database, Collation: "default", Actual: pginspection.Unavailable, Indexed: true}}
 		}

@@ -88,7 +88,7 @@ func New(cfg Config, v *volume.Volume, p *process.Supervisor) (*Engine, *Copies,
 	at := &place{cfg: cfg, volume: v, processes: p, installed: installed(cfg.Programs)}
 	copies := &Copies{at}
 	if err := errors.Join(at.claim(), copies.recoverSwap()); err != nil {
-		return nil, nil, fmt.Errorf("recover the volume: %w", err)
+		return nil, nil, fmt.Errorf("cannot prepare the database volume at startup: %w", err)
 	}
 	return &Engine{place: at, waits: newWaits(), settings: &agentv1.DatabaseSettings{}, cells: newCellService(at)}, copies, nil
 }
@@ -165,7 +165,7 @@ func (e *Engine) arrange(ctx context.Context, s *agentv1.DatabaseSettings, repli
 			return nil, err
 		}
 		if err := e.dropUnwritten(ctx, c); err != nil {
-			return nil, fmt.Errorf("look for timelines that have no WAL record: %w", err)
+			return nil, fmt.Errorf("cannot look for timelines that have no WAL record: %w", err)
 		}
 		args = append(args, Tuner{e}.raisedLimits(c, altered)...)
 	}
@@ -200,14 +200,14 @@ func (e *Engine) await(ctx context.Context, what string, met func() (bool, error
 		case <-tick.C:
 		case <-e.child.Done():
 			if why := e.fatal.Load(); why != nil {
-				return fmt.Errorf("postgres did not %s, see its log; the last error there is: %s", what, *why)
+				return fmt.Errorf("postgres did not %s. The last error in the pod's log is: %s", what, *why)
 			}
 			if err := e.child.Err(); err != nil {
-				return fmt.Errorf("postgres did not %s, see its log: %w", what, err)
+				return fmt.Errorf("postgres did not %s (%w). See the pod's log for the cause", what, err)
 			}
-			return fmt.Errorf("postgres did not %s: it stopped", what)
+			return fmt.Errorf("postgres did not %s, because its process exited", what)
 		case <-ctx.Done():
-			return fmt.Errorf("wait for postgres to %s: %w", what, ctx.Err())
+			return fmt.Errorf("gave up waiting for postgres to %s: %w", what, ctx.Err())
 		}
 	}
 }
@@ -283,19 +283,20 @@ func (e *Engine) Configure(_ context.Context, s *agentv1.DatabaseSettings) error
 func (e *Engine) Stop(ctx context.Context) error {
 	if e.child != nil {
 		if err := e.cells.DisconnectTarget(ctx); err != nil {
-			fmt.Fprintln(os.Stderr, "tripod-guard: the shutdown may wait for the target of a slot move, which could not be disconnected:", err)
+			fmt.Fprintln(os.Stderr, "tripod-guard: the shutdown may be slow, "+
+				"because a logical replication client that is moving data to another shard could not be disconnected:", err)
 		}
 		e.stopping.Store(true)
 		e.child.Signal(syscall.SIGINT)
 		select {
 		case <-e.child.Done():
 		case <-ctx.Done():
-			return fmt.Errorf("wait for postgres to stop: %w", ctx.Err())
+			return fmt.Errorf("gave up waiting for postgres to stop: %w", ctx.Err())
 		}
 	}
 	state, err := e.state()
 	if err == nil && state != shutDown && state != shutDownInRecovery {
-		err = fmt.Errorf("postgres did not shut down cleanly: its pg_control is in state %d", state)
+		err = fmt.Errorf("postgres did not shut down cleanly: pg_control records state %d instead of \"shut down\"", state)
 	}
 	return err
 }

@@ -110,11 +110,11 @@ func (e *Copies) Form(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	}
 	if _, err := e.tool(ctx, "", "initdb", "-D", fresh, "--username=postgres", "--encoding=UTF8", "--locale=C.UTF-8",
 		"--data-checksums", "--auth-local=peer", "--auth-host=scram-sha-256", "--no-instructions"); err != nil {
-		return fmt.Errorf("initialize the database: %w", err)
+		return fmt.Errorf("cannot initialize the database: %w", err)
 	}
 	for _, statements := range [][]string{roles, database} {
 		if err := e.alone(ctx, statements, "-D", fresh); err != nil {
-			return fmt.Errorf("create the roles of the new database: %w", err)
+			return fmt.Errorf("cannot create the roles of the new database: %w", err)
 		}
 	}
 	if err := e.writeOwned(fresh+"/"+formed, nil, 0o600); err != nil {
@@ -129,12 +129,13 @@ func (e *Copies) alreadyFormed() (bool, error) {
 	if _, err := os.Stat(e.data()); errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	} else if err != nil {
-		return false, fmt.Errorf("look for a database: %w", err)
+		return false, fmt.Errorf("cannot check whether the volume already holds a database: %w", err)
 	}
 	_, marked := os.Stat(e.data(formed))
 	_, started := os.Stat(e.data("postmaster.opts"))
 	if marked == nil && started != nil {
 		return true, nil
 	}
-	return false, fmt.Errorf("the directory %s contains a database that this guard did not initialize: move it away or restore tripod/state.json", e.data())
+	return false, fmt.Errorf("cannot initialize a database, because the directory %s contains one that tripod-guard has no record of. "+
+		"Move that database away, or restore the file tripod/state.json on the volume", e.data())
 }

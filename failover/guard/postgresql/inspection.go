@@ -40,7 +40,7 @@ func (u *upkeep) publishInspection() error {
 		return nil
 	}
 	if err := u.writeOwned(u.volume.Path("tripod", inspectionFile), []byte(text), 0o600); err != nil {
-		return fmt.Errorf("publish the inspection of volumes and collations: %w", err)
+		return fmt.Errorf("cannot report the results of the free space and collation checks to the agent: %w", err)
 	}
 	u.published = text
 	u.database.Signal(syscall.SIGHUP)

@@ -87,7 +87,7 @@ func moveEntries(from, to string, vitalFirst bool) error {
 				continue
 			}
 			if err := os.Rename(filepath.Join(from, name), filepath.Join(to, name)); err != nil {
-				return fmt.Errorf("move the database: %w", err)
+				return fmt.Errorf("cannot move the database: %w", err)
 			}
 		}
 		if err := errors.Join(durable.SyncDir(to), durable.SyncDir(from)); err != nil {

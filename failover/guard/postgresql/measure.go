@@ -29,7 +29,7 @@ type control struct {
 func (p *place) control(ctx context.Context) (control, error) {
 	out, err := p.tool(ctx, "", "pg_controldata", "-D", p.data())
 	if err != nil {
-		return control{}, fmt.Errorf("read pg_control: %w", err)
+		return control{}, fmt.Errorf("cannot read pg_control: %w", err)
 	}
 	return parseControl(string(out))
 }
@@ -184,7 +184,7 @@ func (p *place) sum(ctx context.Context, from wal.LSN, first, last string, more 
 		err = errors.New("the transactions in the WAL cannot be counted, because pg_waldump printed no statistics")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the WAL in %s from %v: %w", first, from, err)
+		return nil, fmt.Errorf("cannot read the WAL in %s from %v: %w", first, from, err)
 	}
 	return stats, nil
 }
@@ -200,7 +200,7 @@ func (p *place) dump(ctx context.Context, from wal.LSN, first, last string, more
 	case len(out) > 0 || endsThere(err):
 		return string(out), nil
 	case err != nil:
-		return "", fmt.Errorf("read the WAL in %s from %v: %w", first, from, err)
+		return "", fmt.Errorf("cannot read the WAL in %s from %v: %w", first, from, err)
 	}
 	return "", fmt.Errorf("the WAL in %s cannot be read from position %v, because pg_waldump printed nothing", first, from)
 }

@@ -34,7 +34,7 @@ func (e *Engine) Prepare(ctx context.Context) {
 func (e *Engine) placeModule() (path string, err error) {
 	version, err := os.ReadFile(e.data("PG_VERSION"))
 	if err != nil {
-		return "", fmt.Errorf("read the data directory's PostgreSQL version: %w", err)
+		return "", fmt.Errorf("cannot read the data directory's PostgreSQL version: %w", err)
 	}
 	content, err := module.For(strings.TrimSpace(string(version)))
 	if err != nil {
@@ -53,7 +53,7 @@ func (e *Engine) tryModule(ctx context.Context, path string) error {
 	_, err := e.tool(ctx, "", "postgres", "-D", e.data(), "--config-file=/dev/null", "-c", "shared_preload_libraries="+library(path),
 		"-C", "shared_memory_size")
 	if err != nil {
-		return fmt.Errorf("this PostgreSQL server cannot load the guard's module: %w", err)
+		return fmt.Errorf("this PostgreSQL server cannot load tripod-guard's module: %w", err)
 	}
 	return nil
 }

@@ -39,11 +39,11 @@ type Rehearsal struct {
 func Rehearse(ctx context.Context, e *Engine, c *Copies, source string, options map[string]string) (Rehearsal, error) {
 	var r Rehearsal
 	if !e.cfg.Apart {
-		return r, errors.New("internal error: a drill's database must be isolated from production, but Config.Apart is not set")
+		return r, errors.New("the drill was not started, because its test database is not isolated from production. This is a bug in Tripod; please report it")
 	}
 	began := time.Now()
 	if err := c.Copy(ctx, &agentv1.SourceFacts{Address: source}, 0, false); err != nil {
-		return r, fmt.Errorf("clone the standby: %w", err)
+		return r, fmt.Errorf("cannot clone the standby: %w", err)
 	}
 	// What ALTER SYSTEM has set on the source would come after apart.
 	if err := e.writeOwned(e.data("postgresql.auto.conf"), nil, 0o600); err != nil {
@@ -54,15 +54,15 @@ func Rehearse(ctx context.Context, e *Engine, c *Copies, source string, options 
 	settings := &agentv1.DatabaseSettings{Cluster: "drill", Options: options}
 	exited := func(error) {}
 	if err := e.Start(ctx, agentv1.DatabaseMode_DATABASE_MODE_REPLICA, settings, exited); err != nil {
-		return r, fmt.Errorf("start the drill's database: %w", err)
+		return r, fmt.Errorf("cannot start the drill's test database: %w", err)
 	}
 	if err := e.Promote(ctx, settings); err != nil {
-		return r, fmt.Errorf("promote the drill's database: %w", err)
+		return r, fmt.Errorf("cannot promote the drill's test database: %w", err)
 	}
 	const write = `INSERT INTO tripod.probe (cluster, epoch, at) VALUES ('drill', 0, now())
 		ON CONFLICT (cluster) DO UPDATE SET at = excluded.at;`
 	if _, err := e.psql(ctx, "postgres", write); err != nil {
-		return r, fmt.Errorf("write to the drill's database: %w", err)
+		return r, fmt.Errorf("cannot write to the drill's test database: %w", err)
 	}
 	r.PromoteSeconds = time.Since(began).Seconds()
 	err := r.count(ctx, e)
@@ -82,12 +82,12 @@ func (r *Rehearsal) count(ctx context.Context, e *Engine) error {
 `
 	out, err := e.psql(ctx, database, counts)
 	if err != nil {
-		return fmt.Errorf("read from the drill's database: %w", err)
+		return fmt.Errorf("cannot read from the drill's test database: %w", err)
 	}
 	for line := range strings.FieldsSeq(string(out)) {
 		n, err := strconv.ParseInt(line, 10, 64)
 		if err != nil {
-			return fmt.Errorf("the test query on the drill's database returned the unexpected result %q", line)
+			return fmt.Errorf("the test query on the drill's test database returned the unexpected result %q", line)
 		}
 		r.Tables++
 		r.Rows += n

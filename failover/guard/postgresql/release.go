@@ -58,7 +58,7 @@ func (e *Copies) Release(ctx context.Context) error {
 		return adopter(*e).giveBack(ctx)
 	}
 	if err := e.writeReleased(); err != nil {
-		return fmt.Errorf("write the configuration for running without the guard: %w", err)
+		return fmt.Errorf("cannot write the configuration for running without tripod-guard: %w", err)
 	}
 	return e.dropOwn(ctx, "-D", e.volume.Path(releasedFolder))
 }

@@ -54,7 +54,7 @@ func (e *Copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch 
 		return false, err
 	}
 	if err := e.keepLog(ctx, source, epoch, folder); err != nil {
-		return false, fmt.Errorf("save a copy of the diverged WAL: %w", errors.Join(err, os.RemoveAll(folder)))
+		return false, fmt.Errorf("cannot save a copy of the diverged WAL: %w", errors.Join(err, os.RemoveAll(folder)))
 	}
 	if err := e.removeLockFile(); err != nil {
 		return false, err
@@ -69,7 +69,7 @@ func (e *Copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch 
 	case strings.Contains(err.Error(), "pg_rewind: error: connection to server at") && !noConnectionLeft(err.Error()):
 		return false, fmt.Errorf("the rewind failed before it changed any data: %w", errors.Join(err, os.RemoveAll(folder)))
 	default:
-		return true, fmt.Errorf("rewind: %w", err)
+		return true, fmt.Errorf("cannot rewind the replica: %w", err)
 	}
 }
 
@@ -160,7 +160,7 @@ func (e *Copies) Copy(ctx context.Context, source *agentv1.SourceFacts, epoch in
 	fresh := e.volume.Path("data.new")
 	err := e.baseCopy(ctx, source, fresh)
 	if err != nil {
-		return fmt.Errorf("re-clone: %w", err)
+		return fmt.Errorf("cannot clone the database: %w", err)
 	}
 	for _, name := range []string{"standby.signal", complete} {
 		if err := e.writeOwned(filepath.Join(fresh, name), nil, 0o600); err != nil {
@@ -189,8 +189,8 @@ func (e *Copies) baseCopy(ctx context.Context, source *agentv1.SourceFacts, fres
 		return err
 	}
 	if size, free := e.Room(); size > 0 && free < source.GetSizeBytes() {
-		return fmt.Errorf("re-cloning requires %d MiB in addition to the old data directory, and the volume has %d MiB free: "+
-			"expand the volume, or remove the directories in %s",
+		return fmt.Errorf("the clone requires %d MiB in addition to the old data directory, but the volume has only %d MiB free. Expand the volume, "+
+			"or remove the old data saved in %s",
 			source.GetSizeBytes()>>20, free>>20, e.volume.Path("tripod", "aside"))
 	}
 	args := []string{"-D", fresh, "-d", conninfo, "-X", "stream", "--checkpoint=fast"}
@@ -200,7 +200,7 @@ func (e *Copies) baseCopy(ctx context.Context, source *agentv1.SourceFacts, fres
 	var walDirectory string
 	if walVolume() != "" {
 		if walDirectory, err = e.createWALDirectory(); err != nil {
-			return fmt.Errorf("create a directory on the WAL volume: %w", err)
+			return fmt.Errorf("cannot create a directory on the WAL volume: %w", err)
 		}
 		args = append(args, "--waldir="+walDirectory)
 	}

@@ -46,7 +46,7 @@ func (p *place) history(ctx context.Context, c control) (wal.History, error) {
 func (p *place) historyOf(timeline int64) (wal.History, error) {
 	text, err := os.ReadFile(p.data("pg_wal", historyName(timeline)))
 	if err != nil && (timeline > 1 || !errors.Is(err, fs.ErrNotExist)) {
-		return wal.History{}, fmt.Errorf("read the history of timeline %d: %w", timeline, err)
+		return wal.History{}, fmt.Errorf("cannot read the history of timeline %d: %w", timeline, err)
 	}
 	return wal.ParseHistory(string(text), timeline)
 }

@@ -75,7 +75,7 @@ func (u *upkeep) renewPasswords(ctx context.Context, primary bool) error {
 		return err
 	}
 	if _, err := u.ask(ctx, statements); err != nil {
-		return fmt.Errorf("set the roles' passwords from the credentials Secret: %w", err)
+		return fmt.Errorf("cannot set the roles' passwords from the credentials Secret: %w", err)
 	}
 	u.applied = wanted
 	return p.use(wanted.replication)
@@ -96,7 +96,7 @@ func (u *upkeep) boundSlots() error {
 		return nil
 	}
 	if err := u.writeOwned(u.volume.Path("tripod", "slots.conf"), fmt.Appendf(nil, "max_slot_wal_keep_size = %dMB\n", bound), 0o600); err != nil {
-		return fmt.Errorf("limit the WAL retained for other replicas: %w", err)
+		return fmt.Errorf("cannot limit the WAL retained for other replicas: %w", err)
 	}
 	u.bound = bound
 	u.database.Signal(syscall.SIGHUP)

@@ -18,14 +18,14 @@ func (e *Copies) Vacant() error {
 		case errors.Is(err, fs.ErrNotExist), err != nil && filepath.Base(path) == "lost+found":
 			return nil
 		case err != nil:
-			return fmt.Errorf("look for a database on the volume: %w", err)
+			return fmt.Errorf("cannot check whether the volume already holds a database: %w", err)
 		case entry.Type().IsRegular():
 			return nil
 		case entry.IsDir() && adopter(*e).holds(path), entry.IsDir() && e.unfinished(path):
 			return fs.SkipDir
 		case exists(path, "PG_VERSION") || exists(path, "global", "pg_control"):
-			return fmt.Errorf("the directory %s contains a PostgreSQL database that this guard did not create, and nothing was changed: "+
-				"take it over with `tripodctl protect`, or move those files off the volume", path)
+			return fmt.Errorf("the directory %s contains a PostgreSQL database that Tripod did not create, so nothing was changed. "+
+				"Let Tripod manage that database with `tripodctl protect`, or move its files off the volume", path)
 		}
 		return nil
 	})
@@ -39,8 +39,8 @@ func (e *Copies) spareAdopted() error {
 		return err
 	}
 	if exists(adopter(*e).begun()) || exists(e.cfg.Adopt, "PG_VERSION") && !e.unfinished(filepath.Clean(e.cfg.Adopt)) {
-		return fmt.Errorf("the directory %s contains a PostgreSQL database, and nothing was changed: "+
-			"only the first entry in the Dataset's spec.members can take over a database; a standby needs an empty volume",
+		return fmt.Errorf("a standby needs an empty volume, but the directory %s contains a PostgreSQL database, so nothing was changed. "+
+			"Only the first entry in the Dataset's spec.members can keep an existing database",
 			e.cfg.Adopt)
 	}
 	return nil

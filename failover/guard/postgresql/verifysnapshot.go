@@ -55,7 +55,8 @@ func parseSnapshot(text string) (s xidSnapshot, err error) {
 			invalid = errors.ErrUnsupported
 		}
 		if invalid != nil {
-			return s, fmt.Errorf("this PostgreSQL version exports snapshots in an unknown format (%q)", line)
+			return s, fmt.Errorf("the replicas cannot be compared with the primary, "+
+				"because this PostgreSQL version exports snapshots in an unknown format (%q)", line)
 		}
 	}
 	slices.Sort(s.Running)
@@ -119,7 +120,8 @@ func (v verifier) Export(ctx context.Context, database string) (guard.Snapshot, 
 		defer cancel()
 		exported, err := s.beginWhen(ctx, func(x xidSnapshot) bool { return !x.overflowed })
 		if exported.overflowed {
-			return errors.New("a running transaction has more than 64 subtransactions; verify again after it has ended")
+			return errors.New("the replicas cannot be compared with the primary while a running transaction has more than 64 subtransactions. " +
+				"Verify again after that transaction has ended")
 		} else if err != nil {
 			return err
 		}
@@ -146,13 +148,13 @@ func (v verifier) Prepare(ctx context.Context, database string, _ func()) (guard
 func (s *snapshot) Import(ctx context.Context, position []byte) error {
 	var wanted xidSnapshot
 	if err := json.Unmarshal(position, &wanted); err != nil {
-		return fmt.Errorf("read the primary's snapshot: %w", err)
+		return fmt.Errorf("cannot read the primary's snapshot: %w", err)
 	}
 	if slices.Sort(wanted.Running); slices.ContainsFunc(append(wanted.Running, wanted.Xmax), func(xid uint32) bool { return xidBefore(xid, wanted.Xmin) }) {
-		return errors.New("the snapshot that the primary exported for the verification is inconsistent")
+		return errors.New("the replica cannot be compared with the primary, because the snapshot that the primary exported is inconsistent")
 	}
 	if _, err := s.beginWhen(ctx, func(own xidSnapshot) bool { return own.covers(wanted) }); err != nil {
-		return fmt.Errorf("wait for the replica to replay the WAL up to the primary's snapshot: %w", err)
+		return fmt.Errorf("the replica has not replayed the WAL up to the primary's snapshot: %w", err)
 	}
 	name := s.protecting.file + "-F"
 	path := s.data("pg_snapshots", name)
@@ -161,7 +163,7 @@ func (s *snapshot) Import(ctx context.Context, position []byte) error {
 		return err
 	}
 	if err := s.reader.exec(ctx, "ROLLBACK; "+beginSnapshot+"; SET TRANSACTION SNAPSHOT '"+quote(name)+"'"); err != nil {
-		return fmt.Errorf("import the primary's snapshot: %w", err)
+		return fmt.Errorf("cannot import the primary's snapshot: %w", err)
 	}
 	return s.helper.exec(ctx, "ROLLBACK")
 }

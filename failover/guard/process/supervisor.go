@@ -81,13 +81,13 @@ type forked struct {
 }
 
 // ErrStopped is returned by Start before Run has begun or after it has ended.
-var ErrStopped = errors.New("the process supervisor is not running")
+var ErrStopped = errors.New("tripod-guard is starting or shutting down and cannot run processes")
 
 // NewSupervisor makes orphaned descendants the children of this process, as
 // they are of PID 1 anyway.
 func NewSupervisor() (*Supervisor, error) {
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
-		return nil, fmt.Errorf("become the subreaper for orphaned processes: %w", err)
+		return nil, fmt.Errorf("cannot become the subreaper for orphaned processes: %w", err)
 	}
 	return &Supervisor{forks: make(chan fork), children: map[int]*Process{}}, nil
 }
@@ -139,7 +139,7 @@ func (s *Supervisor) Start(ctx context.Context, spec Spec) (*Process, error) {
 		r := <-reply
 		return r.process, r.err
 	case <-ctx.Done():
-		return nil, fmt.Errorf("start %s: %w", spec.Path, ErrStopped)
+		return nil, fmt.Errorf("cannot start %s: %w", spec.Path, ErrStopped)
 	}
 }
 
@@ -147,7 +147,7 @@ func (s *Supervisor) fork(spec Spec) (*Process, error) {
 	files := make([]uintptr, 3)
 	null, err := os.OpenFile(os.DevNull, os.O_RDWR, 0)
 	if err != nil {
-		return nil, fmt.Errorf("start %s: %w", spec.Path, err)
+		return nil, fmt.Errorf("cannot start %s: %w", spec.Path, err)
 	}
 	defer null.Close()
 	for i, f := range spec.Files {
@@ -164,7 +164,7 @@ func (s *Supervisor) fork(spec Spec) (*Process, error) {
 		Sys: &syscall.SysProcAttr{Setsid: true, Credential: spec.User, Pdeathsig: syscall.SIGKILL},
 	})
 	if err != nil {
-		return nil, fmt.Errorf("start %s: %w", spec.Path, err)
+		return nil, fmt.Errorf("cannot start %s: %w", spec.Path, err)
 	}
 	p := &Process{Pid: pid, done: make(chan struct{})}
 	s.children[pid] = p

@@ -23,15 +23,15 @@ type Volume struct {
 // databases on one copy are two writers.
 func Open(dir string) (*Volume, error) {
 	if err := os.MkdirAll(filepath.Join(dir, "tripod"), 0o711); err != nil {
-		return nil, fmt.Errorf("open volume %s: %w", dir, err)
+		return nil, fmt.Errorf("cannot open volume %s: %w", dir, err)
 	}
 	lock, err := os.OpenFile(filepath.Join(dir, "tripod", "lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("open volume %s: %w", dir, err)
+		return nil, fmt.Errorf("cannot open volume %s: %w", dir, err)
 	}
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		lock.Close()
-		return nil, fmt.Errorf("volume %s is held by another guard; stop that guard first: %w", dir, err)
+		return nil, fmt.Errorf("volume %s is locked by another tripod-guard process, which must be stopped first: %w", dir, err)
 	}
 	return &Volume{dir: dir, lock: lock}, nil
 }
@@ -53,10 +53,10 @@ func (v *Volume) Load(m any) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("read the guard's state from the volume: %w", err)
+		return fmt.Errorf("cannot read tripod-guard's state from the volume: %w", err)
 	}
 	if err := json.Unmarshal(b, m); err != nil {
-		return fmt.Errorf("the guard's state file %s is damaged; restore it, or re-clone the database into an empty volume: %w", v.state(), err)
+		return fmt.Errorf("tripod-guard's state file %s is damaged; restore it, or re-clone the database into an empty volume: %w", v.state(), err)
 	}
 	return nil
 }
@@ -76,10 +76,10 @@ func (v *Volume) Forget() error {
 func (v *Volume) Save(m any) error {
 	b, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
-		return fmt.Errorf("encode the guard's state: %w", err)
+		return fmt.Errorf("cannot encode tripod-guard's state: %w", err)
 	}
 	if err := durable.WriteFile(v.state(), b, 0o600); err != nil {
-		return fmt.Errorf("write the guard's state to the volume: %w", err)
+		return fmt.Errorf("cannot write tripod-guard's state to the volume: %w", err)
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ func open(t *testing.T, dir string) *volume.Volume {
 func TestAVolumeHasOneGuard(t *testing.T) {
 	dir := t.TempDir()
 	open(t, dir)
-	if _, err := volume.Open(dir); err == nil || !strings.Contains(err.Error(), "held by another guard") {
+	if _, err := volume.Open(dir); err == nil || !strings.Contains(err.Error(), "locked by another tripod-guard") {
 		t.Errorf("a second guard took the volume: %v", err)
 	}
 }

@@ -78,7 +78,7 @@ func (l *Log) Read(ctx context.Context, path string) error {
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
-			return fmt.Errorf("read %s: %w", path, err)
+			return fmt.Errorf("cannot read %s: %w", path, err)
 		}
 		if err := l.take(event.Bytes()); err != nil {
 			return err

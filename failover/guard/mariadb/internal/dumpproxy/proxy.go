@@ -45,7 +45,7 @@ func Serve(ctx context.Context, listener net.Listener, address string, floats Co
 	defer context.AfterFunc(ctx, func() { _ = plain.Close() })()
 	source, err := logIn(client, plain)
 	if err != nil {
-		return fmt.Errorf("relay the login to %s: %w", address, err)
+		return fmt.Errorf("cannot log in to the source database at %s for the dump: %w", address, err)
 	}
 	answers.Go(func() {
 		_, _ = io.Copy(client, source) // the client reports an answer that is cut short
@@ -106,7 +106,7 @@ func logIn(client, plain net.Conn) (net.Conn, error) {
 	}
 	response, err := readPacket(client)
 	if err != nil || len(response.payload) < requestSize {
-		return nil, errors.Join(errors.New("the dump client did not answer the MariaDB handshake"), err)
+		return nil, errors.Join(errors.New("cloning failed, because mariadb-dump did not answer the connection handshake"), err)
 	}
 	binary.LittleEndian.PutUint32(response.payload, binary.LittleEndian.Uint32(response.payload)|clientSSL)
 	if err := (packet{response.sequence, response.payload[:requestSize]}).write(plain); err != nil {
