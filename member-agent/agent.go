@@ -62,11 +62,11 @@ func New(config Config) (*Agent, error) {
 	local.QPS, local.Burst, local.Timeout = 50, 100, 10*time.Second
 	client, err := kubernetes.NewForConfig(local)
 	if err != nil {
-		return nil, fmt.Errorf("agent: create the Kubernetes client: %w", err)
+		return nil, fmt.Errorf("cannot create the Kubernetes client: %w", err)
 	}
 	datasets, err := kubernetes.NewForConfig(local)
 	if err != nil {
-		return nil, fmt.Errorf("agent: create the Kubernetes client for datasets: %w", err)
+		return nil, fmt.Errorf("cannot create the Kubernetes client for datasets: %w", err)
 	}
 	a := &Agent{leaseMargins: newLeaseMargins(), config: config, local: client, datasets: datasets,
 		credentials: newCredentials(guardsSettle), memory: newMemory(client, config.Namespace, config.Logger),
@@ -146,7 +146,7 @@ func (a *Agent) recall(ctx context.Context) (incarnation uint64, revision int64,
 		if err == nil || ctx.Err() != nil {
 			return incarnation, revision, last, err
 		}
-		a.config.Logger.Warn("the agent cannot read its persisted state yet", "error", err)
+		a.config.Logger.Warn("the agent cannot read its saved state from the cluster's API server yet; retrying", "error", err)
 		if err := sleep(ctx, time.Second); err != nil {
 			return 0, 0, nil, err
 		}
@@ -247,7 +247,8 @@ func (a *Agent) serveDNS(ctx context.Context, names *dns.Fallback) error {
 		return nil
 	}
 	if err := names.Run(ctx, a.config.DNSListen); err != nil {
-		a.config.Logger.Error("the agent serves no DNS, so names will not resolve while the hub is down; check --listen-dns", "error", err)
+		a.config.Logger.Error("the agent's fallback DNS server is not running, so names in the hub's DNS zones will not resolve while the hub is down; "+
+			"check --listen-dns", "error", err)
 	}
 	return nil
 }
@@ -305,7 +306,7 @@ func (a *Agent) ready() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.sessions == nil || a.sessions.Connected() == 0 {
-		return fmt.Errorf("the agent has no session with any of the hub members %q: check that the hub is running and reachable from this cluster", a.config.Hub)
+		return fmt.Errorf("the agent is not connected to any of the hub members %q. Check that the hub is running and reachable from this cluster", a.config.Hub)
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ func (c *credentials) foreign(leaf *x509.Certificate) error {
 		}
 		ca, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
-			return fmt.Errorf("read the hub's CA: %w", err)
+			return fmt.Errorf("cannot read the hub's CA: %w", err)
 		}
 		return leaf.CheckSignatureFrom(ca)
 	}

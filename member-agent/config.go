@@ -111,7 +111,7 @@ func (c Config) Validate() error {
 		bad("no configuration for this cluster's API server: run the agent in a pod, or specify a kubeconfig")
 	}
 	if c.RenewDeadline >= c.LeaseDuration || c.RetryPeriod >= c.RenewDeadline {
-		bad("the leader election has lease duration %v, renew deadline %v and retry period %v: each must be less than the one before",
+		bad("the leader election settings are invalid: the lease duration (%v) must exceed the renew deadline (%v), which must exceed the retry period (%v)",
 			c.LeaseDuration, c.RenewDeadline, c.RetryPeriod)
 	}
 	return errors.Join(errs...)

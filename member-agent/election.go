@@ -93,7 +93,7 @@ func (e *election) run(ctx context.Context) error {
 			},
 		})
 		if err != nil {
-			return fmt.Errorf("prepare the election of the active replica: %w", err)
+			return fmt.Errorf("cannot set up leader election among the agent's replicas: %w", err)
 		}
 		elector.Run(ctx)
 		if err := sleep(ctx, 100*time.Millisecond); err != nil {
@@ -111,7 +111,7 @@ func (e *election) set(leading context.Context, active bool) {
 		return
 	}
 	if e.active.Swap(active) != active {
-		e.log.Info("this agent replica's role changed", "active", active)
+		e.log.Info("this agent replica gained or lost leadership", "active", active)
 		e.became(active)
 	}
 }

@@ -55,7 +55,8 @@ func (e *enrolment) join(ctx context.Context) error {
 	for {
 		err := e.attempt(ctx)
 		if err == nil {
-			e.log.Info("the agent has its identity", "cluster", e.cluster, "until", e.credentials.present.Load().certificate.Leaf.NotAfter)
+			e.log.Info("the agent has a valid client certificate for the hub",
+				"cluster", e.cluster, "until", e.credentials.present.Load().certificate.Leaf.NotAfter)
 			return nil
 		}
 		if ctx.Err() != nil {
@@ -82,7 +83,8 @@ func (e *enrolment) attempt(ctx context.Context) error {
 	if len(secret.Data[entryCertificate]) > 0 {
 		present, err := identityIn(secret)
 		if err != nil {
-			return fmt.Errorf("secret %s/%s: %w: delete it and join again with a token from `tripodctl join-token %s --rejoin`",
+			return fmt.Errorf("the agent's credentials in Secret %s/%s are unusable (%w). Delete the Secret, "+
+				"and join again with a token from `tripodctl join-token %s --rejoin`",
 				e.namespace, IdentitySecret, err, e.cluster)
 		}
 		if !present.expired(e.now()) {
@@ -128,7 +130,8 @@ func (e *enrolment) secret(ctx context.Context) (*corev1.Secret, error) {
 func (e *enrolment) requestWithToken(ctx context.Context, key []byte) (certificate, authority []byte, err error) {
 	text, err := textfile.Read(e.tokenFile)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the join token: %w: create one with `tripodctl join-token %s` and put it into the agent's Secret", err, e.cluster)
+		return nil, nil, fmt.Errorf("cannot read the join token (%w). Create a token with `tripodctl join-token %s`, and put it into the agent's Secret",
+			err, e.cluster)
 	}
 	token, err := jointoken.Parse(string(text))
 	if err != nil {
@@ -161,7 +164,7 @@ func (e *enrolment) store(ctx context.Context, secret *corev1.Secret) error {
 		return err
 	}
 	if _, err := e.local.CoreV1().Secrets(e.namespace).Update(ctx, secret, metav1.UpdateOptions{}); err != nil {
-		return fmt.Errorf("store the agent's identity: %w", err)
+		return fmt.Errorf("cannot store the agent's certificate in its Secret: %w", err)
 	}
 	e.credentials.adopt(present, e.now())
 	return nil
@@ -197,7 +200,7 @@ func (e *enrolment) untilNewer(ctx context.Context) error {
 func (e *enrolment) refresh(ctx context.Context, active bool) error {
 	secret, err := e.local.CoreV1().Secrets(e.namespace).Get(ctx, IdentitySecret, metav1.GetOptions{})
 	if err != nil {
-		return fmt.Errorf("read the agent's identity: %w", err)
+		return fmt.Errorf("cannot read the agent's certificate and key from its Secret: %w", err)
 	}
 	stored, err := identityIn(secret)
 	if err != nil {
@@ -220,7 +223,7 @@ func (e *enrolment) refresh(ctx context.Context, active bool) error {
 			return err
 		}
 		if secret, err = e.local.CoreV1().Secrets(e.namespace).Update(ctx, secret, metav1.UpdateOptions{}); err != nil {
-			return fmt.Errorf("store the agent's new private key: %w", err)
+			return fmt.Errorf("cannot store the agent's new private key: %w", err)
 		}
 	}
 	return e.renew(ctx, secret)
@@ -266,7 +269,7 @@ func (e *enrolment) GuardCertificate(ctx context.Context, namespace, dataset str
 	name := requestName(e.cluster, signerGuard, namespace+"/"+dataset, request)
 	certificate, err = sign(ctx, hub, name, signerGuard, request, certificatesv1.UsageClientAuth)
 	if err != nil {
-		return nil, nil, fmt.Errorf("request a certificate for the guard of dataset %s/%s: %w", namespace, dataset, err)
+		return nil, nil, fmt.Errorf("cannot request a certificate for the database pod of dataset %s/%s: %w", namespace, dataset, err)
 	}
 	return certificate, present.authorityPEM, nil
 }

@@ -35,10 +35,11 @@ func newHealth(listen string, ready func() error, lacking func() string, margins
 	}
 	registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), margins,
-		gauge("sessions", "Hub members with which a session is open.", sessions),
-		gauge("tunnels", "Hub members to which a tunnel is open.", tunnels),
-		gauge("active", "1 on the active agent replica.", active),
-		gauge("lease_remaining_seconds", "Time until the cluster's lease from the hub expires; negative after it has expired.", leaseSeconds),
+		gauge("sessions", "Number of hub members to which this agent has an open control connection.", sessions),
+		gauge("tunnels", "Number of hub members to which this agent has an open tunnel, through which the hub reaches the cluster's Kubernetes API.", tunnels),
+		gauge("active", "1 if this agent replica is the elected leader among the cluster's agent replicas, otherwise 0.", active),
+		gauge("lease_remaining_seconds", "Seconds until the cluster's lease (the hub's permission to run primary databases) expires; "+
+			"negative after it has expired.", leaseSeconds),
 	)
 	return &health{listen: listen, ready: ready, lacking: lacking, gauges: registry}
 }
@@ -64,13 +65,13 @@ func (h *health) run(ctx context.Context) error {
 	mux.Handle("GET /metrics", promhttp.HandlerFor(prometheus.Gatherers{h.gauges, prometheus.GathererFunc(queueMetrics)}, promhttp.HandlerOpts{}))
 	listener, err := net.Listen("tcp", h.listen)
 	if err != nil {
-		return fmt.Errorf("serve health: %w", err)
+		return fmt.Errorf("cannot serve the health and metrics endpoints (--listen-health): %w", err)
 	}
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
 	defer stop()
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("serve health: %w", err)
+		return fmt.Errorf("cannot serve the health and metrics endpoints (--listen-health): %w", err)
 	}
 	return ctx.Err()
 }
@@ -84,6 +85,7 @@ func queueMetrics() ([]*dto.MetricFamily, error) {
 func newLeaseMargins() prometheus.Histogram {
 	return prometheus.NewHistogram(prometheus.HistogramOpts{
 		Namespace: "tripod", Subsystem: "agent", Name: "lease_margin_seconds", Buckets: []float64{0, 1, 2, 3, 5, 10},
-		Help: "Lease time remaining when the next grant arrived. A grant in the 0 bucket arrived late.",
+		Help: "Seconds left on the cluster's lease (the hub's permission to run primary databases) at each renewal. " +
+			"The 0 bucket counts renewals that arrived after expiry.",
 	})
 }

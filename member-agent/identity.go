@@ -44,7 +44,7 @@ type identity struct {
 func parseIdentity(certPEM, keyPEM, caPEM []byte) (*identity, error) {
 	certificate, err := tls.X509KeyPair(certPEM, keyPEM)
 	if err != nil {
-		return nil, fmt.Errorf("read the agent's certificate: %w", err)
+		return nil, fmt.Errorf("cannot read the agent's certificate: %w", err)
 	}
 	if certificate.Leaf == nil {
 		return nil, errors.New("the agent's certificate chain has no leaf certificate")

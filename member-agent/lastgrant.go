@@ -49,7 +49,7 @@ func (l *lastGrant) load(ctx context.Context) (*agentv1.Grant, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the last lease that the hub granted: %w", err)
+		return nil, fmt.Errorf("cannot read the saved copy of the database roles that the hub last assigned to this cluster: %w", err)
 	}
 	return parseGrant(stored), nil
 }
@@ -104,7 +104,7 @@ func (l *lastGrant) run(ctx context.Context) error {
 				break
 			}
 			if !apierrors.IsConflict(err) && !apierrors.IsAlreadyExists(err) {
-				l.log.Warn("cannot persist the lease grant", "error", err)
+				l.log.Warn("cannot save the database roles that the hub last assigned to this cluster", "error", err)
 			}
 			if err := sleep(ctx, time.Second); err != nil {
 				return err

@@ -73,7 +73,7 @@ func (m *memory) load(ctx context.Context) (incarnation uint64, revision int64, 
 		return 0, 0, nil
 	}
 	if err != nil {
-		return 0, 0, fmt.Errorf("read the agent's persisted state: %w", err)
+		return 0, 0, fmt.Errorf("cannot read the agent's persisted state: %w", err)
 	}
 	incarnation, revision, err = parseMemory(stored)
 	if err != nil {

@@ -50,11 +50,11 @@ func serverNames(cluster string) []string {
 func newKey() ([]byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("generate a key: %w", err)
+		return nil, fmt.Errorf("cannot generate a key: %w", err)
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return nil, fmt.Errorf("encode a key: %w", err)
+		return nil, fmt.Errorf("cannot encode a key: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
 }
@@ -66,7 +66,7 @@ func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
-		return nil, fmt.Errorf("parse the key: %w", err)
+		return nil, fmt.Errorf("cannot parse the key: %w", err)
 	}
 	ec, ok := key.(*ecdsa.PrivateKey)
 	if !ok {
@@ -86,7 +86,7 @@ func agentRequest(cluster string, keyPEM []byte) ([]byte, error) {
 		DNSNames: serverNames(cluster),
 	}, key)
 	if err != nil {
-		return nil, fmt.Errorf("create a signing request: %w", err)
+		return nil, fmt.Errorf("cannot create a certificate signing request: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: der}), nil
 }
@@ -109,12 +109,12 @@ func sign(ctx context.Context, hub kubernetes.Interface, name, signer string, re
 		},
 	}, metav1.CreateOptions{})
 	if err != nil && !apierrors.IsAlreadyExists(err) {
-		return nil, fmt.Errorf("post signing request %q: %w", name, err)
+		return nil, fmt.Errorf("cannot submit certificate signing request %q to the hub: %w", name, err)
 	}
 	for {
 		posted, err := requests.Get(ctx, name, metav1.GetOptions{})
 		if err != nil {
-			return nil, fmt.Errorf("read signing request %q: %w", name, err)
+			return nil, fmt.Errorf("cannot read certificate signing request %q: %w", name, err)
 		}
 		for _, c := range posted.Status.Conditions {
 			if c.Type == certificatesv1.CertificateDenied || c.Type == certificatesv1.CertificateFailed {
@@ -125,7 +125,7 @@ func sign(ctx context.Context, hub kubernetes.Interface, name, signer string, re
 			return posted.Status.Certificate, nil
 		}
 		if err := sleep(ctx, pollInterval); err != nil {
-			return nil, fmt.Errorf("wait for signing request %q: %w", name, err)
+			return nil, fmt.Errorf("the hub has not issued a certificate for signing request %q yet: %w", name, err)
 		}
 	}
 }
@@ -163,7 +163,7 @@ func hubClient(config *rest.Config) (kubernetes.Interface, error) {
 	config.Timeout = 10 * time.Second
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("create the hub client: %w", err)
+		return nil, fmt.Errorf("cannot create the hub client: %w", err)
 	}
 	return client, nil
 }

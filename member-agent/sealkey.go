@@ -32,7 +32,7 @@ func (s *sealKey) get(ctx context.Context) ([]byte, error) {
 	_, making := s.secrets.Create(ctx, fresh, metav1.CreateOptions{})
 	secret, err := s.secrets.Get(ctx, sealSecret, metav1.GetOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("create or read the agent's Secret %s: %w", sealSecret, errors.Join(making, err))
+		return nil, fmt.Errorf("cannot create or read the agent's Secret %s: %w", sealSecret, errors.Join(making, err))
 	}
 	s.known.Store(secret)
 	return secret.Data[entry], nil

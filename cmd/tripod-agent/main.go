@@ -68,13 +68,13 @@ func newCommand() *cobra.Command {
 		set.StringVar(into, name, fallback, usage)
 	}
 	text(&f.cluster, "cluster", "", "this cluster's name in the hub, which must match the join token (required)")
-	text(&f.hub, "hub", "", "every hub member, HOST or HOST:6444, separated by commas (required)")
-	text(&f.hubAPI, "hub-api", "", "every hub member's Kubernetes API, HOST:PORT; default: the hosts of --hub with port 6443")
+	text(&f.hub, "hub", "", "comma-separated addresses of all hub members, each HOST or HOST:6444 (required)")
+	text(&f.hubAPI, "hub-api", "", "comma-separated HOST:PORT addresses of the hub members' Kubernetes API; default: the hosts of --hub with port 6443")
 	text(&f.proxy, "hub-proxy", "", "http://[USER:PASSWORD@]HOST:PORT of a proxy for the connections to the hub")
 	text(&f.tokenFile, "join-token-file", "/etc/tripod/join/token", "file with the join token; read only while the agent has no certificate")
 	text(&f.namespace, "namespace", envOr("POD_NAMESPACE", "tripod-system"), "namespace in which the agent runs and stores its identity and state")
-	text(&f.replica, "replica", envOr("POD_NAME", hostName()), "name of this replica")
-	text(&f.guard, "listen-guard", ":7443", "address on which the agent listens for database guards")
+	text(&f.replica, "replica", envOr("POD_NAME", hostName()), "name of this agent replica, normally its pod name")
+	text(&f.guard, "listen-guard", ":7443", "address on which the agent accepts connections from tripod-guard in the database pods")
 	text(&f.health, "listen-health", ":7080", "address of /healthz, /readyz and /metrics; empty disables them")
 	text(&f.dns, "listen-dns", ":7053", "address of the DNS server that answers for the hub's zones while the hub is down; empty disables it")
 	text(&f.drivers, "drivers", "", "external dataset drivers, NAME=/path/to/driver.sock, separated by commas")
@@ -124,7 +124,7 @@ func run(ctx context.Context, f flags) error {
 	}
 	proxy, err := endpoint.ParseProxy(f.proxy)
 	if err != nil {
-		return fmt.Errorf("--hub-proxy: %w", err)
+		return fmt.Errorf("--hub-proxy is invalid: %w", err)
 	}
 	// 3. The agent.
 	agent, err := memberagent.New(memberagent.Config{
@@ -159,13 +159,13 @@ func clusterConfig(path string) (*rest.Config, error) {
 	if path == "" {
 		config, err := rest.InClusterConfig()
 		if err != nil {
-			return nil, fmt.Errorf("load the Kubernetes client configuration: %w: run the agent in a pod, or specify --kubeconfig", err)
+			return nil, fmt.Errorf("cannot load the Kubernetes client configuration (%w). Run the agent in a pod, or specify --kubeconfig", err)
 		}
 		return config, nil
 	}
 	config, err := clientcmd.BuildConfigFromFlags("", path)
 	if err != nil {
-		return nil, fmt.Errorf("load the Kubernetes client configuration: %w", err)
+		return nil, fmt.Errorf("cannot load the Kubernetes client configuration: %w", err)
 	}
 	return config, nil
 }

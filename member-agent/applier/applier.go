@@ -67,7 +67,8 @@ func (c Config) withDefaults() Config {
 // Validate says what is missing.
 func (c Config) Validate() error {
 	if c.RESTConfig == nil && c.cluster == nil {
-		return errors.New("internal error: applier: RESTConfig is missing: set it to the cluster's own rest.Config")
+		return errors.New("the agent cannot apply objects, because it was started without a Kubernetes client configuration (RESTConfig). " +
+			"This is a bug in Tripod; please report it")
 	}
 	return nil
 }
@@ -174,7 +175,7 @@ func (a *Applier) Desired(state *agentv1.DesiredState) {
 	defer a.mu.Unlock()
 	changed, released, accepted := a.ledger.merge(state)
 	if !accepted {
-		a.config.Log.Warn("refused the desired state of an older incarnation",
+		a.config.Log.Warn("ignored outdated manifests that were sent before the hub's latest recovery",
 			"incarnation", state.GetIncarnation(), "revision", state.GetRevision())
 		return
 	}

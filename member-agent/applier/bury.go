@@ -23,12 +23,12 @@ func (a *Applier) bury(ctx context.Context, id identity, o order, fleet string) 
 		}
 	}
 	if err != nil {
-		a.config.Log.Warn("could not read the object of a tombstone", "tombstone", o.tombstone, "error", err)
+		a.config.Log.Warn("cannot read an object that the hub asked to delete", "tombstone", o.tombstone, "error", err)
 		return true
 	}
 	facts := ownership.Read(live, fleet)
 	if facts.Owner() == ownership.SomebodyElse {
-		a.config.Log.Warn("left the object of a tombstone in place: it is not managed by Tripod", "tombstone", o.tombstone,
+		a.config.Log.Warn("kept an object that the hub asked to delete, because it is not managed by Tripod", "tombstone", o.tombstone,
 			"object", id.String(), "holder", facts.Holder)
 		a.note(id, o, outcome{buried: o.tombstone})
 		return false
@@ -38,14 +38,14 @@ func (a *Applier) bury(ctx context.Context, id identity, o order, fleet string) 
 		err = a.consent.toBury(ctx, o)
 	}
 	if err != nil {
-		a.config.Log.Warn("did not delete the object of a tombstone", "tombstone", o.tombstone, "error", err)
+		a.config.Log.Warn("did not delete an object that the hub asked to delete", "tombstone", o.tombstone, "error", err)
 		if errors.Is(err, errNotLent) {
 			a.note(id, o, outcome{buried: o.tombstone})
 		}
 		return !errors.Is(err, errNotLent)
 	}
 	if at := believedStamp(live, key); o.before(at) {
-		a.config.Log.Warn("refused a tombstone older than the object", "tombstone", o.tombstone,
+		a.config.Log.Warn("ignored a deletion request from the hub, because the object is newer than the request", "tombstone", o.tombstone,
 			"revision", o.seen.Revision, "applied", at.seen.Revision)
 		return true
 	}
@@ -54,18 +54,18 @@ func (a *Applier) bury(ctx context.Context, id identity, o order, fleet string) 
 		order = ownership.BuryWithData
 	}
 	if facts.Claims, err = a.cluster.claims(ctx, live); err != nil {
-		a.config.Log.Warn("could not read which claims belong to the object of a tombstone", "tombstone", o.tombstone, "error", err)
+		a.config.Log.Warn("cannot find the PersistentVolumeClaims of an object that the hub asked to delete", "tombstone", o.tombstone, "error", err)
 		return true
 	}
 	if decision := ownership.Decide(order, facts); decision.Act != ownership.Delete {
-		a.config.Log.Info("left the object of a tombstone in place", "tombstone", o.tombstone, "object", id.String(), "reason", decision.Why)
+		a.config.Log.Info("kept an object that the hub asked to delete", "tombstone", o.tombstone, "object", id.String(), "reason", decision.Why)
 		a.note(id, o, outcome{buried: o.tombstone, left: &agentv1.LeftObject{Key: o.key, Tombstone: o.tombstone, There: true, Reason: decision.Why}})
 		return false
 	}
 	if live.GetDeletionTimestamp() == nil {
 		err := a.cluster.remove(ctx, live)
 		if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
-			a.config.Log.Warn("could not delete the object of a tombstone", "tombstone", o.tombstone, "error", err)
+			a.config.Log.Warn("cannot delete an object that the hub asked to delete", "tombstone", o.tombstone, "error", err)
 		}
 	}
 	a.cluster.watch(o.key, v1alpha1.LabelManagedBy, a.changed)

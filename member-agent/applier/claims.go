@@ -28,7 +28,7 @@ func (k *kube) claims(ctx context.Context, obj *unstructured.Unstructured) ([]st
 	all, err := k.client.Resource(corev1.SchemeGroupVersion.WithResource("persistentvolumeclaims")).
 		Namespace(obj.GetNamespace()).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list the claims in namespace %s: %w", obj.GetNamespace(), err)
+		return nil, fmt.Errorf("cannot list the PersistentVolumeClaims in namespace %s: %w", obj.GetNamespace(), err)
 	}
 	belongs := map[types.UID]bool{obj.GetUID(): true}
 	var out []string
@@ -56,7 +56,7 @@ func (k *kube) belongs(ctx context.Context, obj *unstructured.Unstructured, know
 			}
 			owner, err := objects.Get(ctx, ref.Name, metav1.GetOptions{})
 			if err != nil && !apierrors.IsNotFound(err) {
-				return false, fmt.Errorf("read %s %s, which %s belongs to: %w", ref.Kind, ref.Name, obj.GetName(), err)
+				return false, fmt.Errorf("cannot read %s %s, the owner of %s: %w", ref.Kind, ref.Name, obj.GetName(), err)
 			}
 			if err == nil && owner.GetUID() == ref.UID {
 				if yes, err = k.belongs(ctx, owner, known, owners-1); err != nil {

@@ -128,7 +128,7 @@ func (c *consent) enter(ctx context.Context, o order) (notice string, _ error) {
 		return "", fmt.Errorf("%w: %s", errNotLent, o.namespace.Refusal(live.GetLabels()))
 	}
 	if live, notice, err = c.relabel(ctx, o, live); err != nil {
-		return "", fmt.Errorf("label namespace %s: %w", o.namespace.Name, err)
+		return "", fmt.Errorf("cannot label namespace %s: %w", o.namespace.Name, err)
 	}
 	c.lent.Store(o.namespace.Name, loan{o.namespace.UID, live.GetResourceVersion(), time.Now(), o.labels, notice})
 	return notice, nil
@@ -169,10 +169,10 @@ func (c *consent) toBind(ctx context.Context, wanted *unstructured.Unstructured,
 	role, err := c.cluster.get(ctx, key)
 	switch {
 	case apierrors.IsNotFound(err):
-		return fmt.Errorf("the role binding refers to %s, which does not exist in the cluster: create that role on the hub and select it in a Placement, too",
+		return fmt.Errorf("the role binding refers to %s, which does not exist in the cluster. Create that role on the hub, and add it to a Placement",
 			identityOf(key))
 	case err != nil:
-		return fmt.Errorf("read %s, which the role binding refers to: %w", identityOf(key), err)
+		return fmt.Errorf("cannot read %s, which the role binding refers to: %w", identityOf(key), err)
 	case role.GetLabels()[v1alpha1.LabelPlace] != "true" && ownership.Read(role, fleet).Owner() == ownership.SomebodyElse:
 		return fmt.Errorf(
 			"the role binding refers to %s, which Tripod does not manage. To let bindings from the hub refer to that role, "+

@@ -26,7 +26,7 @@ func (p *placing) allowKind(ctx context.Context, crd *unstructured.Unstructured)
 	role.SetLabels(map[string]string{v1alpha1.LabelAggregateToAgent: "true", "app.kubernetes.io/name": "tripod-agent"})
 	role.SetOwnerReferences([]metav1.OwnerReference{{APIVersion: crd.GetAPIVersion(), Kind: crd.GetKind(), Name: crd.GetName(), UID: crd.GetUID()}})
 	if _, err := p.cluster.apply(ctx, role, false); err != nil {
-		return fmt.Errorf("grant the agent permissions on %s: %w", p.id.name, err)
+		return fmt.Errorf("cannot grant the agent permissions on %s: %w", p.id.name, err)
 	}
 	return nil
 }

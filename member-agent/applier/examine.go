@@ -96,7 +96,7 @@ func (p *placing) whyPodsWait(ctx context.Context, pods []corev1.Pod) string {
 	if i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return pod.Status.Phase == corev1.PodPending }); i >= 0 {
 		for _, key := range mountedBy(&pods[i]) {
 			if _, err := p.cluster.get(ctx, key); apierrors.IsNotFound(err) {
-				return fmt.Sprintf("pod %s mounts %s %s, which does not exist in the cluster: create it on the hub and select it in the Placement, too",
+				return fmt.Sprintf("pod %s mounts %s %s, which does not exist in the cluster. Create that object on the hub, and add it to the Placement",
 					pods[i].Name, key.Kind, key.Name)
 			}
 		}

@@ -62,15 +62,15 @@ func newKube(config *rest.Config) (*kube, error) {
 	config.QPS, config.RateLimiter = -1, nil // see workers
 	client, err := dynamic.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("create the Kubernetes client: %w", err)
+		return nil, fmt.Errorf("cannot create the Kubernetes client: %w", err)
 	}
 	typed, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("create the typed Kubernetes client: %w", err)
+		return nil, fmt.Errorf("cannot create the typed Kubernetes client: %w", err)
 	}
 	names, err := metadata.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("create the Kubernetes metadata client: %w", err)
+		return nil, fmt.Errorf("cannot create the Kubernetes metadata client: %w", err)
 	}
 	k := &kube{
 		client: client, core: typed.CoreV1(), disco: typed.Discovery(),
@@ -97,7 +97,7 @@ func (k *kube) resource(apiVersion, kind string) (*meta.RESTMapping, error) {
 		return nil, k.confirmMissing(gvk)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("find %s in the cluster: %w", gvk, err)
+		return nil, fmt.Errorf("cannot find %s in the cluster: %w", gvk, err)
 	}
 	return mapping, nil
 }
@@ -111,7 +111,7 @@ func (k *kube) confirmMissing(gvk schema.GroupVersionKind) error {
 		return fmt.Errorf("%s: %w", gvk, errNoKind)
 	}
 	if err != nil {
-		return fmt.Errorf("find %s in the cluster: %w", gvk, err)
+		return fmt.Errorf("cannot find %s in the cluster: %w", gvk, err)
 	}
 	for _, r := range resources.APIResources {
 		if r.Kind == gvk.Kind {
@@ -186,7 +186,7 @@ func (k *kube) makeNamespace(ctx context.Context, name string) error {
 	_, err := k.client.Resource(corev1.SchemeGroupVersion.WithResource("namespaces")).
 		Create(ctx, namespace, metav1.CreateOptions{FieldManager: v1alpha1.FieldManager})
 	if err != nil && !apierrors.IsAlreadyExists(err) {
-		return fmt.Errorf("create namespace %s: %w", name, err)
+		return fmt.Errorf("cannot create namespace %s: %w", name, err)
 	}
 	return nil
 }

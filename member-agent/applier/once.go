@@ -52,7 +52,7 @@ func (p *placing) recordRun(ctx context.Context) error {
 		},
 	}}
 	if _, err := p.cluster.apply(ctx, record, false); err != nil {
-		return fmt.Errorf("record in %s that %s was created: %w", identityOf(key), p.id, err)
+		return fmt.Errorf("cannot record in %s that %s was created: %w", identityOf(key), p.id, err)
 	}
 	return nil
 }
@@ -90,7 +90,7 @@ func (a *Applier) forgetRun(ctx context.Context, id identity) error {
 func (a *Applier) readRecord(ctx context.Context, id identity) (*unstructured.Unstructured, error) {
 	record, err := a.cluster.get(ctx, a.recordKey(id))
 	if err != nil && !apierrors.IsNotFound(err) {
-		return nil, fmt.Errorf("read whether %s has run: %w", id, err)
+		return nil, fmt.Errorf("cannot check whether %s has already run: %w", id, err)
 	}
 	return record, nil
 }

@@ -77,7 +77,7 @@ func (a *Applier) place(ctx context.Context, id identity, o order, fleet string)
 // makeSo returns the object as it is then, also with an error if it was left alone.
 func (p *placing) makeSo(ctx context.Context) (_ *unstructured.Unstructured, err error) {
 	if err := p.wanted.UnmarshalJSON(p.order.manifest); err != nil {
-		return nil, fmt.Errorf("read the manifest from the hub: %w", err)
+		return nil, fmt.Errorf("cannot read the manifest from the hub: %w", err)
 	}
 	if p.key, err = p.config.SealKey(ctx); err == nil {
 		p.result.Notice, err = p.consent.toPlace(ctx, p.order, p.wanted, p.fleet)
@@ -96,7 +96,7 @@ func (p *placing) makeSo(ctx context.Context) (_ *unstructured.Unstructured, err
 		facts = ownership.Read(live, p.fleet)
 		p.wanted.SetUID(live.GetUID())
 	case !apierrors.IsNotFound(err):
-		return nil, fmt.Errorf("read %s: %w", p.id, err)
+		return nil, fmt.Errorf("cannot read %s: %w", p.id, err)
 	}
 	switch ownership.Decide(ownership.Place, facts).Act {
 	case ownership.Create:
@@ -108,7 +108,8 @@ func (p *placing) makeSo(ctx context.Context) (_ *unstructured.Unstructured, err
 	case ownership.Apply:
 		return p.update(ctx, live, facts)
 	case ownership.Adopt:
-		p.config.Log.Info("adopting an object that an operator marked for adoption", "object", p.id.String(), "placement", p.order.placement)
+		p.config.Log.Info("taking over management of an existing object, because an administrator labeled it for adoption",
+			"object", p.id.String(), "placement", p.order.placement)
 		mark(p.wanted, v1alpha1.ManagedByAdopted, p.fleet)
 	default:
 		p.cluster.watch(p.order.key, v1alpha1.LabelAdopt, p.changed)
@@ -152,8 +153,8 @@ func (p *placing) update(ctx context.Context, live *unstructured.Unstructured, f
 	p.outdated = live
 	at := believedStamp(live, p.key)
 	if p.order.before(at) {
-		return nil, fmt.Errorf("a newer revision %d is already applied to this object; the agent ignores the older revision %d, "+
-			"which came from a hub member that is behind",
+		return nil, fmt.Errorf("the object was not updated, because a newer revision %d is already applied. "+
+			"The older revision %d came from a hub member that is lagging",
 			at.newest(), p.order.newest())
 	}
 	if p.order.replaces && at.version != 0 && templateUID(live) != templateUID(p.wanted) {
@@ -179,7 +180,7 @@ func (p *placing) removeEarlier(ctx context.Context, live *unstructured.Unstruct
 	}
 	if live.GetDeletionTimestamp() == nil {
 		if err := p.cluster.remove(ctx, live); err != nil {
-			return fmt.Errorf("delete %s, whose manifest was deleted and re-created on the hub: %w", p.id, err)
+			return fmt.Errorf("cannot delete %s, whose manifest was deleted and re-created on the hub: %w", p.id, err)
 		}
 	}
 	return fmt.Errorf("%s is being deleted and will be re-created afterwards, because its manifest was deleted and re-created on the hub", p.id)
@@ -192,10 +193,10 @@ func (p *placing) write(ctx context.Context) (*unstructured.Unstructured, error)
 		return nil, fmt.Errorf("an immutable field of %s cannot be changed: delete the object on the hub, and create it again. The API server returned: %w",
 			p.id, err)
 	case apierrors.IsForbidden(err) && strings.Contains(err.Error(), "cannot "):
-		return nil, fmt.Errorf("the agent may not write %s: in the cluster, grant create, patch and delete on this kind to a "+
-			"ClusterRole with the label %s=true, or upgrade the agent's manifest. The API server returned: %w", p.id, v1alpha1.LabelAggregateToAgent, err)
+		return nil, fmt.Errorf("the agent may not write %s. In that cluster, add create, patch and delete on this kind to a ClusterRole labeled %s=true, "+
+			"or upgrade the agent's manifest. The API server returned: %w", p.id, v1alpha1.LabelAggregateToAgent, err)
 	case err != nil:
-		return nil, fmt.Errorf("apply %s: %w", p.id, err)
+		return nil, fmt.Errorf("cannot apply %s: %w", p.id, err)
 	}
 	return written, nil
 }
@@ -214,8 +215,8 @@ func (p *placing) refuse(ctx context.Context, live *unstructured.Unstructured, f
 		result.Permit = p.fleet
 	}
 	result.Change = p.trial(ctx, id, p.order, p.wanted, live)
-	return fmt.Errorf("%s already exists in the cluster and is not managed by Tripod: %s. It is not changed until a "+
-		"cluster administrator runs `kubectl%s label %s %s=%s`",
+	return fmt.Errorf("%s already exists in the cluster and is not managed by Tripod (%s). To let Tripod overwrite the object, "+
+		"a cluster administrator runs `kubectl%s label %s %s=%s`",
 		id, facts.Holder, inNamespace(id.namespace), v1alpha1.KubectlName(id.group, id.kind, id.name), v1alpha1.LabelAdopt, result.Permit)
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 // errNoKind: the cluster's API server does not serve the kind.
-var errNoKind = errors.New("the cluster does not serve this kind: install its CRD there, or select the CRD in a Placement, too")
+var errNoKind = errors.New("the cluster does not serve this kind of object. Install its CRD in the cluster, or add the CRD to a Placement")
 
 // workers is how many objects are worked on at once. Nothing else bounds the rate of requests:
 // the cluster's own flow control knows better what it can take.

@@ -69,15 +69,15 @@ func (o Order) Place() string {
 func (c *Center) Start(ctx context.Context, o Order) (string, error) {
 	host, port, err := net.SplitHostPort(o.Source)
 	if err != nil {
-		return "", fmt.Errorf("parse the address of the standby of dataset %s/%s: %w", o.Namespace, o.Dataset, err)
+		return "", fmt.Errorf("cannot parse the address of the standby of dataset %s/%s: %w", o.Namespace, o.Dataset, err)
 	}
 	if net.ParseIP(host) == nil {
-		return "", fmt.Errorf("the address %s of the standby of dataset %s/%s is not an IP address, which the drill's NetworkPolicy requires: "+
-			"set tripod-guard's --address to the pod's IP", host, o.Namespace, o.Dataset)
+		return "", fmt.Errorf("the drill cannot create its NetworkPolicy, because the address %s of the standby of dataset %s/%s is not an IP address. "+
+			"Set tripod-guard's --address to the pod's IP", host, o.Namespace, o.Dataset)
 	}
 	set, err := c.client.AppsV1().StatefulSets(o.Namespace).Get(ctx, o.StatefulSet, metav1.GetOptions{})
 	if err != nil {
-		return "", fmt.Errorf("read StatefulSet %s/%s to find the images for the drill: %w", o.Namespace, o.StatefulSet, err)
+		return "", fmt.Errorf("cannot read StatefulSet %s/%s to find the images for the drill: %w", o.Namespace, o.StatefulSet, err)
 	}
 	pod, err := podOf(o, set)
 	if err != nil {
@@ -85,7 +85,7 @@ func (c *Center) Start(ctx context.Context, o Order) (string, error) {
 	}
 	secret, err := c.client.CoreV1().Secrets(o.Namespace).Get(ctx, o.Secret, metav1.GetOptions{})
 	if err != nil {
-		return "", fmt.Errorf("read Secret %s/%s: %w", o.Namespace, o.Secret, err)
+		return "", fmt.Errorf("cannot read Secret %s/%s: %w", o.Namespace, o.Secret, err)
 	}
 	if _, over := c.stopped.Load(o.Place()); over {
 		return "", errRemoved
@@ -104,10 +104,10 @@ func (c *Center) Start(ctx context.Context, o Order) (string, error) {
 			return c.await(ctx, o)
 		}
 		if !apierrors.IsForbidden(err) {
-			return "", fmt.Errorf("create the drill's pod in %s: %w", o.Place(), err)
+			return "", fmt.Errorf("cannot create the drill's pod in %s: %w", o.Place(), err)
 		}
 		if wait(ctx) != nil {
-			return "", fmt.Errorf("create the drill's pod in %s: %w", o.Place(), err)
+			return "", fmt.Errorf("cannot create the drill's pod in %s: %w", o.Place(), err)
 		}
 	}
 }
@@ -120,10 +120,10 @@ func (c *Center) prepare(ctx context.Context, o Order, secret *corev1.Secret, ho
 		space, err = c.client.CoreV1().Namespaces().Get(ctx, o.Place(), metav1.GetOptions{})
 	}
 	if err != nil {
-		return fmt.Errorf("create namespace %s: %w", o.Place(), err)
+		return fmt.Errorf("cannot create namespace %s: %w", o.Place(), err)
 	}
 	if space.DeletionTimestamp != nil || space.Annotations[runAnnotation] != o.Run {
-		return fmt.Errorf("namespace %s is being deleted, or does not belong to the drill: try again later", o.Place())
+		return fmt.Errorf("the drill cannot use its temporary namespace %s, which is being deleted or was not created for this drill. Try again later", o.Place())
 	}
 	policy, err := policyOf(o, host, port)
 	if err != nil {
@@ -131,11 +131,11 @@ func (c *Center) prepare(ctx context.Context, o Order, secret *corev1.Secret, ho
 	}
 	_, err = c.client.NetworkingV1().NetworkPolicies(o.Place()).Create(ctx, policy, metav1.CreateOptions{})
 	if err != nil && !apierrors.IsAlreadyExists(err) {
-		return fmt.Errorf("create the drill's network policy in %s: %w", o.Place(), err)
+		return fmt.Errorf("cannot create the drill's network policy in %s: %w", o.Place(), err)
 	}
 	_, err = c.client.CoreV1().Secrets(o.Place()).Create(ctx, secretOf(o, secret), metav1.CreateOptions{})
 	if err != nil && !apierrors.IsAlreadyExists(err) {
-		return fmt.Errorf("create the drill's Secret in %s: %w", o.Place(), err)
+		return fmt.Errorf("cannot create the drill's Secret in %s: %w", o.Place(), err)
 	}
 	return nil
 }
@@ -155,7 +155,7 @@ func (c *Center) await(ctx context.Context, o Order) (string, error) {
 			return "", fmt.Errorf("the drill's pod failed: %s %s", pod.Status.Reason, told(pod))
 		}
 		if ended := wait(ctx); ended != nil {
-			return "", fmt.Errorf("wait for the drill in %s: %w", o.Place(), errors.Join(ended, err))
+			return "", fmt.Errorf("gave up waiting for the drill's pod in namespace %s: %w", o.Place(), errors.Join(ended, err))
 		}
 	}
 }
@@ -196,7 +196,7 @@ func (c *Center) otherPlaces(ctx context.Context, o Order) ([]string, error) {
 	}
 	spaces, err := c.client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: drillLabel})
 	if err != nil {
-		return nil, fmt.Errorf("list the namespaces of drills: %w", err)
+		return nil, fmt.Errorf("cannot list the namespaces of drills: %w", err)
 	}
 	var places []string
 	for _, space := range spaces.Items {
@@ -216,12 +216,12 @@ func (c *Center) remove(ctx context.Context, place, run string) error {
 		case apierrors.IsNotFound(err):
 			return nil
 		case err == nil && space.Annotations[runAnnotation] != run:
-			return fmt.Errorf("namespace %s does not belong to a drill, so it is not deleted", place)
+			return fmt.Errorf("namespace %s was not deleted during drill cleanup, because no drill created it", place)
 		case err == nil && space.DeletionTimestamp == nil:
 			err = spaces.Delete(ctx, place, metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &space.UID}})
 		}
 		if err != nil && !apierrors.IsNotFound(err) {
-			return fmt.Errorf("remove namespace %s: %w", place, err)
+			return fmt.Errorf("cannot remove namespace %s: %w", place, err)
 		}
 		if err := wait(ctx); err != nil {
 			return fmt.Errorf("namespace %s is still being removed: %w", place, err)

@@ -39,7 +39,7 @@ func namespaceOf(o Order) *corev1.Namespace {
 func policyOf(o Order, host, port string) (*networkingv1.NetworkPolicy, error) {
 	n, err := strconv.ParseInt(port, 10, 32)
 	if err != nil {
-		return nil, fmt.Errorf("parse the standby's port %q: %w", port, err)
+		return nil, fmt.Errorf("cannot parse the standby's port %q: %w", port, err)
 	}
 	bits := "/32"
 	if slices.Contains([]byte(host), ':') {

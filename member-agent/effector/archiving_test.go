@@ -61,7 +61,7 @@ func TestFailingWALArchivingFailsACheck(t *testing.T) {
 	succeeds(t, exec.Command("install", "-d", "-o", "postgres", f.volume("north-1", "pgdata")))
 	configure("pg1-path=" + f.volume("north-1", "pgdata"))
 	switchWAL()
-	f.checks("north-1", "WALArchiving", "WAL archiving fails")
+	f.checks("north-1", "WALArchiving", "WAL archiving is failing")
 	failed := f.check("north-1", "WALArchiving")
 	if message := f.observed("north-1").GetMessage(); failed.GetAdvisory() || message != failed.GetProblem() {
 		t.Errorf("the primary reports the check %v and the message %q", failed, message)

@@ -95,19 +95,20 @@ func TestGuardsFollowTheHubsCA(t *testing.T) {
 	first := r.secret["tls.crt"]
 	probe()
 	r.trusted, r.issuer = []*authority.Authority{after, before}, after
-	probe("the guard of dataset pay/db has not received the new CA yet")
+	probe("the database pod of dataset pay/db has not received the new CA yet")
 	if !bytes.Equal(r.secret["ca.crt"], r.AuthorityPEM()) || !bytes.Equal(r.secret["tls.crt"], first) {
 		t.Error("the guard was not told both CAs, or has a new certificate already")
 	}
-	probe("the guard of dataset pay/db still has a certificate from the old CA")
+	probe("the database pod of dataset pay/db still has a certificate from the old CA")
 	r.broken = errors.New("the API server is away")
-	probe("the agent cannot update the certificate of the guard of dataset pay/db: read Secret pay/tripod-guard-db: the API server is away")
+	probe("the agent cannot update the certificate of tripod-guard in the database pod of dataset pay/db: " +
+		"cannot read Secret pay/tripod-guard-db: the API server is away")
 	r.broken, r.due = nil, true
 	probe()
 	if leaf := leafOf(r.secret); leaf == nil || leaf.CheckSignatureFrom(after.Certificate) != nil {
 		t.Error("the certificate is not of the new CA")
 	}
 	r.trusted = []*authority.Authority{after}
-	probe("the guard of dataset pay/db has not received the new CA yet")
+	probe("the database pod of dataset pay/db has not received the new CA yet")
 	probe()
 }

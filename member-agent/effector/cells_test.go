@@ -158,7 +158,7 @@ func TestCellsKeepOneOwnerAcrossChangesOfPrimary(t *testing.T) {
 	b.assign("a")
 	b.until(cellcommand.Close, cellcommand.Refused, "primary of cell b changed")
 	a.until(cellcommand.Seal, cellcommand.Refused, "primary of cell a changed")
-	if r := a.direct("north-2", agentv1.Verb_VERB_CELL, time.Minute, func(d *agentv1.Directive) { d.Epoch = 1 }); !strings.Contains(r.GetMessage(), "predates") {
+	if r := a.direct("north-2", agentv1.Verb_VERB_CELL, time.Minute, func(d *agentv1.Directive) { d.Epoch = 1 }); !strings.Contains(r.GetMessage(), "is stale") {
 		t.Errorf("a command for the former primary got %v", r)
 	}
 	b.assign("")

@@ -56,7 +56,7 @@ func (e certifier) refresh(ctx context.Context, s *replica, now time.Time) (err 
 	behind := ""
 	defer func() {
 		if err != nil {
-			behind = fmt.Sprintf("the agent cannot update the certificate of the guard of dataset %s: %v", s.key, err)
+			behind = fmt.Sprintf("the agent cannot update the certificate of tripod-guard in the database pod of dataset %s: %v", s.key, err)
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -68,7 +68,7 @@ func (e certifier) refresh(ctx context.Context, s *replica, now time.Time) (err 
 	name := GuardSecret(s.key.name)
 	data, err := e.cfg.Secrets.Secret(ctx, s.key.namespace, name)
 	if err != nil {
-		return fmt.Errorf("read Secret %s/%s: %w", s.key.namespace, name, err)
+		return fmt.Errorf("cannot read Secret %s/%s: %w", s.key.namespace, name, err)
 	}
 	good := usable(data, identity, e.cfg.Identity.Authority(), now)
 	outdated, due := false, false
@@ -90,7 +90,7 @@ func (e certifier) refresh(ctx context.Context, s *replica, now time.Time) (err 
 		if err := e.put(ctx, identity, name, data); err != nil {
 			return err
 		}
-		behind = fmt.Sprintf("the guard of dataset %s has not received the new CA yet", s.key)
+		behind = fmt.Sprintf("the database pod of dataset %s has not received the new CA yet", s.key)
 	case len(hubs) > 0 && !bytes.Equal(hubs, data[guard.HubsFile]):
 		data = maps.Clone(data)
 		data[guard.HubsFile] = hubs
@@ -99,7 +99,7 @@ func (e certifier) refresh(ctx context.Context, s *replica, now time.Time) (err 
 		}
 	}
 	if outdated && !due && behind == "" {
-		behind = fmt.Sprintf("the guard of dataset %s still has a certificate from the old CA", s.key)
+		behind = fmt.Sprintf("the database pod of dataset %s still has a certificate from the old CA", s.key)
 	}
 	s.mu.Lock()
 	s.certified = now
@@ -132,7 +132,7 @@ func (e certifier) issue(ctx context.Context, identity guard.Identity, name stri
 	certificate, authority, err := e.cfg.Certificates.GuardCertificate(ctx, identity.Namespace, identity.Dataset,
 		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: request}))
 	if err != nil {
-		return fmt.Errorf("request the certificate of %s from the hub: %w", identity.CommonName(), err)
+		return fmt.Errorf("cannot request the certificate of %s from the hub: %w", identity.CommonName(), err)
 	}
 	return e.put(ctx, identity, name, map[string][]byte{
 		"tls.crt": certificate, "tls.key": pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), "ca.crt": authority,
@@ -142,7 +142,7 @@ func (e certifier) issue(ctx context.Context, identity guard.Identity, name stri
 
 func (e certifier) put(ctx context.Context, identity guard.Identity, name string, data map[string][]byte) error {
 	if err := e.cfg.Secrets.PutSecret(ctx, identity.Namespace, name, data); err != nil {
-		return fmt.Errorf("write Secret %s/%s: %w", identity.Namespace, name, err)
+		return fmt.Errorf("cannot write Secret %s/%s: %w", identity.Namespace, name, err)
 	}
 	return nil
 }

@@ -62,14 +62,14 @@ func TestCollationVersionsAreChecked(t *testing.T) {
 	f.restartWith("north-2", locales, newerLibc)
 	f.collationCheck("north-2", "has version 2.99, but the catalog records", warns)
 	f.rootDoes("north-1", shopConnection, "CREATE INDEX ON customer ((name > 'm'))")
-	f.collationCheck("north-2", "A promotion would corrupt indexes", fails)
+	f.collationCheck("north-2", "its indexes would be corrupt", fails)
 	f.collationCheck("north-1", "", fails)
 
 	t.Log("The operator may accept the difference.")
 	f.commit(func() { f.parameters = map[string]string{"acceptCollationMismatch": "true"} })
-	f.collationCheck("north-2", "allows a promotion", warns)
+	f.collationCheck("north-2", "allows promoting", warns)
 	f.commit(func() { f.parameters = nil })
-	f.collationCheck("north-2", "A promotion would corrupt indexes", fails)
+	f.collationCheck("north-2", "its indexes would be corrupt", fails)
 
 	t.Log("A replica with the primary's library remains a promotion target, also when the primary is lost.")
 	f.restartWith("north-1", locales, newerLibc)

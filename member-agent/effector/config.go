@@ -162,13 +162,15 @@ func (c Config) withDefaults() Config {
 func (c Config) Validate() error {
 	switch {
 	case c.Cluster == "":
-		return errors.New("internal error: effector: Config.Cluster is empty; it must be this cluster's name in the hub")
+		return errors.New("the agent cannot manage databases, because it was started without a cluster name. This is a bug in Tripod; please report it")
 	case c.Identity == nil:
-		return errors.New("internal error: effector: identity is missing; guards cannot connect without it")
+		return errors.New("the agent cannot accept connections from database pods, because it was started without a TLS identity. This is a bug in Tripod; " +
+			"please report it")
 	case c.Secrets == nil || c.Certificates == nil:
-		return errors.New("internal error: effector: secrets or certificates are missing; guard certificates cannot be issued without them")
+		return errors.New("the agent cannot issue certificates to database pods, because it was started without clients for Secrets and certificates. " +
+			"This is a bug in Tripod; please report it")
 	case c.Active == nil:
-		return errors.New("internal error: effector: Config.Active is missing; without it two agent replicas would act at once")
+		return errors.New("the agent cannot manage databases, because it was started without leader election. This is a bug in Tripod; please report it")
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func (e *Effector) Carry(ctx context.Context, d *agentv1.Directive) *agentv1.Dir
 	}
 	r.ElapsedMillis = time.Since(started).Milliseconds()
 	e.results.put(r)
-	e.cfg.Log.Info("directive carried out", "run", d.GetRun(), "step", d.GetStep(), "dataset", keyOf(d.GetDataset()).String(),
+	e.cfg.Log.Info("executed a command from the hub", "run", d.GetRun(), "step", d.GetStep(), "dataset", keyOf(d.GetDataset()).String(),
 		"verb", d.GetVerb().String(), "epoch", d.GetEpoch(), "outcome", r.GetOutcome().String(),
 		"elapsed", time.Since(started), "error", r.GetMessage())
 	return r
@@ -82,11 +82,11 @@ func (e *Effector) proofInsteadOfWrite(d *agentv1.Directive) string {
 
 func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.Observation, string, error) {
 	if !e.cfg.Active() {
-		return nil, "", fmt.Errorf("agent replica %s in cluster %s is not the active one, so it cannot execute commands", e.cfg.Replica, e.cfg.Cluster)
+		return nil, "", fmt.Errorf("agent replica %s in cluster %s is not the active (leader) replica, so it cannot execute commands", e.cfg.Replica, e.cfg.Cluster)
 	}
 	role := proto.CloneOf(d.GetRole())
 	if role == nil {
-		return nil, "", fmt.Errorf("internal error: the hub's command %s does not specify the dataset and its role: %w", d.GetId(), driver.ErrRefused)
+		return nil, "", fmt.Errorf("the hub sent a command without a dataset or role, which is a bug in Tripod (command ID %s): %w", d.GetId(), driver.ErrRefused)
 	}
 	role.Dataset, role.Epoch = d.GetDataset(), d.GetEpoch()
 	drv, err := e.driver(role)
@@ -114,7 +114,7 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 		s.preempt()
 		w := e.newStopCheck(ctx, s, drv, role)
 		o, err := drv.Fence(ctx, c)
-		return w.stopped(ctx, o, "the database is stopped, and a probe confirmed that nothing is listening", err)
+		return w.stopped(ctx, o, "the database is stopped, and a connection attempt confirmed that nothing is listening at its address", err)
 	}
 	switch d.GetVerb() {
 	case agentv1.Verb_VERB_PROMOTE, agentv1.Verb_VERB_DETACH:
@@ -124,7 +124,7 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 		}
 	case agentv1.Verb_VERB_WITHHOLD:
 		err := e.cfg.Pledges.Yield(ctx, d.GetIncarnation(), d.GetDataset(), d.GetEpoch())
-		return nil, "this standby has withdrawn its permission for the former primary to keep running without the hub (failsafe mode)", err
+		return nil, "the former primary can no longer use this standby's consent to keep running while cut off from the hub (failsafe mode)", err
 	case agentv1.Verb_VERB_CLOSE, agentv1.Verb_VERB_FETCH:
 		s.preempt()
 	case agentv1.Verb_VERB_DRILL_START:
@@ -212,9 +212,9 @@ func (e *Effector) perform(ctx context.Context, drv driver.Driver, d *agentv1.Di
 		}
 		o := drv.Observe(ctx, c.Dataset)
 		if !p.Writable {
-			return &o, "", fmt.Errorf("dataset %s does not accept writes in cluster %s (listening: %t): %s", c.Dataset.Key(), e.cfg.Cluster, p.Listening, p.Message)
+			return &o, "", fmt.Errorf("dataset %s does not accept writes in cluster %s (port open: %t): %s", c.Dataset.Key(), e.cfg.Cluster, p.Listening, p.Message)
 		}
-		return &o, cmp.Or(drv.Identity().Proof, "a write was accepted"), nil
+		return &o, cmp.Or(drv.Identity().Proof, "the primary accepted a test write"), nil
 	}
 	return nil, "", fmt.Errorf("the hub's command %v is newer than this agent; upgrade the agent: %w", d.GetVerb(), driver.ErrRefused)
 }
@@ -229,7 +229,7 @@ func (e *Effector) promote(ctx context.Context, drv driver.Driver, role *agentv1
 		changed := e.grants.changes()
 		p := e.grants.proof(k, time.Now())
 		if p.GetRole().GetEpoch() > c.Epoch {
-			return nil, "", fmt.Errorf("dataset %s: the promotion is outdated, because the hub has assigned the primary role again in the meantime (epoch %d): %w",
+			return nil, "", fmt.Errorf("dataset %s: the promotion was canceled, because the hub has since reassigned the primary role (failover epoch %d): %w",
 				k, p.GetRole().GetEpoch(), driver.ErrOlder)
 		}
 		if p.GetRole().GetEpoch() == c.Epoch && p.GetRole().GetRole() == agentv1.Role_ROLE_PRIMARY {
@@ -241,7 +241,8 @@ func (e *Effector) promote(ctx context.Context, drv driver.Driver, role *agentv1
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return nil, "", fmt.Errorf("dataset %s: the promotion is waiting, because the hub has not yet granted this cluster the primary role (epoch %d): %w",
+			return nil, "", fmt.Errorf("dataset %s: the promotion is waiting, "+
+				"because the hub has not yet granted this cluster the primary role (failover epoch %d): %w",
 				k, c.Epoch, ctx.Err())
 		}
 	}
@@ -258,8 +259,8 @@ func (e *Effector) compare(ctx context.Context, drv driver.Driver, d *agentv1.Di
 		return nil, "", fmt.Errorf("driver %s does not support quorum commit: %w", drv.Identity().Name, driver.ErrRefused)
 	case d.GetVerb() == agentv1.Verb_VERB_DETACH:
 		o, err := replica.Detach(ctx, c)
-		return seen(o, err), "the standby is detached from the primary, and has withdrawn its permission for that primary to keep running without the hub " +
-			"(failsafe mode)", err
+		return seen(o, err), "the standby has stopped replicating, " +
+			"and no longer lets the former primary keep running while cut off from the hub (failsafe mode)", err
 	}
 	if err := replica.Fetch(ctx, c); err != nil {
 		return nil, "", err
@@ -275,7 +276,8 @@ func (e *Effector) catchUp(ctx context.Context, drv driver.Driver, c driver.Call
 		o := drv.Observe(ctx, c.Dataset)
 		switch {
 		case position <= 0 || o.Role == driver.RolePrimary:
-			return &o, "", fmt.Errorf("dataset %s: catching up requires a standby and a positive target position, but the role is %s and the target position is %d: %w",
+			return &o, "", fmt.Errorf("dataset %s: cannot wait for this replica to catch up. The replica must be a standby (its role is %s), "+
+				"and the target position must be above 0 (it is %d): %w",
 				c.Dataset.Key(), o.Role, position, driver.ErrRefused)
 		case hasFreshPosition(o) && o.Position.Bytes >= position:
 			return &o, "the standby has caught up to position " + o.Position.Text, nil
@@ -283,7 +285,7 @@ func (e *Effector) catchUp(ctx context.Context, drv driver.Driver, c driver.Call
 		select {
 		case <-probe.C:
 		case <-ctx.Done():
-			return &o, "", fmt.Errorf("dataset %s: this replica is at position %s (byte %d) and has not reached byte %d yet (state %s %s): %w",
+			return &o, "", fmt.Errorf("dataset %s: the standby has not caught up yet. It is at position %s (byte %d) and must reach byte %d (state %s %s): %w",
 				c.Dataset.Key(), o.Position.Text, o.Position.Bytes, position, o.State, o.Message, ctx.Err())
 		}
 	}
@@ -312,7 +314,8 @@ func resynced(r driver.Resynced, err error) (*driver.Observation, string, error)
 	}
 	message := "the replica was resynchronized with method " + string(r.Method)
 	if r.Divergence.Bytes > 0 {
-		message += fmt.Sprintf("; the resynchronization rolled back %d bytes with %d transactions after position %s, and saved a copy of their WAL or binlog",
+		message += fmt.Sprintf(". The resynchronization discarded %d bytes (%d transactions) after position %s that the primary does not have, "+
+			"and saved a copy of that WAL or binlog",
 			r.Divergence.Bytes,
 			r.Divergence.Commits, r.Divergence.Fork)
 	}

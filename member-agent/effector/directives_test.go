@@ -232,7 +232,7 @@ func TestACopyGoesOnAfterItsDirectiveAndAFenceEndsIt(t *testing.T) {
 	a.driver.slow = make(chan struct{})
 	a.want(t, directive("1", agentv1.Verb_VERB_FOLLOW, 2, 0), failed, "")
 	if r := a.Carry(context.Background(), directive("2", agentv1.Verb_VERB_SET_SYNC_SET, 2, 0)); r.GetOutcome() != failed ||
-		!strings.Contains(r.GetMessage(), "operation in progress") {
+		!strings.Contains(r.GetMessage(), "operation on this replica is still in progress") {
 		t.Errorf("beside the copy: %v %s", r.GetOutcome(), r.GetMessage())
 	}
 	if r := a.Carry(context.Background(), directive("3", agentv1.Verb_VERB_FENCE, 3, 0)); r.GetOutcome() != done {

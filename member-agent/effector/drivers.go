@@ -33,7 +33,7 @@ func newDrivers(cfg Config, guards *guardSessions) (map[string]driver.Driver, er
 		d, err := entry.New(catalog.Agent{Cluster: cfg.Cluster, Namespace: cfg.Namespace, RESTConfig: cfg.RESTConfig,
 			Secrets: cfg.Secrets, Guards: guards, Settings: cfg.Settings[entry.Name], Log: cfg.Log.With("driver", entry.Name)})
 		if err != nil {
-			return nil, fmt.Errorf("effector: driver %s: %w", entry.Name, err)
+			return nil, fmt.Errorf("cannot initialize dataset driver %s: %w", entry.Name, err)
 		}
 		drivers[entry.Name] = d
 	}
@@ -54,7 +54,7 @@ func (e *Effector) mismatch(role *agentv1.RoleGrant) error {
 	k := keyOf(role.GetDataset())
 	status, _, attached := e.guards.Host(k.namespace, k.name).Status()
 	if runs := cmp.Or(status.GetDriver(), guard.ReleasedDriver); attached && runs != role.GetDriver() {
-		return fmt.Errorf("dataset %s has driver %s, but its guard in cluster %s runs %s: start tripod-guard with --driver=%[2]s, or correct spec.driver",
+		return fmt.Errorf("dataset %s has driver %s, but its database pod in cluster %s runs %s. Start tripod-guard with --driver=%[2]s, or correct spec.driver",
 			k, role.GetDriver(), e.cfg.Cluster, runs)
 	}
 	return nil

@@ -49,7 +49,7 @@ func New(cfg Config) (*Effector, error) {
 	}
 	listener, err := net.Listen("tcp", cfg.Listen)
 	if err != nil {
-		return nil, fmt.Errorf("effector: listen for guards: %w", err)
+		return nil, fmt.Errorf("cannot listen for connections from database pods (--listen-guard): %w", err)
 	}
 	e := &Effector{
 		cfg: cfg, grants: newGrants(), listener: listener, probe: newProber(),
@@ -145,7 +145,7 @@ func (e *Effector) serverTLS() *tls.Config {
 // verifyChain does not check the subject, which the server does.
 func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
 	if len(chain) == 0 {
-		return errors.New("the peer presented no certificate")
+		return errors.New("the client that connected to the agent presented no certificate")
 	}
 	intermediates := x509.NewCertPool()
 	for _, c := range chain[1:] {

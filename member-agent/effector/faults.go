@@ -43,9 +43,9 @@ func diagnose(s symptoms, answers func() bool) (reason v1alpha1.FaultReason, mes
 			return "", ""
 		}
 		if s.silent || s.previous == v1alpha1.FaultUnreachable {
-			return v1alpha1.FaultUnreachable, "neither the guard nor the database answers; check the pod's node"
+			return v1alpha1.FaultUnreachable, "neither the database nor tripod-guard in its pod responds; check the pod's node"
 		}
-		return v1alpha1.FaultPodMissing, "no guard is connected and no database answers; check the pod's events"
+		return v1alpha1.FaultPodMissing, "the database does not respond, and its pod is not connected to the agent; check the pod's events"
 	case size > 0 && free < min(minimumFreeBytes, size/100):
 		return v1alpha1.FaultDiskFull, "the volume is full; expand it"
 	case health.GetStorageError() != "":

@@ -20,7 +20,7 @@ func TestADriverWithoutAFenceGetsNoZeroLoss(t *testing.T) {
 	}
 	t.Cleanup(e.drivers["shelf"].(*socket.Client).Close)
 	for name, protections := range map[string]map[agentv1.Protection]string{
-		"shelf": {agentv1.Protection_PROTECTION_ZERO_LOSS: "does not fence a primary when its lease expires", agentv1.Protection_PROTECTION_MAX_AVAILABILITY: "",
+		"shelf": {agentv1.Protection_PROTECTION_ZERO_LOSS: "cannot stop a primary that is cut off", agentv1.Protection_PROTECTION_MAX_AVAILABILITY: "",
 			agentv1.Protection_PROTECTION_ASYNCHRONOUS: ""},
 		postgresql.Name: {agentv1.Protection_PROTECTION_ZERO_LOSS: ""},
 	} {

@@ -28,7 +28,8 @@ func (s *sweeper) run(ctx context.Context) {
 	for {
 		pause := s.cfg.Tick
 		if err := s.sweep(ctx); err != nil && ctx.Err() == nil {
-			s.cfg.Log.Warn("cannot delete the Secrets of former guards; if a permission is missing, apply the agent's manifest again", "error", err)
+			s.cfg.Log.Warn("cannot delete the unused certificate Secrets of removed database replicas; if a permission is missing, "+
+				"apply the agent's manifest again", "error", err)
 			pause = sweepRetry
 		}
 		select {

@@ -31,7 +31,7 @@ const guardSilenceTimeout = 5 * time.Second
 // shorter.
 const guardStallTimeout = 2500 * time.Millisecond
 
-var errDetached = errors.New("the guard's session ended")
+var errDetached = errors.New("the connection between the agent and tripod-guard in the database pod was closed")
 
 // guardSessions holds the sessions of this cluster's guards, one for each dataset.
 type guardSessions struct {
@@ -77,7 +77,8 @@ func (l *guardSessions) Attach(stream agentv1.Guards_AttachServer) error {
 	}
 	hello := first.GetHello()
 	if hello == nil {
-		return status.Error(codes.InvalidArgument, "internal error: the guard's first message must be Hello")
+		return status.Error(codes.InvalidArgument, "the agent rejected the connection, because tripod-guard skipped the handshake. This is a bug in Tripod; "+
+			"please report it")
 	}
 	n := &guardSession{outbox: make(chan *agentv1.GuardOrder, 64), done: make(chan struct{}), results: map[string]chan *agentv1.GuardResult{}}
 	n.address = hello.GetAddress()
@@ -101,18 +102,19 @@ func (l *guardSessions) Attach(stream agentv1.Guards_AttachServer) error {
 func (l *guardSessions) authenticate(ctx context.Context) (k key, host string, err error) {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
-		return k, "", errors.New("internal error: the guard's connection has no peer information")
+		return k, "", errors.New("the agent cannot identify the database pod that connected to it. This is a bug in Tripod; please report it")
 	}
 	info, ok := p.AuthInfo.(credentials.TLSInfo)
 	if !ok || len(info.State.PeerCertificates) == 0 {
-		return k, "", errors.New("the guard presented no client certificate")
+		return k, "", errors.New("the agent rejected the connection, because tripod-guard presented no client certificate")
 	}
 	id, err := guard.ParseIdentity(info.State.PeerCertificates[0])
 	if err != nil {
 		return k, "", err
 	}
 	if id.Cluster != l.effector.cfg.Cluster {
-		return k, "", fmt.Errorf("the guard belongs to cluster %s, but this agent runs in cluster %s", id.Cluster, l.effector.cfg.Cluster)
+		return k, "", fmt.Errorf("the database pod's certificate is for cluster %s, but this agent runs in cluster %s. Check the --agents flag of tripod-guard",
+			id.Cluster, l.effector.cfg.Cluster)
 	}
 	host, _, _ = net.SplitHostPort(p.Addr.String())
 	return key{id.Namespace, id.Dataset}, host, nil
@@ -325,7 +327,7 @@ func (h host) Do(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.Guard
 	select {
 	case n.outbox <- &agentv1.GuardOrder{Kind: &agentv1.GuardOrder_Command{Command: cmd}}:
 	default:
-		return nil, errors.New("the guard is not accepting commands: check its pod")
+		return nil, errors.New("tripod-guard in the database pod is not accepting commands from the agent. Check the pod's log")
 	}
 	select {
 	case r := <-reply:
@@ -333,7 +335,7 @@ func (h host) Do(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.Guard
 	case <-n.done:
 		return nil, errDetached
 	case <-ctx.Done():
-		return nil, fmt.Errorf("wait for the guard: %w", ctx.Err())
+		return nil, fmt.Errorf("tripod-guard in the database pod has not finished the command: %w", ctx.Err())
 	}
 }
 

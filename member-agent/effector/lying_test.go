@@ -62,14 +62,14 @@ func TestAFenceThatSaysYesAndDoesNothingIsNotBelieved(t *testing.T) {
 	f.unbelieved(agentv1.Verb_VERB_CLOSE, c.address, accepts)
 	f.unbelieved(agentv1.Verb_VERB_FENCE, c.address, accepts)
 	wrong := freeport.Addresses(t, 1)[0]
-	f.unbelieved(agentv1.Verb_VERB_FENCE, wrong, "the agent could not connect to "+wrong+" even while the driver reported the replica as running")
-	f.unbelieved(agentv1.Verb_VERB_FENCE, "", "set the address of cluster north-1")
+	f.unbelieved(agentv1.Verb_VERB_FENCE, wrong, "the address "+wrong+" was unreachable even while the replica was running")
+	f.unbelieved(agentv1.Verb_VERB_FENCE, "", "Set the address of cluster north-1")
 
 	if err := f.writes("north-1"); err != nil {
 		t.Fatalf("the copy is not what the driver lies about: %v", err)
 	}
 	l.lies.Store(false)
-	f.unbelieved(agentv1.Verb_VERB_FENCE, "", "set the address of cluster north-1")
+	f.unbelieved(agentv1.Verb_VERB_FENCE, "", "Set the address of cluster north-1")
 	if err := f.writes("north-1"); err == nil {
 		t.Fatal("the driver lied no longer, and the copy still writes")
 	}

@@ -65,7 +65,7 @@ func (e maintainer) maintain(ctx context.Context, s *replica, d driver.Maintaine
 		err = d.Maintain(ctx, e.call(p.GetRole(), p.GetIncarnation()), peers)
 	}
 	if err != nil && err.Error() != s.maintenance.failure {
-		e.cfg.Log.Warn("replica maintenance failed", "dataset", s.key.String(), "error", err)
+		e.cfg.Log.Warn("periodic maintenance of a database replica failed", "dataset", s.key.String(), "error", err)
 	}
 	s.maintenance.failure = fmt.Sprint(err)
 }
@@ -116,7 +116,8 @@ func (e maintainer) restart(ctx context.Context, drv driver.Driver, role *agentv
 	o := drv.Observe(ctx, c.Dataset)
 	d, can := drv.(driver.Maintainer)
 	if !can || o.Role == driver.RolePrimary || c.Primary == e.cfg.Cluster {
-		return fmt.Errorf("dataset %s: only a standby that runs under a guard can be restarted: %w", c.Dataset.Key(), driver.ErrRefused)
+		return fmt.Errorf("dataset %s: this replica cannot be restarted, because it is not a standby that runs under tripod-guard: %w",
+			c.Dataset.Key(), driver.ErrRefused)
 	}
 	switch pod, err := e.observePod(ctx, e.replica(keyOf(role.GetDataset())), role); {
 	case err != nil:

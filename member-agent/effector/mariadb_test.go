@@ -57,7 +57,7 @@ func TestMariaDBLosesNoAcknowledgedTransferAndTheOldPrimaryRejoins(t *testing.T)
 	f.agree("north-2", "north-1")
 	f.keptAside("north-1", "binlog.*")
 	f.until("north-1", "the old primary says what it took back", func(o *agentv1.DatasetObservation) bool {
-		return strings.Contains(o.GetMessage(), "found 1 transactions")
+		return strings.Contains(o.GetMessage(), "had 1 transactions")
 	})
 }
 
@@ -112,7 +112,7 @@ func TestMariaDBIsKilledAtItsDeadlineUnderLoad(t *testing.T) {
 	ended()
 	t.Logf("clients were cut off %v after the last grant of %v", time.Since(silenced), f.lease)
 	wait(t, 10*time.Second, "the guard says why", func() bool {
-		return strings.Contains(f.observed("north-1").GetMessage(), "lease for the primary role expired")
+		return strings.Contains(f.observed("north-1").GetMessage(), "permission to run the primary) expired")
 	})
 	t.Logf("promoted in %d ms", f.failOver("north-2").GetElapsedMillis())
 	f.transfers("north-2", 5)
@@ -287,7 +287,7 @@ func TestMariaDBCopiesAReplicaWhoseLogIsGoneAndKillsOneThatWrites(t *testing.T) 
 	must(t, f.root("north-2").Exec(t.Context(), "SET GLOBAL read_only = OFF"))
 	wait(t, 10*time.Second, "the guard kills the writer", func() bool {
 		log, _ := os.ReadFile(filepath.Join(f.centers["north-2"].dir, "log"))
-		return strings.Contains(string(log), "the standby became writable although the hub had not promoted it")
+		return strings.Contains(string(log), "it became writable although the hub had not promoted it")
 	})
 }
 
@@ -309,7 +309,7 @@ func TestMariaDBIsNotMadeOverSomebodysFiles(t *testing.T) {
 	theirs := filepath.Join(f.centers["north-1"].dir, "volume", "mysql", "ibdata1")
 	must(t, os.Mkdir(filepath.Dir(theirs), 0o700))
 	must(t, os.WriteFile(theirs, nil, 0o600))
-	if r := f.direct("north-1", agentv1.Verb_VERB_PROMOTE, 30*time.Second, nil); !strings.Contains(r.GetMessage(), "files that this guard did not create") {
+	if r := f.direct("north-1", agentv1.Verb_VERB_PROMOTE, 30*time.Second, nil); !strings.Contains(r.GetMessage(), "files that Tripod did not create") {
 		t.Error(r)
 	}
 }

@@ -157,11 +157,11 @@ func (w *stopCheck) confirm(ctx context.Context) (string, error) {
 	}
 	switch {
 	case w.address == "":
-		return "", w.unproven("the replica has no address to probe: set the address of cluster %s in the Dataset's spec.members, "+
-			"and make sure that no hub member is older than this agent", w.dataset.Cluster)
+		return "", w.unproven("the replica has no address to probe. Set the address of cluster %s in the Dataset's spec.members, "+
+			"and upgrade any hub member that is older than this agent", w.dataset.Cluster)
 	case w.replica.isUnreachable(w.address):
-		return "", w.unproven("the agent could not connect to %s even while the driver reported the replica as running, "+
-			"so a refused connection does not prove that it has stopped: correct spec.members[].address of cluster %s, or fix the network path from the agent",
+		return "", w.unproven("the address %s was unreachable even while the replica was running. Correct spec.members[].address of cluster %s, "+
+			"or the network path from the agent",
 			w.address, w.dataset.Cluster)
 	}
 	every := time.NewTicker(probeInterval)
@@ -170,18 +170,17 @@ func (w *stopCheck) confirm(ctx context.Context) (string, error) {
 		found, err := w.probe(ctx, w.address)
 		switch {
 		case found == dialAccepted:
-			return "", w.unproven("the address %s still accepts connections: stop the database there, and anything that restarts it", w.address)
+			return "", w.unproven("the address %s still accepts connections. Stop the database there, and anything that restarts it", w.address)
 		case found == dialInconclusive:
 			return "", w.unproven(
-				"the address %s neither accepts nor refuses connections (%w), so the database may still serve other clients: stop it, "+
-					"or make the address reachable from the agent", w.address, err)
+				"the address %s neither accepts nor refuses connections (%w). Stop the database, or make the address reachable from the agent", w.address, err)
 		case n == probeDials:
 			return w.proof(), nil
 		}
 		select {
 		case <-every.C:
 		case <-ctx.Done():
-			return "", w.unproven("the probe of %s did not finish in time: %w", w.address, ctx.Err())
+			return "", w.unproven("the connection test to %s did not finish in time: %w", w.address, ctx.Err())
 		}
 	}
 }
@@ -192,7 +191,7 @@ func (w *stopCheck) unproven(format string, a ...any) error {
 }
 
 func (w *stopCheck) proof() string {
-	before := "the address never accepted a connection earlier, nor did the driver report the database as running"
+	before := "the database was never seen running at that address"
 	if w.seen {
 		before = "the address accepted a connection earlier"
 	}

@@ -98,19 +98,19 @@ func TestAFenceIsWorthWhatTheAgentFinds(t *testing.T) {
 		"it accepted, and refuses": {a, driver.StateRunning, at(one, a, accepts), at(one, a, refuses), "",
 			"5 connections from the agent to 10.0.0.1:7000 were refused, and the address accepted a connection earlier"},
 		"it accepts still": {a, driver.StateRunning, at(one, a, accepts), at(one, a, accepts),
-			"10.0.0.1:7000 still accepts connections: stop the database there", ""},
+			"10.0.0.1:7000 still accepts connections. Stop the database there", ""},
 		"it comes back":                    {a, driver.StateRunning, at(one, a, accepts), at(one, a, late(4, refuses, accepts)), "accepts connections", ""},
 		"it is not to be reached any more": {a, driver.StateRunning, at(one, a, accepts), at(one, a, silent), "neither accepts nor refuses connections", ""},
 		"nor later":                        {a, driver.StateRunning, at(one, a, accepts), at(one, a, late(4, refuses, noRoute)), "no route to host", ""},
-		"it had stopped before":            {a, driver.StateStopped, at(one, a, refuses), at(one, a, refuses), "", "never accepted a connection earlier"},
-		"nobody knows what it did before":  {a, driver.StateUnknown, at(one, a, refuses), at(one, a, refuses), "", "never accepted a connection earlier"},
+		"it had stopped before":            {a, driver.StateStopped, at(one, a, refuses), at(one, a, refuses), "", "never seen running at that address"},
+		"nobody knows what it did before":  {a, driver.StateUnknown, at(one, a, refuses), at(one, a, refuses), "", "never seen running at that address"},
 		"it runs elsewhere": {a, driver.StateRunning, at(one, a, refuses), at(one, a, refuses),
-			"correct spec.members[].address of cluster north-1", ""},
+			"Correct spec.members[].address of cluster north-1", ""},
 		"a replica runs elsewhere": {a, driver.StateStreaming, at(one, a, noRoute), at(one, a, refuses),
-			"correct spec.members[].address of cluster north-1", ""},
+			"Correct spec.members[].address of cluster north-1", ""},
 		"it was just started": {a, driver.StateRunning, at(one, a, late(1, refuses, accepts)), at(one, a, refuses), "",
 			"the address accepted a connection earlier"},
-		"it has no address":     {"", driver.StateRunning, one, one, "set the address of cluster north-1", ""},
+		"it has no address":     {"", driver.StateRunning, one, one, "Set the address of cluster north-1", ""},
 		"its address is none":   {"10.0.0.1", driver.StateStopped, one, one, "missing port", ""},
 		"nobody knows its name": {"none:7000", driver.StateStopped, one, one, "no such host", ""},
 		"its name has two addresses, stopped": {"two:7000", driver.StateRunning, at(at(one, a, accepts), b, accepts),
@@ -190,7 +190,7 @@ func TestAnAddressThatLedNowhereIsNotForgotten(t *testing.T) {
 			return err
 		}
 		for range 2 {
-			if err := fence(); err == nil || !strings.Contains(err.Error(), "correct spec.members[].address") {
+			if err := fence(); err == nil || !strings.Contains(err.Error(), "Correct spec.members[].address") {
 				t.Errorf("it is believed: %v", err)
 			}
 		}

@@ -23,7 +23,7 @@ func (e reconciler) reconcile(ctx context.Context, s *replica, role *agentv1.Rol
 		return
 	}
 	if err := certifier(e).certify(ctx, s); err != nil {
-		e.cfg.Log.Warn("cannot issue the guard's certificate", "dataset", s.key.String(), "error", err)
+		e.cfg.Log.Warn("cannot issue the TLS certificate for tripod-guard in the database pod", "dataset", s.key.String(), "error", err)
 	}
 	if err != nil {
 		return // the observation reports it
@@ -57,7 +57,8 @@ func (e reconciler) reconcile(ctx context.Context, s *replica, role *agentv1.Rol
 		s.mu.Unlock()
 	}
 	if err != nil && ctx.Err() == nil {
-		e.cfg.Log.Warn("cannot bring the replica into its granted role", "dataset", s.key.String(), "epoch", role.GetEpoch(), "error", err)
+		e.cfg.Log.Warn("cannot run the database replica in the role (primary or standby) that the hub assigned",
+			"dataset", s.key.String(), "epoch", role.GetEpoch(), "error", err)
 	}
 	e.observe(ctx, s, role)
 }

@@ -35,7 +35,7 @@ func TestAReleasedPrimaryRunsWithoutAnythingOfTripod(t *testing.T) {
 	wait(t, 30*time.Second, "the primary has slots", func() bool { return count("SELECT count(*) FROM pg_replication_slots") > 0 })
 	var plain unguarded.Database
 	must(t, json.Unmarshal(release("north-1", "", "--check"), &plain))
-	release("north-1", "held by another guard")
+	release("north-1", "locked by another tripod-guard")
 	for name, c := range f.centers {
 		first := below(c.guard.Process.Pid)[0]
 		f.powerOff(name)

@@ -78,7 +78,7 @@ func (s *replica) lock(waiting, work context.Context) (ctx context.Context, done
 	select {
 	case s.opLock <- struct{}{}:
 	case <-waiting.Done():
-		return nil, nil, fmt.Errorf("dataset %s: wait for the operation in progress: %w", s.key, waiting.Err())
+		return nil, nil, fmt.Errorf("dataset %s: an earlier operation on this replica is still in progress: %w", s.key, waiting.Err())
 	}
 	ctx, cancel := context.WithCancel(work)
 	s.mu.Lock()
@@ -108,8 +108,8 @@ func (s *replica) admit(incarnation uint64, epoch, revision int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if incarnation < s.incarnation || epoch < s.epoch {
-		return fmt.Errorf("dataset %s: the request predates a hub recovery or a change of primary (it has incarnation %d and epoch %d, "+
-			"but the agent has already seen incarnation %d and epoch %d): %w",
+		return fmt.Errorf("dataset %s: the hub was recovered or the primary changed after this request was sent (hub generation %d and failover epoch %d, "+
+			"now %d and %d): %w",
 			s.key, incarnation, epoch, s.incarnation, s.epoch, driver.ErrOlder)
 	}
 	if epoch > s.epoch || incarnation > s.incarnation {
@@ -118,7 +118,7 @@ func (s *replica) admit(incarnation uint64, epoch, revision int64) error {
 	}
 	s.incarnation, s.epoch = incarnation, epoch
 	if revision != 0 && revision < s.revision {
-		return fmt.Errorf("dataset %s: the request is outdated: the hub issued it at revision %d, but the agent has already accepted a request of revision %d: %w",
+		return fmt.Errorf("dataset %s: a newer request from the hub has superseded this request (revision %d, now %d): %w",
 			s.key, revision, s.revision, driver.ErrOlder)
 	}
 	s.revision = max(s.revision, revision)
@@ -223,8 +223,8 @@ func (e *Effector) driver(role *agentv1.RoleGrant) (driver.Driver, error) {
 		zeroLoss := role.GetProtection() == agentv1.Protection_PROTECTION_ZERO_LOSS
 		switch {
 		case zeroLoss && id.Unfenced:
-			return nil, fmt.Errorf("dataset %s: driver %s does not fence a primary when its lease expires, so a former primary could "+
-				"acknowledge writes that no other replica has: set spec.protection to MaxAvailability or Asynchronous",
+			return nil, fmt.Errorf("dataset %s: driver %s cannot guarantee zero data loss, because it cannot stop a primary that is cut off from the hub; "+
+				"set spec.protection to MaxAvailability or Asynchronous",
 				keyOf(role.GetDataset()), id.Name)
 		case zeroLoss && id.Version != "" && !id.ZeroLoss:
 			return nil, fmt.Errorf("dataset %s: driver %s %s does not support synchronous replication: set spec.protection to Asynchronous",

@@ -42,7 +42,7 @@ func (c *ClusterSecrets) Secret(ctx context.Context, namespace, name string) (ma
 		if known, ok := c.known[key{namespace, name}]; ok {
 			return maps.Clone(known), nil
 		}
-		return nil, fmt.Errorf("read Secret %s/%s: %w", namespace, name, err)
+		return nil, fmt.Errorf("cannot read Secret %s/%s: %w", namespace, name, err)
 	}
 	c.known[key{namespace, name}] = secret.Data
 	return maps.Clone(secret.Data), nil
@@ -58,7 +58,7 @@ func (c *ClusterSecrets) PutSecret(ctx context.Context, namespace, name string, 
 		_, err = secrets.Update(ctx, secret, metav1.UpdateOptions{})
 	}
 	if err != nil {
-		return fmt.Errorf("write Secret %s/%s: %w", namespace, name, err)
+		return fmt.Errorf("cannot write Secret %s/%s: %w", namespace, name, err)
 	}
 	return nil
 }
@@ -67,7 +67,7 @@ func (c *ClusterSecrets) PutSecret(ctx context.Context, namespace, name string, 
 func (c *ClusterSecrets) List(ctx context.Context) ([]corev1.Secret, error) {
 	list, err := c.client.CoreV1().Secrets("").List(ctx, metav1.ListOptions{LabelSelector: madeByAgent.String(), ResourceVersion: "0"})
 	if err != nil {
-		return nil, fmt.Errorf("list the guards' Secrets: %w", err)
+		return nil, fmt.Errorf("cannot list the certificate Secrets of the database pods: %w", err)
 	}
 	return list.Items, nil
 }
@@ -76,7 +76,7 @@ func (c *ClusterSecrets) List(ctx context.Context) ([]corev1.Secret, error) {
 func (c *ClusterSecrets) Delete(ctx context.Context, secret *corev1.Secret) error {
 	err := c.client.CoreV1().Secrets(secret.Namespace).Delete(ctx, secret.Name, *metav1.NewRVDeletionPrecondition(secret.ResourceVersion))
 	if err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("delete Secret %s/%s: %w", secret.Namespace, secret.Name, err)
+		return fmt.Errorf("cannot delete Secret %s/%s: %w", secret.Namespace, secret.Name, err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

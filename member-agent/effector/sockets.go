@@ -21,7 +21,7 @@ func (e *Effector) addSocketDrivers(sockets map[string]string) error {
 		}
 		client, err := socket.New(name, path)
 		if err != nil {
-			return fmt.Errorf("effector: %w", err)
+			return fmt.Errorf("cannot set up an external dataset driver: %w", err)
 		}
 		e.drivers[name] = client
 	}
@@ -57,7 +57,7 @@ func (e *Effector) logDriver(ctx context.Context, client *socket.Client, before 
 	id := client.Identity()
 	switch {
 	case err != nil && before != err.Error():
-		e.cfg.Log.Warn("driver does not answer", "driver", id.Name, "error", err)
+		e.cfg.Log.Warn("an external dataset driver does not answer on its socket", "driver", id.Name, "error", err)
 		return err.Error()
 	case err == nil && before != id.Version:
 		e.cfg.Log.Info("driver answers", "driver", id.Name, "version", id.Version, "zeroLoss", id.ZeroLoss)

@@ -134,7 +134,7 @@ func TestSettingsRulesAndCertificatesOfOnesOwnHoldAfterAMove(t *testing.T) {
 		t.Errorf("ALTER SYSTEM of the sync set: %v: %s", err, out)
 	}
 	for name := range strings.FieldsSeq(f.rootDoes("north-1", "postgres", "SELECT name FROM pg_settings WHERE context <> 'internal'")) {
-		if err := parameters.CheckSetting(name, "10"); err != nil && !strings.Contains(err.Error(), "the guard sets") {
+		if err := parameters.CheckSetting(name, "10"); err != nil && !strings.Contains(err.Error(), "cannot be changed") {
 			t.Error(err)
 		}
 	}
@@ -188,7 +188,7 @@ func TestLogicalSlotsOutliveAMoveOrAreSaidNotTo(t *testing.T) {
 		})
 		f.rootDoes("north-1", "ledger", "INSERT INTO changed VALUES (4712)")
 	} else {
-		f.checks("north-1", "LogicalSlots", "failover loses the logical replication slots cdc")
+		f.checks("north-1", "LogicalSlots", "failover would lose the logical replication slots cdc")
 	}
 	f.off("north-1")
 	f.failOver("north-2")

@@ -56,11 +56,14 @@ func (c Config) withDefaults() Config {
 func (c Config) Validate() error {
 	switch {
 	case c.Cluster == "":
-		return errors.New("internal error: pledging.Config.Cluster is empty; it must be this cluster's name in the hub")
+		return errors.New("the agent cannot contact other clusters' agents, because it was started without a cluster name. This is a bug in Tripod; " +
+			"please report it")
 	case c.Identity == nil || c.Record == nil:
-		return errors.New("internal error: pledging.Config.Identity or Record is missing")
+		return errors.New("the agent cannot contact other clusters' agents, because it was started without a TLS identity or state storage. " +
+			"This is a bug in Tripod; please report it")
 	case c.Tenure == nil:
-		return errors.New("internal error: pledging.Config.Tenure is missing; without it two agent replicas would act at once")
+		return errors.New("the agent cannot contact other clusters' agents, because it was started without leader election. This is a bug in Tripod; " +
+			"please report it")
 	}
 	return c.Lease.Validate()
 }

@@ -51,11 +51,11 @@ func newPeers(c Config) *peers { return &peers{config: c, conns: map[endpoint]*g
 func (p *peers) ask(ctx context.Context, cluster, address string, request *agentv1.PledgeRequest) (*agentv1.PledgeResponse, error) {
 	conn, err := p.conn(endpoint{cluster, address})
 	if err != nil {
-		return nil, fmt.Errorf("connect to the agent of cluster %s at %s: %w", cluster, address, err)
+		return nil, fmt.Errorf("cannot connect to the agent of cluster %s at %s: %w", cluster, address, err)
 	}
 	response, err := agentv1.NewPledgesClient(conn).Pledge(ctx, request)
 	if err != nil {
-		return nil, fmt.Errorf("ask the agent of cluster %s at %s: %w", cluster, address, err)
+		return nil, fmt.Errorf("the request to the agent of cluster %s at %s failed: %w", cluster, address, err)
 	}
 	return response, nil
 }

@@ -72,7 +72,8 @@ func (p *pledger) setActive(active bool) {
 func (p *pledger) run(ctx context.Context) error {
 	for {
 		if err := p.open(ctx); err != nil && ctx.Err() == nil {
-			p.config.Log.Warn("the pledge record is unavailable, so no pledges are given", "error", err)
+			p.config.Log.Warn("cannot access the agent's saved failsafe state, "+
+				"so this cluster cannot help primaries in other clusters keep running during a hub outage", "error", err)
 		}
 		retry := time.NewTimer(p.config.Lease.Tick)
 		select {
@@ -135,7 +136,8 @@ func (p *pledger) beginLocked() {
 			p.book.Saw(dataset, epoch)
 		}
 	}
-	p.config.Log.Info("this agent replica now gives pledges", "datasets", len(p.grant), "ttl", times.TTL)
+	p.config.Log.Info("this agent replica can now help primaries in other clusters keep running during a hub outage (failsafe mode)",
+		"datasets", len(p.grant), "ttl", times.TTL)
 }
 
 // seenLocked is what should be durable, and whether it is.
@@ -225,7 +227,7 @@ func (p *pledger) refusalLocked(cluster string, role *agentv1.PledgedRole) strin
 	case !slices.Contains(n.peers, cluster):
 		return cluster + " has no replica of the dataset"
 	case role.GetIncarnation() == n.incarnation && role.GetEpoch() == n.epoch && n.primary != "" && n.primary != cluster:
-		return fmt.Sprintf("cluster %s has the dataset's current primary (epoch %d)", n.primary, n.epoch)
+		return fmt.Sprintf("cluster %s has the dataset's current primary (failover epoch %d)", n.primary, n.epoch)
 	}
 	return ""
 }
@@ -248,7 +250,7 @@ func (p *pledger) yield(ctx context.Context, incarnation uint64, dataset string,
 	if !durable {
 		all, err := p.config.Record.Keep(ctx, Promises{Epochs: map[string]int64{dataset: epoch}})
 		if err != nil {
-			return fmt.Errorf("dataset %s: persist the change of primary (epoch %d) before acknowledging it: %w", dataset, epoch, err)
+			return fmt.Errorf("dataset %s: the agent cannot save the change of primary (failover epoch %d) in its ConfigMap: %w", dataset, epoch, err)
 		}
 		p.mu.Lock()
 		p.storedLocked(all)
@@ -264,7 +266,8 @@ func (p *pledger) yield(ctx context.Context, incarnation uint64, dataset string,
 		case <-timer.C:
 		case <-ctx.Done():
 			timer.Stop()
-			return fmt.Errorf("dataset %s: the agent promised the former primary not to promote this standby, and must wait until that promise expires in %v: %w",
+			return fmt.Errorf("dataset %s: this standby cannot be promoted for another %v, "+
+				"because the former primary has permission to accept writes until then (failsafe mode): %w",
 				dataset, free.Round(time.Millisecond), ctx.Err())
 		}
 	}

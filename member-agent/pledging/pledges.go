@@ -146,12 +146,13 @@ func (p *Pledges) report(said map[string]string) map[string]string {
 	now := p.asker.reasons()
 	for who, why := range now {
 		if said[who] == "" {
-			p.config.Log.Warn("cannot obtain a pledge; without it the primary stops accepting writes when its lease expires", "role", who, "reason", why)
+			p.config.Log.Warn("a standby cluster has not agreed to let the primary run without the hub (failsafe mode); if the hub is unreachable, "+
+				"the primary stops accepting writes", "role", who, "reason", why)
 		}
 	}
 	for who := range said {
 		if now[who] == "" {
-			p.config.Log.Info("the pledge is available again", "role", who)
+			p.config.Log.Info("the standby cluster again agrees to let the primary run without the hub (failsafe mode)", "role", who)
 		}
 	}
 	return now

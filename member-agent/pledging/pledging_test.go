@@ -106,7 +106,7 @@ func TestWhoIsPledgedTo(t *testing.T) {
 	}{
 		"the primary of the newest epoch":          {func(*replica) {}, "a", 3, ""},
 		"one of a newer epoch than was heard of":   {func(*replica) {}, "c", 4, ""},
-		"one that is not it":                       {func(*replica) {}, "c", 3, "cluster a has the dataset's current primary (epoch 3)"},
+		"one that is not it":                       {func(*replica) {}, "c", 3, "cluster a has the dataset's current primary (failover epoch 3)"},
 		"a cluster without a copy":                 {func(*replica) {}, "d", 3, "d has no replica"},
 		"the primary of an older epoch":            {func(r *replica) { r.granted(grant(4)) }, "a", 3, "RefusedEpoch"},
 		"an epoch older than a guard's volume has": {func(r *replica) { r.saw(db, 4) }, "a", 3, "RefusedEpoch"},

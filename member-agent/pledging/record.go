@@ -37,7 +37,7 @@ func (r ClusterRecord) Promises(ctx context.Context) (Promises, error) {
 		return Promises{Epochs: map[string]int64{}}, nil
 	}
 	if err != nil {
-		return Promises{}, fmt.Errorf("read the agent's stored promises not to promote a standby: %w", err)
+		return Promises{}, fmt.Errorf("cannot read the agent's saved state for failsafe mode, which keeps primaries running during a hub outage: %w", err)
 	}
 	return parsePromises(stored)
 }
@@ -73,7 +73,7 @@ func (r ClusterRecord) Keep(ctx context.Context, p Promises) (Promises, error) {
 			stored, err = &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: PromisesConfigMap}}, nil
 		}
 		if err != nil {
-			return Promises{}, fmt.Errorf("read the agent's stored promises not to promote a standby: %w", err)
+			return Promises{}, fmt.Errorf("cannot read the agent's saved state for failsafe mode, which keeps primaries running during a hub outage: %w", err)
 		}
 		was, err := parsePromises(stored)
 		if err != nil {
@@ -98,7 +98,7 @@ func (r ClusterRecord) Keep(ctx context.Context, p Promises) (Promises, error) {
 			return all, nil
 		case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err): // the other replica was first
 		default:
-			return Promises{}, fmt.Errorf("store the agent's promises not to promote a standby: %w", err)
+			return Promises{}, fmt.Errorf("cannot save the agent's state for failsafe mode, which keeps primaries running during a hub outage: %w", err)
 		}
 	}
 }

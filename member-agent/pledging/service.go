@@ -47,7 +47,7 @@ func (s *service) Pledge(ctx context.Context, request *agentv1.PledgeRequest) (*
 func (s *service) asker(ctx context.Context, onBehalfOf string) (string, error) {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
-		return "", errors.New("internal error: the calling agent's connection has no peer information")
+		return "", errors.New("the agent cannot identify the other cluster's agent that connected to it. This is a bug in Tripod; please report it")
 	}
 	info, ok := p.AuthInfo.(credentials.TLSInfo)
 	if !ok || len(info.State.PeerCertificates) == 0 {

@@ -83,7 +83,7 @@ func down(pod *corev1.Pod) string {
 			break
 		}
 	}
-	return fmt.Sprintf("has a pod that is not running (%s): in that cluster, run kubectl -n %s describe pod %s", why, pod.Namespace, pod.Name)
+	return fmt.Sprintf("has a pod that is not running (%s). In that cluster, run kubectl -n %s describe pod %s", why, pod.Namespace, pod.Name)
 }
 
 // Replace deletes the pod, if it still is the one of uid.

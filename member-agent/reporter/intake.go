@@ -30,7 +30,7 @@ func (i *item) GetObjectMeta() metav1.Object { return &metav1.ObjectMeta{Resourc
 func cut(resource syncer.Resource, text []byte) (*item, error) {
 	object, err := rawjson.Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("decode an object of %s: %w", resource.Resource, err)
+		return nil, fmt.Errorf("cannot decode an object of %s: %w", resource.Resource, err)
 	}
 	// The items of a list have no kind, and Cut knows a Secret by its kind.
 	object.Set("apiVersion", rawjson.Quote(resource.GroupVersion().String()))

@@ -68,7 +68,7 @@ func (l listWatch) list(ctx context.Context, options metav1.ListOptions) (_ runt
 		return decoder.SkipValue()
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read a list of %s: %w", l.resource.Resource, err)
+		return nil, fmt.Errorf("cannot read a list of %s: %w", l.resource.Resource, err)
 	}
 	return page, nil
 }

@@ -76,10 +76,12 @@ func (c Config) withDefaults() Config {
 // Validate reports what cannot work.
 func (c Config) Validate() error {
 	if c.RESTConfig == nil {
-		return errors.New("internal error: reporter: RESTConfig is missing: set it to the configuration of the cluster's own API server")
+		return errors.New("the agent cannot report the cluster's objects, because it was started without a Kubernetes client configuration (RESTConfig). " +
+			"This is a bug in Tripod; please report it")
 	}
 	if c.Batch.Objects < 0 || c.Batch.Bytes < 0 || c.KeepDeletes < 0 {
-		return errors.New("internal error: reporter: Batch and KeepDeletes must be positive, or 0 for the default")
+		return errors.New("the agent cannot report the cluster's objects, because it was started with a negative batch size or history limit. " +
+			"This is a bug in Tripod; please report it")
 	}
 	return nil
 }
@@ -126,11 +128,11 @@ func (c *Config) connect() (rest.Interface, error) {
 	rc.DisableCompression = true
 	client, err := rest.UnversionedRESTClientFor(dynamic.ConfigFor(rc))
 	if err != nil {
-		return nil, fmt.Errorf("create the client for lists and watches: %w", err)
+		return nil, fmt.Errorf("cannot create the client for lists and watches: %w", err)
 	}
 	if c.discovery == nil {
 		if c.discovery, err = discovery.NewDiscoveryClientForConfig(rc); err != nil {
-			return nil, fmt.Errorf("create the discovery client: %w", err)
+			return nil, fmt.Errorf("cannot create the discovery client: %w", err)
 		}
 	}
 	return client, nil

@@ -18,7 +18,7 @@ func (l *link) carryBulk(ctx context.Context, member agentv1.SessionsClient, out
 		err = stream.Send(&agentv1.AgentMessage{Kind: &agentv1.AgentMessage_Hello{Hello: &agentv1.Hello{Replica: config.Replica}}})
 	}
 	if err != nil {
-		return fmt.Errorf("open the second stream to hub member %q: %w", l.address, err)
+		return fmt.Errorf("cannot open the connection for bulk data to hub member %q: %w", l.address, err)
 	}
 	group.Go(func() error { return out.run(ctx, stream.Send) })
 	group.Go(func() error {

@@ -135,10 +135,10 @@ func (c Config) Validate() error {
 	seen := map[string]bool{}
 	for _, address := range c.Members {
 		if _, _, err := net.SplitHostPort(address); err != nil {
-			errs = append(errs, fmt.Errorf("sessions: hub member %q is not host:port: %w", address, err))
+			errs = append(errs, fmt.Errorf("hub member %q is not host:port: %w", address, err))
 		}
 		if seen[address] {
-			errs = append(errs, fmt.Errorf("hub member %q is given twice: name every member once", address))
+			errs = append(errs, fmt.Errorf("hub member %q is given twice in --hub. Remove the duplicate", address))
 		}
 		seen[address] = true
 	}
@@ -146,10 +146,12 @@ func (c Config) Validate() error {
 		errs = append(errs, errors.New("the agent has no replica name: set --replica to the pod's name"))
 	}
 	if c.TLS == nil || c.Receiver == nil {
-		errs = append(errs, errors.New("internal error: sessions: TLS and Receiver must be set"))
+		errs = append(errs, errors.New("the agent cannot connect to the hub, because it was started without TLS settings or a message handler. "+
+			"This is a bug in Tripod; please report it"))
 	}
 	if c.Tick <= 0 || c.RedialMin <= 0 || c.RedialMax < c.RedialMin {
-		errs = append(errs, fmt.Errorf("internal error: sessions: the heartbeat interval %v and the reconnect backoff range %v..%v must be positive and ordered",
+		errs = append(errs, fmt.Errorf("the agent was started with an invalid heartbeat interval (%v) or reconnect backoff range (%v to %v). "+
+			"This is a bug in Tripod; please report it",
 			c.Tick, c.RedialMin, c.RedialMax))
 	}
 	return errors.Join(errs...)

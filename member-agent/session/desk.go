@@ -75,7 +75,7 @@ func (d *desk) take(directive *agentv1.Directive, report func(*agentv1.Directive
 		d.working[id] = true
 	default:
 		report(&agentv1.DirectiveResult{Id: id, Outcome: agentv1.Outcome_OUTCOME_FAILED,
-			Message: "the agent has too many commands from the hub waiting: try again"})
+			Message: "the agent refused the hub's command, because too many commands are already queued. Try again"})
 	}
 }
 

@@ -36,7 +36,7 @@ func (l *link) pollDirectory(ctx context.Context, member agentv1.DirectoriesClie
 		case <-ctx.Done():
 			return
 		case <-time.After(l.sessions.config.Tick):
-			l.log.Debug("the directory was not fetched; retrying", "error", err)
+			l.log.Debug("cannot fetch DNS records and other agents' addresses from the hub; retrying", "error", err)
 		}
 	}
 }

@@ -88,7 +88,7 @@ func (l *link) run(ctx context.Context) error {
 		} else {
 			pause = pace.After(outcome, l.sessions.Connected() > 0)
 		}
-		l.log.Log(ctx, level, "session with hub member is not open; dialling again", "error", err, "pause", pause.Round(time.Millisecond))
+		l.log.Log(ctx, level, "the agent is not connected to a hub member; reconnecting", "error", err, "pause", pause.Round(time.Millisecond))
 		timer := time.NewTimer(pause)
 		select {
 		case <-ctx.Done():
@@ -123,7 +123,7 @@ func (l *link) once(ctx context.Context) (redial.Outcome, error) {
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: unackedTimeout}),
 	)
 	if err != nil {
-		return failed(fmt.Errorf("prepare the connection to hub member %q: %w", l.address, err))
+		return failed(fmt.Errorf("cannot prepare the connection to hub member %q: %w", l.address, err))
 	}
 	defer func() { _ = conn.Close() }()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -133,7 +133,7 @@ func (l *link) once(ctx context.Context) (redial.Outcome, error) {
 	member := agentv1.NewSessionsClient(conn)
 	stream, err := member.Session(ctx)
 	if err != nil {
-		return failed(fmt.Errorf("dial hub member %q: %w", l.address, err))
+		return failed(fmt.Errorf("cannot connect to hub member %q: %w", l.address, err))
 	}
 	welcome, err := l.greet(stream)
 	if err != nil {
@@ -161,20 +161,21 @@ func (l *link) greet(stream agentv1.Sessions_SessionClient) (*agentv1.Welcome, e
 	}}})
 	if err != nil {
 		_, err = stream.Recv() // the reason is there
-		return nil, fmt.Errorf("handshake with hub member %q: %w", l.address, err)
+		return nil, fmt.Errorf("the handshake with hub member %q failed: %w", l.address, err)
 	}
 	message, err := stream.Recv()
 	if err != nil {
-		return nil, fmt.Errorf("handshake with hub member %q: %w", l.address, err)
+		return nil, fmt.Errorf("the handshake with hub member %q failed: %w", l.address, err)
 	}
 	welcome := message.GetWelcome()
 	if welcome == nil {
-		return nil, fmt.Errorf("hub member %q sent a message of type %T before completing the handshake: its version is incompatible with this agent",
+		return nil, fmt.Errorf("hub member %q runs a version that is incompatible with this agent. "+
+			"It sent an unexpected message before completing the handshake (%T)",
 			l.address, message.GetKind())
 	}
 	if !l.sessions.saw(welcome.GetIncarnation()) {
-		return nil, fmt.Errorf("hub member %q missed a recovery of the hub (it has incarnation %d, but this cluster has seen %d): "+
-			"the agent refuses that hub member until it has rejoined the hub",
+		return nil, fmt.Errorf("hub member %q has outdated data, because it missed a recovery of the hub (hub generation %d, now %d). "+
+			"The agent refuses that member until it has rejoined the hub",
 			l.address, welcome.GetIncarnation(), incarnation)
 	}
 	return welcome, nil
@@ -226,7 +227,8 @@ func (l *link) receive(ctx context.Context, from *source, stream agentv1.Session
 		case *agentv1.HubMessage_Grant:
 			from.granted(kind.Grant)
 			if verdict := l.sessions.answer(kind.Grant); verdict != lease.Accepted {
-				l.log.Debug("the lease grant was not used", "verdict", verdict.String(), "seq", kind.Grant.GetSeq())
+				l.log.Debug("ignored a renewal of the cluster's lease (permission to run primaries) from a hub member",
+					"verdict", verdict.String(), "seq", kind.Grant.GetSeq())
 			}
 		case *agentv1.HubMessage_Desired:
 			if l.sessions.saw(kind.Desired.GetIncarnation()) {
@@ -254,8 +256,8 @@ func (l *link) direct(directive *agentv1.Directive) {
 		seen, _ := l.sessions.Seen()
 		report(&agentv1.DirectiveResult{
 			Id: directive.GetId(), Outcome: agentv1.Outcome_OUTCOME_REFUSED,
-			Message: fmt.Sprintf("the agent refused the command because it predates the hub's latest recovery (it has incarnation %d, "+
-				"but this cluster has already seen incarnation %d)", directive.GetIncarnation(), seen),
+			Message: fmt.Sprintf("the agent ignored an outdated command that was sent before the hub's latest recovery (hub generation %d, now %d)",
+				directive.GetIncarnation(), seen),
 		})
 		return
 	}

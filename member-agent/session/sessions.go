@@ -127,7 +127,7 @@ func (s *Sessions) answer(grant *agentv1.Grant) lease.Verdict {
 	s.rememberLocked()
 	whole, err := s.roles.Take(grant)
 	if err != nil { // the receiver keeps the lease that it has until all roles have come
-		s.config.Logger.Warn("cannot use the lease grant; requesting all roles", "error", err)
+		s.config.Logger.Warn("cannot apply the hub's incremental update of database roles; requesting the full list", "error", err)
 		s.roles.Forget()
 		s.Hurry()
 		return verdict

@@ -114,7 +114,7 @@ func (s *sources) followLocked(next *source) {
 		ask(s.followed, &agentv1.Follow{})
 	}
 	if s.followed, s.follow = next, s.follow+1; next != nil {
-		s.config.Logger.Info("following the desired state from a hub member", "member", next.member)
+		s.config.Logger.Info("the agent is now following the desired state (the manifests for this cluster) from a hub member", "member", next.member)
 		ask(next, &agentv1.Follow{Id: s.follow, Buckets: s.config.Orders.Buckets()})
 	}
 }
@@ -123,7 +123,7 @@ func (s *sources) change(changes *agentv1.DesiredChanges) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.followed != nil && changes.GetFollow() == s.follow && !s.config.Orders.Change(changes) {
-		s.config.Logger.Warn("the local copy of the desired state differs from the hub member's; comparing them at the next heartbeat", "member", s.followed.member)
+		s.config.Logger.Warn("the agent's cached manifests differ from the hub member's; resynchronizing at the next heartbeat", "member", s.followed.member)
 		s.followLocked(nil)
 	}
 }

@@ -72,14 +72,16 @@ func (c Config) Validate() error {
 	var errs []error
 	for _, address := range c.Members {
 		if _, _, err := net.SplitHostPort(address); err != nil {
-			errs = append(errs, fmt.Errorf("tunnel: hub member %q is not host:port: %w", address, err))
+			errs = append(errs, fmt.Errorf("hub member %q is not host:port: %w", address, err))
 		}
 	}
 	if len(c.Members) == 0 || c.Replica == "" || c.TLS == nil || c.RESTConfig == nil {
-		errs = append(errs, errors.New("internal error: tunnel: Members, Replica, TLS and RESTConfig must be set"))
+		errs = append(errs, errors.New("the agent cannot open its API tunnel to the hub, because it was started without hub addresses, a replica name, "+
+			"TLS settings or a kubeconfig. This is a bug in Tripod; please report it"))
 	}
 	if c.RedialMin <= 0 || c.RedialMax < c.RedialMin {
-		errs = append(errs, fmt.Errorf("internal error: tunnel: the reconnect backoff range %v..%v must be positive and ordered", c.RedialMin, c.RedialMax))
+		errs = append(errs, fmt.Errorf("the agent's API tunnel to the hub was started with an invalid reconnect backoff range (%v to %v). "+
+			"This is a bug in Tripod; please report it", c.RedialMin, c.RedialMax))
 	}
 	return errors.Join(errs...)
 }

@@ -32,17 +32,17 @@ type proxy struct {
 func newProxy(config *rest.Config, log *slog.Logger) (*proxy, error) {
 	target, _, err := rest.DefaultServerUrlFor(config)
 	if err != nil {
-		return nil, fmt.Errorf("tunnel: parse the address of the cluster's API server: %w", err)
+		return nil, fmt.Errorf("cannot parse the address of the cluster's API server: %w", err)
 	}
 	plain, err := rest.TransportFor(config)
 	if err != nil {
-		return nil, fmt.Errorf("tunnel: create the transport to the cluster's API server: %w", err)
+		return nil, fmt.Errorf("cannot create the transport to the cluster's API server: %w", err)
 	}
 	one := rest.CopyConfig(config)
 	one.NextProtos = []string{"http/1.1"}
 	upgrade, err := rest.TransportFor(one)
 	if err != nil {
-		return nil, fmt.Errorf("tunnel: create the transport to the cluster's API server: %w", err)
+		return nil, fmt.Errorf("cannot create the transport to the cluster's API server: %w", err)
 	}
 	p := &proxy{plain: plain, upgrade: upgrade, target: target, log: log}
 	p.brief, p.lasting = p.through(briefBytes), p.through(lastingBytes)
@@ -101,7 +101,7 @@ func (p *proxy) unreachable(w http.ResponseWriter, r *http.Request, err error) {
 	if r.Context().Err() != nil {
 		return // the client left
 	}
-	p.log.Warn("request through the tunnel failed", "error", err)
+	p.log.Warn("cannot forward a request from the hub to the cluster's API server", "error", err)
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusBadGateway)
 	_ = json.NewEncoder(w).Encode(metav1.Status{

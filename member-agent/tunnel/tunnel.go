@@ -105,7 +105,7 @@ func (t *Tunnel) keep(ctx context.Context, address string) error {
 			return ctx.Err()
 		}
 		pause := pace.After(outcome, t.Connected() > 0)
-		t.config.Logger.Info("tunnel to hub member is not open; dialling again",
+		t.config.Logger.Info("the tunnel through which a hub member reaches this cluster's API server is down; reconnecting",
 			"member", address, "error", err, "pause", pause.Round(time.Millisecond))
 		timer := time.NewTimer(pause)
 		select {
@@ -126,7 +126,7 @@ func (t *Tunnel) once(ctx context.Context, address string) (redial.Outcome, erro
 	session, err := yamux.Server(frames.Joined(conn), t.yamuxConfig())
 	if err != nil {
 		_ = conn.Close()
-		return redial.Refused, fmt.Errorf("start the tunnel to hub member %q: %w", address, err)
+		return redial.Refused, fmt.Errorf("cannot start the tunnel to hub member %q: %w", address, err)
 	}
 	t.config.Logger.Info("tunnel opened", "member", address)
 	t.opened(address, true)
@@ -170,7 +170,7 @@ func (t *Tunnel) dial(ctx context.Context, address string) (net.Conn, redial.Out
 	defer cancel()
 	raw, err := t.config.Dial(ctx, address)
 	if err != nil {
-		return nil, redial.Unreachable, fmt.Errorf("dial hub member %q: %w", address, err)
+		return nil, redial.Unreachable, fmt.Errorf("cannot connect to hub member %q: %w", address, err)
 	}
 	host, _, _ := net.SplitHostPort(address) // validated
 	conn := tls.Client(frames.Under(raw), tunnelTLS(t.config.TLS, host))
@@ -178,11 +178,11 @@ func (t *Tunnel) dial(ctx context.Context, address string) (net.Conn, redial.Out
 	defer stop()
 	if err := conn.HandshakeContext(ctx); err != nil {
 		_ = raw.Close()
-		return nil, redial.Refused, fmt.Errorf("dial hub member %q: %w", address, err)
+		return nil, redial.Refused, fmt.Errorf("cannot connect to hub member %q: %w", address, err)
 	}
 	if err := t.introduce(conn); err != nil {
 		_ = raw.Close()
-		return nil, redial.Refused, fmt.Errorf("open a tunnel to hub member %q: %w", address, err)
+		return nil, redial.Refused, fmt.Errorf("cannot open a tunnel to hub member %q: %w", address, err)
 	}
 	return conn, redial.Lost, nil
 }
@@ -207,7 +207,7 @@ func (t *Tunnel) introduce(conn net.Conn) error {
 		}
 	}
 	if text := string(answer); text != "OK" {
-		return fmt.Errorf("the hub member refused: %s", strings.TrimPrefix(text, "NO "))
+		return fmt.Errorf("the hub member refused the connection: %s", strings.TrimPrefix(text, "NO "))
 	}
 	return nil
 }

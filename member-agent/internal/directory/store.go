@@ -56,11 +56,11 @@ func (s *Store) Load(ctx context.Context) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("read ConfigMap %s: %w", configMapName, err)
+		return fmt.Errorf("cannot read ConfigMap %s: %w", configMapName, err)
 	}
 	directory, err := decode(stored)
 	if err != nil {
-		s.log.Warn("ignoring the corrupt ConfigMap of the directory", "name", configMapName, "error", err)
+		s.log.Warn("ignoring the corrupt ConfigMap that caches DNS records and other agents' addresses", "name", configMapName, "error", err)
 		return nil
 	}
 	s.Update(directory)
@@ -114,7 +114,7 @@ func (s *Store) Run(ctx context.Context) error {
 		}
 		if err := s.persist(ctx); err != nil && ctx.Err() == nil {
 			if !apierrors.IsConflict(err) && !apierrors.IsAlreadyExists(err) {
-				s.log.Warn("the directory was not persisted; retrying", "name", configMapName, "error", err)
+				s.log.Warn("cannot cache DNS records and other agents' addresses in a ConfigMap; retrying", "name", configMapName, "error", err)
 			}
 			s.markDirty()
 		}
