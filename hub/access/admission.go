@@ -80,7 +80,8 @@ func (r *Rules) Validate(ctx context.Context, a admission.Attributes, o admissio
 	if enforced {
 		return admission.NewForbidden(a, errors.New(verdict))
 	}
-	warning.AddWarning(ctx, "", "this request will be refused after `tripodctl access enforce`: "+verdict)
+	warning.AddWarning(ctx, "",
+		"this request is allowed for now, but will be refused after `tripodctl access enforce` turns on the hub's stricter access rules: "+verdict)
 	audit.AddAuditAnnotation(ctx, annotationRefused, verdict)
 	return nil
 }

@@ -23,8 +23,10 @@ func checkBackupPolicy(ctx context.Context, c *check, _, after *v1alpha1.BackupP
 		c.refuse(err.Error())
 	}
 	c.requireClusters(ctx, after.Namespace, after.Spec.Check.Clusters)
-	c.require(ctx, permission{Verb: "get", Resource: "secrets", Namespace: after.Namespace}, "giving a backup check access to the namespace's Secrets")
-	c.require(ctx, permission{Verb: "create", Group: "batch", Resource: "jobs", Namespace: after.Namespace}, "running a backup check on the namespace's volumes")
+	c.require(ctx, permission{Verb: "get", Resource: "secrets", Namespace: after.Namespace},
+		"giving a backup's verification Job access to the namespace's Secrets")
+	c.require(ctx, permission{Verb: "create", Group: "batch", Resource: "jobs", Namespace: after.Namespace},
+		"running a Job that verifies backups of the namespace's volumes")
 	if len(after.Spec.Hooks) > 0 {
 		c.require(ctx, permission{Verb: "create", Resource: "pods/exec", Namespace: after.Namespace}, "running the commands of a backup hook")
 	}
@@ -36,6 +38,7 @@ func checkBackupPolicy(ctx context.Context, c *check, _, after *v1alpha1.BackupP
 func checkRestored(ctx context.Context, c *check, d *v1alpha1.Dataset) {
 	c.strict = true
 	for _, resource := range []string{"pods", "persistentvolumeclaims"} {
-		c.require(ctx, permission{Verb: "delete", Resource: resource, Namespace: d.Namespace}, "letting agents stop and replace everything in the namespace")
+		c.require(ctx, permission{Verb: "delete", Resource: resource, Namespace: d.Namespace},
+			"letting agents replace the namespace's pods and volumes during a restore")
 	}
 }

@@ -48,7 +48,8 @@ func checkNoEscalation(ctx context.Context, c *check, template *unstructured.Uns
 	beyond := template.Object["aggregationRule"] != nil ||
 		role != nil && grant.Namespace == "" && slices.ContainsFunc(role.Rules, func(r rbacv1.PolicyRule) bool { return len(r.NonResourceURLs) > 0 })
 	if role == nil || beyond || slices.ContainsFunc(permissionsOf(role.Rules, grant.Namespace), func(r permission) bool { return !c.may(ctx, r) }) {
-		c.require(ctx, grant, fmt.Sprintf("placing %s %s, which grants permissions that the user does not have,", template.GetKind(), template.GetName()))
+		c.require(ctx, grant, fmt.Sprintf("distributing %s %s to clusters, which grants permissions that the user does not have,",
+			template.GetKind(), template.GetName()))
 	}
 	return err
 }
@@ -76,7 +77,7 @@ func checkRoleIsUnambiguous(ctx context.Context, c *check, template *unstructure
 	}
 	role, err := readRole(ctx, c, grant)
 	if role == nil || role.Labels[v1alpha1.LabelPlace] != "true" {
-		c.require(ctx, grant, fmt.Sprintf("placing %s %s, which binds a ClusterRole whose rules in the clusters the hub cannot check,",
+		c.require(ctx, grant, fmt.Sprintf("distributing %s %s, which binds a ClusterRole that the hub cannot inspect in the target clusters,",
 			template.GetKind(), template.GetName()))
 	}
 	return err
@@ -88,7 +89,8 @@ func warnUnselectedRole(c *check, p *v1alpha1.Placement, template *unstructured.
 	if _, ok := roleOf(template); !ok || template.GetLabels()["kubernetes.io/bootstrapping"] != "" {
 		return
 	}
-	text := fmt.Sprintf("a placement's label selector skips the RBAC object %s %s unless it has an opt-in label: run `kubectl -n %s label %s %[2]s %[5]s=true`",
+	text := fmt.Sprintf("%s %s will not be distributed to clusters, because a Placement's label selector skips RBAC objects that have not opted in. "+
+		"To opt in, run `kubectl -n %s label %s %[2]s %[5]s=true`",
 		template.GetKind(), template.GetName(), p.Namespace, strings.ToLower(template.GetKind()), v1alpha1.LabelPlace)
 	if c.rules.cfg.Places(p, placement.ReferenceOf(template)) {
 		c.refuse(text)

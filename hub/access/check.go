@@ -94,7 +94,7 @@ func (c *check) summary() string {
 	var parts []string
 	for _, refusal := range c.refusals[:min(len(c.refusals), most)] {
 		if refusal.Grant != (permission{}) {
-			refusal.Reason += fmt.Sprintf(" requires the verb %s, which %q does not have", refusal.Grant, c.user.GetName())
+			refusal.Reason += fmt.Sprintf(" requires an RBAC permission that user %q does not have (%s)", c.user.GetName(), refusal.Grant)
 		}
 		parts = append(parts, refusal.Reason)
 	}

@@ -39,7 +39,7 @@ func checkPlacement(ctx context.Context, c *check, before, after *v1alpha1.Place
 	next := after.DeepCopy() // as it will be once the rules are enforced
 	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationClusters, usableClusters(ctx, c, before, after))
 	if next.Annotations[v1alpha1.AnnotationClusters] == "" && len(after.Spec.Clusters.Names)+len(holders(after)) == 0 {
-		c.require(ctx, toUse("", after.Namespace), "placing objects in at least one cluster")
+		c.require(ctx, toUse("", after.Namespace), "distributing objects to any cluster")
 	}
 	warnAboutSecrets(c, after)
 	return checkSelection(ctx, c, next)
@@ -157,7 +157,7 @@ func candidates(ctx context.Context, c *check, p *v1alpha1.Placement, selector v
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("list %s of namespace %s: %w", resource.Resource, namespace, err)
+		return nil, fmt.Errorf("cannot list %s of namespace %s: %w", resource.Resource, namespace, err)
 	}
 	return templates.Items, nil
 }
@@ -172,7 +172,7 @@ func selects(p *v1alpha1.Placement, template *unstructured.Unstructured) bool {
 
 func warnAboutSecrets(c *check, p *v1alpha1.Placement) {
 	if p.Overrides("Secret") {
-		c.warn("this placement overrides a Secret, so everyone who can read placements can see those values: " +
-			"keep secret values in a separate Secret for each cluster")
+		c.warn("this Placement overrides values of a Secret, and everyone who can read Placements can see those values. " +
+			"Keep secret values in a separate Secret for each cluster")
 	}
 }

@@ -31,15 +31,16 @@ func checkPlan(ctx context.Context, c *check, before, after *v1alpha1.RecoveryPl
 			continue
 		}
 		if _, secret := callOf(h); secret != "" {
-			c.require(ctx, permission{Verb: "get", Resource: "secrets", Namespace: v1alpha1.NamespaceSystem, Name: secret}, "sending a Secret in step "+h.Name)
+			c.require(ctx, permission{Verb: "get", Resource: "secrets", Namespace: v1alpha1.NamespaceSystem, Name: secret},
+				"sending a Secret's contents in plan step "+h.Name)
 		}
 		if h.Wait != nil {
 			for _, resource := range []string{"clusters", "applications", "datasets", "globalservices"} {
-				c.require(ctx, onTripod("list", resource, "", ""), "evaluating the condition of step "+h.Name)
+				c.require(ctx, onTripod("list", resource, "", ""), "evaluating the condition of plan step "+h.Name)
 			}
 		}
 		if h.Plan != nil {
-			c.require(ctx, onTripod("create", "recoveryruns", "", ""), "calling a plan in step "+h.Name)
+			c.require(ctx, onTripod("create", "recoveryruns", "", ""), "calling another plan in step "+h.Name)
 		}
 		if err := checkStepTarget(ctx, c, after, h); err != nil {
 			return err

@@ -32,7 +32,7 @@ func decode[T any](object runtime.Object) (*T, error) {
 	}
 	out := new(T)
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(content.Object, out); err != nil {
-		return nil, fmt.Errorf("read %s %s: %w", content.GetKind(), content.GetName(), err)
+		return nil, fmt.Errorf("cannot read %s %s: %w", content.GetKind(), content.GetName(), err)
 	}
 	return out, nil
 }
@@ -48,7 +48,7 @@ func get[T any](ctx context.Context, r *Rules, resource schema.GroupVersionResou
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s %s: %w", resource.Resource, name, err)
+		return nil, fmt.Errorf("cannot read %s %s: %w", resource.Resource, name, err)
 	}
 	return decode[T](object)
 }
@@ -57,7 +57,7 @@ func get[T any](ctx context.Context, r *Rules, resource schema.GroupVersionResou
 func list[T any](ctx context.Context, r *Rules, resource schema.GroupVersionResource) ([]*T, error) {
 	objects, err := r.cfg.Client.Resource(resource).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list %s: %w", resource.Resource, err)
+		return nil, fmt.Errorf("cannot list %s: %w", resource.Resource, err)
 	}
 	out := make([]*T, len(objects.Items))
 	for i := range objects.Items {

@@ -33,7 +33,7 @@ func (r *Rules) Review(ctx context.Context) (accessreview.Review, error) {
 			err = v.object(ctx, resource, &objects.Items[i])
 		}
 		if err != nil {
-			return accessreview.Review{}, fmt.Errorf("review %s: %w", resource, err)
+			return accessreview.Review{}, fmt.Errorf("cannot review %s: %w", resource, err)
 		}
 	}
 	enforced := r.cfg.Server.Enforced()
@@ -182,8 +182,8 @@ func (v *review) serviceAccount(ctx context.Context, namespace string, b boundSu
 		routes = append(routes, onTripod("get", "clusters/proxy", "", cluster.Name))
 	}
 	if slices.ContainsFunc(routes, func(route permission) bool { return v.today(b).may(ctx, route) }) {
-		note(fmt.Sprintf("once the access rules are enforced, the hub's API gateway will impersonate this subject as %s: "+
-			"to keep the subject's access to the clusters, add that name to the clusters' role bindings",
+		note(fmt.Sprintf("after `tripodctl access enforce`, clusters will see this service account's requests through the hub as %s. "+
+			"To keep its access, add that name to the clusters' role bindings",
 			v1alpha1.InClusters(name)))
 	}
 	if namespace == "" && v.today(b).may(ctx, onTripod("approve", "recoveryruns", "", "")) {

@@ -75,10 +75,10 @@ type Rules struct {
 func New(cfg Config) (*Rules, error) {
 	r := &Rules{cfg: cfg, refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "tripod_access_refusals_total",
-		Help: "Writes that the access rules rejected, or would have rejected if they were enforced.",
+		Help: "Number of API writes that the hub's access rules rejected, or would have rejected if they were enforced.",
 	}, []string{"resource", "enforced"})}
 	if err := cfg.Registerer.Register(r.refusals); err != nil {
-		return nil, fmt.Errorf("register the metrics of access: %w", err)
+		return nil, fmt.Errorf("cannot register the metrics of access: %w", err)
 	}
 	return r, nil
 }

@@ -21,7 +21,7 @@ func checkRun(ctx context.Context, c *check, before, run *v1alpha1.RecoveryRun) 
 	anyRun, ref := onTripod("create", "recoveryruns", "", run.Name), run.Spec.Application
 	byTeam := !c.may(ctx, anyRun)
 	if run.Spec.ForPlan() || ref.Namespace == "" {
-		c.require(ctx, anyRun, "moving a whole center or region")
+		c.require(ctx, anyRun, "moving the applications of a whole data center or region")
 		return nil
 	}
 	if byTeam {
@@ -49,7 +49,7 @@ func checkRun(ctx context.Context, c *check, before, run *v1alpha1.RecoveryRun) 
 // checkTeamRun limits a team to its clusters, and to run names that no other team can use.
 func checkTeamRun(ctx context.Context, c *check, run *v1alpha1.RecoveryRun, app *v1alpha1.Application) error {
 	if !strings.HasPrefix(run.Name, app.Namespace+".") {
-		c.refuse(fmt.Sprintf("you may only request runs for your own namespace, so the run's name must begin with that namespace: call it %s.%s",
+		c.refuse(fmt.Sprintf("you may only request runs for your own namespace, so the run's name must begin with that namespace. Name the run %s.%s",
 			app.Namespace, run.Name))
 	}
 	if run.Spec.Slots != nil {
@@ -85,8 +85,8 @@ func checkApproval(ctx context.Context, c *check, before, approval *v1alpha1.App
 		namespace, name, err := serviceaccount.SplitUsername(requester)
 		administrator := slices.Contains(c.user.GetGroups(), user.SystemPrivilegedGroup) // an administrator can impersonate anybody
 		if err == nil && !administrator && c.may(ctx, permission{Verb: "create", Resource: "serviceaccounts/token", Namespace: namespace, Name: name}) {
-			c.refuse(fmt.Sprintf("user %q counts as the requester, because they can act as service account %s/%s, which requested run %s: "+
-				"a different user must approve it",
+			c.refuse(fmt.Sprintf("user %q counts as the requester, because they can act as service account %s/%s, which requested run %s. "+
+				"Requesters cannot approve their own runs, so a different user must approve it",
 				c.user.GetName(), namespace, name, run.Name))
 		}
 	}
@@ -109,6 +109,7 @@ func accountOf(u user.Info) (string, bool) {
 
 func serviceAccountRefusal(account string) string {
 	return fmt.Sprintf(
-		"a service account can approve a run only if the run's plan lists it in spec.approvals.serviceAccounts: have a user approve, or add %s there for later runs",
+		"a service account can approve a run only if the run's plan lists the account in spec.approvals.serviceAccounts. "+
+			"Have a user approve, or add %s to that list for later runs",
 		account)
 }

@@ -65,6 +65,6 @@ func validateDrillSchedule(ctx context.Context, c *check, app *v1alpha1.Applicat
 			app.Spec.Drills.Schedule, err))
 	}
 	if !c.may(ctx, onTripod("create", "recoveryruns", "", "")) {
-		c.require(ctx, onTripod(v1alpha1.VerbMove, "applications", app.Namespace, app.Name), "scheduling drills")
+		c.require(ctx, onTripod(v1alpha1.VerbMove, "applications", app.Namespace, app.Name), "scheduling failover drills")
 	}
 }

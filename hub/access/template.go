@@ -158,7 +158,7 @@ func inVersion(object runtime.Object, kind schema.GroupVersionKind, o admission.
 	}
 	versioned, err := admission.ConvertToGVK(object, kind, o)
 	if err != nil {
-		return nil, fmt.Errorf("convert to %s: %w", kind, err)
+		return nil, fmt.Errorf("cannot convert to %s: %w", kind, err)
 	}
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(versioned)
 	return &unstructured.Unstructured{Object: content}, err

@@ -59,7 +59,8 @@ func locate(s ApplicationState) (location, error) {
 	}
 	serial, known := s.Serials[at.cluster]
 	if !known {
-		return location{}, fmt.Errorf("the application is active in cluster %q, which is not in this fleet: re-create that Cluster object in the hub", at.cluster)
+		return location{}, fmt.Errorf("the application is active in cluster %q, which is not registered with the hub. Re-create that Cluster object in the hub",
+			at.cluster)
 	}
 	at.serial = serial
 	return at, nil
@@ -71,11 +72,12 @@ func locateByDatasets(s ApplicationState) (location, error) {
 	for i, name := range s.Application.DatasetNames() {
 		found := slices.IndexFunc(s.Datasets, func(d *v1alpha1.Dataset) bool { return d.Name == name })
 		if found < 0 {
-			return location{}, fmt.Errorf("the application's dataset %q does not exist: create it or remove it from spec.datasets", name)
+			return location{}, fmt.Errorf("the request cannot be routed, because the application's dataset %q does not exist. "+
+				"Create it or remove it from spec.datasets", name)
 		}
 		status := s.Datasets[found].Status
 		if status.Primary == "" {
-			return location{}, fmt.Errorf("the application's dataset %q has no primary yet", name)
+			return location{}, fmt.Errorf("the request cannot be routed, because the application's dataset %q has no primary yet", name)
 		}
 		if i == 0 {
 			at.cluster = status.Primary
@@ -84,10 +86,10 @@ func locateByDatasets(s ApplicationState) (location, error) {
 		case status.Phase == v1alpha1.DatasetClosing:
 			reasons = append(reasons, fmt.Sprintf("dataset %s is being closed to writes in cluster %s for a switchover", name, status.Primary))
 		case status.Phase == v1alpha1.DatasetFencing:
-			reasons = append(reasons, fmt.Sprintf("dataset %s is being fenced in cluster %s before its primary moves to cluster %s",
+			reasons = append(reasons, fmt.Sprintf("the old primary of dataset %s is being stopped (fenced) in cluster %s before cluster %s takes over",
 				name, status.PreviousPrimary, status.Primary))
 		case status.Phase == v1alpha1.DatasetPromoting:
-			reasons = append(reasons, fmt.Sprintf("dataset %s is being promoted in cluster %s", name, status.Primary))
+			reasons = append(reasons, fmt.Sprintf("the replica of dataset %s is being promoted in cluster %s", name, status.Primary))
 		case status.Primary != at.cluster:
 			reasons = append(reasons, fmt.Sprintf("the primary of dataset %s is still in cluster %s", name, status.Primary))
 		}
@@ -106,12 +108,13 @@ func locateByServices(s ApplicationState) (location, error) {
 		}
 	}
 	if len(active) == 0 {
-		return location{}, errors.New("the application has no dataset, and none of its GlobalServices routes to a cluster yet, so its active cluster is unknown")
+		return location{}, errors.New("the hub does not know which cluster to send the request to. " +
+			"The application has no dataset, and none of its GlobalServices routes to a cluster yet")
 	}
 	at := location{cluster: active[0]}
 	if len(active) > 1 {
 		at.unwritable = fmt.Sprintf(
-			"the application is active in several clusters at once (%s): apply its manifests to the hub, or write to one cluster at /clusters/NAME",
+			"the application is active in several clusters at once (%s). Apply its manifests to the hub, or write to one cluster at /clusters/NAME",
 			strings.Join(active, ", "))
 	}
 	return at, nil

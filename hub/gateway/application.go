@@ -75,10 +75,10 @@ func (g *Routes) serveApplication(w http.ResponseWriter, r *http.Request, readin
 	switch {
 	case v.writes && v.at.unsettled != "":
 		v.retry(w)
-		refuse(w, moving(v, v.at.unsettled))
+		refuse(w, moving(v, "writes are refused until the application is fully active in one cluster. Currently, "+v.at.unsettled))
 		return
 	case v.writes && v.at.unwritable != "":
-		refuse(w, v.status(http.StatusConflict, metav1.StatusReasonConflict, "the write was refused: "+v.at.unwritable))
+		refuse(w, v.status(http.StatusConflict, metav1.StatusReasonConflict, "the write was refused, because "+v.at.unwritable))
 		return
 	}
 	r, status := v.unstamp(r, route.inner)
@@ -162,7 +162,7 @@ func (v *voyage) explain(w http.ResponseWriter, r *http.Request, err error) (ans
 	var unreached *dialError
 	var cut *cutError
 	arrived := !errors.As(err, &unreached)
-	why := fmt.Sprintf("the application left cluster %s while the request was in progress", v.at.cluster)
+	why := fmt.Sprintf("the application moved away from cluster %s while the request was in progress", v.at.cluster)
 	switch {
 	case v.moved():
 	case !arrived:
@@ -177,10 +177,11 @@ func (v *voyage) explain(w http.ResponseWriter, r *http.Request, err error) (ans
 	case v.moved() && v.info.Verb == "watch" && !v.writes:
 		refuse(w, v.expired())
 	case arrived && !v.repeatable():
-		refuse(w, v.status(http.StatusGatewayTimeout, metav1.StatusReasonTimeout, why+", so its outcome is unknown: check the result before you retry"))
+		refuse(w, v.status(http.StatusGatewayTimeout, metav1.StatusReasonTimeout, why+", so the request's outcome is unknown. "+
+			"Check the result before you retry"))
 	case arrived && v.writes:
 		v.retry(w)
-		refuse(w, moving(v, why+"; it is safe to retry, and the retry goes to the cluster that is active then"))
+		refuse(w, moving(v, why+". It is safe to retry, and the hub sends the retry to the application's current cluster"))
 	default:
 		v.retry(w)
 		refuse(w, moving(v, why))

@@ -86,7 +86,7 @@ func busy(w http.ResponseWriter, cluster, why string) metav1.Status {
 	w.Header().Set("Retry-After", "1")
 	return metav1.Status{
 		Code: http.StatusTooManyRequests, Reason: metav1.StatusReasonTooManyRequests,
-		Message: fmt.Sprintf("cluster %q is responding slowly: %s; try again when some have completed", cluster, why),
+		Message: fmt.Sprintf("the hub refused the request, because cluster %q is responding slowly and %s. Try again when some have completed", cluster, why),
 		Details: &metav1.StatusDetails{Name: cluster, Group: "tripod.dev", Kind: "clusters", RetryAfterSeconds: 1},
 	}
 }
@@ -99,7 +99,7 @@ type passMetrics struct {
 func newPassMetrics() *passMetrics {
 	return &passMetrics{
 		inFlight: prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: "tripod", Subsystem: "gateway", Name: "requests_in_flight",
-			Help: "Short-lived requests in flight, by cluster."}, []string{"cluster"}),
+			Help: "Number of short-lived API requests that the hub is currently forwarding, by cluster."}, []string{"cluster"}),
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: "tripod", Subsystem: "gateway", Name: "requests_refused_total",
 			Help: "Requests rejected with 429 because the in-flight limit of a cluster, or of one user in it, was reached."}, []string{"cluster", "share"}),
 	}

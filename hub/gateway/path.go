@@ -45,10 +45,10 @@ const (
 var (
 	errAbsolute = errors.New("the request names a scheme or host in its URL: send the path only")
 	errEncoded  = errors.New(
-		"the request path contains a percent-encoded slash, backslash, control character or route prefix, which the gateway does not accept")
+		"the request path contains a percent-encoded slash, backslash, control character or route prefix, which the hub does not forward to clusters")
 	errDots          = errors.New("the request path contains an empty, '.' or '..' segment: remove that segment")
-	errNoApplication = errors.New("the path names no application: use /applications/NAMESPACE/NAME/…; see `tripodctl apps`")
-	errNoName        = errors.New("the path names no cluster: use /clusters/NAME/…; see `tripodctl clusters`")
+	errNoApplication = errors.New("the request path names no application. Use /applications/NAMESPACE/NAME/…, with a name from `tripodctl apps`")
+	errNoName        = errors.New("the request path names no cluster. Use /clusters/NAME/…, with a name from `tripodctl clusters`")
 )
 
 // parse takes a URL apart. It is the only place where paths are read: a path

@@ -43,7 +43,7 @@ func (g *Routes) serveCluster(w http.ResponseWriter, r *http.Request, reading *r
 	person, ok := request.UserFrom(r.Context())
 	if !ok || person.GetName() == "" {
 		// Without a name, the agent's own identity would be what acts.
-		g.config.Logger.Error("request without an identity reached the gateway", "cluster", route.cluster)
+		g.config.Logger.Error("refused to forward a request that has no user identity; report this bug", "cluster", route.cluster)
 		deny(r.Context(), w, route.cluster, badGateway(route.cluster, "internal error: the hub did not pass on the caller's identity"))
 		return
 	}
@@ -61,7 +61,8 @@ func (g *Routes) serveCluster(w http.ResponseWriter, r *http.Request, reading *r
 		return
 	}
 	if cluster.Spec.Admission != v1alpha1.AdmissionAccepted {
-		deny(r.Context(), w, route.cluster, away(route.cluster, "the cluster is not accepted yet: set spec.admission: Accepted on its Cluster object"))
+		deny(r.Context(), w, route.cluster, away(route.cluster,
+			"the cluster is not accepted into the hub yet. Set spec.admission: Accepted on its Cluster object"))
 		return
 	}
 	if who := (passenger{route.cluster, person.GetName()}); !g.lasts(r, reading) {
@@ -134,7 +135,7 @@ func rewrite(pr *httputil.ProxyRequest) {
 }
 
 var (
-	errRedirected  = errors.New("the cluster's API server returned a redirect, which the gateway does not forward")
+	errRedirected  = errors.New("the cluster's API server returned a redirect, which the hub does not forward")
 	errUnauthentic = errors.New("the cluster's API server refused the credentials with which Tripod forwarded your request: see the agent's log")
 )
 

@@ -286,7 +286,7 @@ func TestRefusals(t *testing.T) {
 		"a cluster that is not in the fleet": {path: "/clusters/west-9/api", code: 404, message: "tripodctl clusters"},
 		"no cluster":                         {path: "/clusters/", code: 404, message: "names no cluster"},
 		"a path that can be read twice":      {path: "/clusters/north-1/..%2fx", code: 400, message: "contains a percent-encoded slash"},
-		"a cluster that is not accepted":     {path: "/clusters/pending-1/api", code: 503, message: "set spec.admission: Accepted"},
+		"a cluster that is not accepted":     {path: "/clusters/pending-1/api", code: 503, message: "Set spec.admission: Accepted"},
 		"a method that no API server knows":  {method: "PURGE", path: "/clusters/north-1/api", code: 405, message: "PURGE"},
 		"a cluster that is not connected": {path: "/clusters/north-1/api", code: 503, message: "no agent is connected",
 			arrange: func(m *member) { m.dialErr = errors.New("no agent is connected") }},

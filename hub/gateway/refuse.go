@@ -27,7 +27,8 @@ func badPath(err error) metav1.Status {
 func unspeakable(name string) metav1.Status {
 	return metav1.Status{Code: http.StatusForbidden, Reason: metav1.StatusReasonForbidden,
 		Message: fmt.Sprintf(
-			"the identity %q, its groups or extras cannot be forwarded to a cluster: a value is empty, or has control characters or leading or trailing spaces", name)}
+			"the hub cannot forward requests as user %q, because the user's name, a group or an extra attribute is empty, has control characters, "+
+				"or begins or ends with a space", name)}
 }
 
 func revoked() metav1.Status {
@@ -36,13 +37,13 @@ func revoked() metav1.Status {
 
 func badMethod(method string) metav1.Status {
 	return metav1.Status{Code: http.StatusMethodNotAllowed, Reason: metav1.StatusReasonMethodNotAllowed,
-		Message: fmt.Sprintf("the gateway does not forward %s requests to clusters", method)}
+		Message: fmt.Sprintf("the hub does not forward %s requests to clusters", method)}
 }
 
 func unknownCluster(name string) metav1.Status {
 	return metav1.Status{
 		Code: http.StatusNotFound, Reason: metav1.StatusReasonNotFound,
-		Message: fmt.Sprintf("there is no cluster %q in this fleet: see `tripodctl clusters`", name),
+		Message: fmt.Sprintf("there is no cluster %q registered with the hub. Run `tripodctl clusters` to list the clusters", name),
 		Details: &metav1.StatusDetails{Name: name, Group: "tripod.dev", Kind: "clusters"},
 	}
 }

@@ -214,7 +214,7 @@ func TestAMovedApplicationIsNamed(t *testing.T) {
 	response, status := p.post(t, "/applications/pay/ledger/api/v1/namespaces", `{"metadata":{"name":"a"}}`)
 	if response.StatusCode != http.StatusServiceUnavailable || response.Header.Get("Retry-After") != "2" ||
 		status.Reason != metav1.StatusReasonServiceUnavailable ||
-		!strings.Contains(status.Message, "application pay/ledger: the application left cluster north-1") || len(status.Details.Causes) != 1 ||
+		!strings.Contains(status.Message, "application pay/ledger: the application moved away from cluster north-1") || len(status.Details.Causes) != 1 ||
 		status.Details.Causes[0].Type != CauseUnsettled {
 		t.Errorf("%d %v %+v", response.StatusCode, response.Header, status)
 	}

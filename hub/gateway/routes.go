@@ -61,7 +61,7 @@ type Config struct {
 // Validate reports what is missing.
 func (c Config) Validate() error {
 	if c.Dialer == nil || c.Clusters == nil || c.Fleet == nil {
-		return errors.New("internal error: the gateway's configuration needs Dialer, Clusters and Fleet")
+		return errors.New("internal error: the hub's proxy to clusters was started without a required component (Dialer, Clusters or Fleet). Report this bug")
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func New(config Config) (*Routes, error) {
 	metrics := newPassMetrics()
 	if config.Registerer != nil {
 		if err := metrics.register(config.Registerer); err != nil {
-			return nil, fmt.Errorf("gateway: register metrics: %w", err)
+			return nil, fmt.Errorf("cannot register the gateway's metrics: %w", err)
 		}
 	}
 	routes := &Routes{

@@ -8,8 +8,8 @@ import (
 	"tripod.dev/tripod/hub/api/endpoint"
 )
 
-var errDroppedApplication = errors.New("the request uses an application's kubeconfig context, " +
-	"but its path lacks the application's prefix (kubectl --raw drops it before version 1.36): add the prefix to the path, as in /applications/NAMESPACE/NAME/api")
+var errDroppedApplication = errors.New("the request path must begin with the application's prefix, as in /applications/NAMESPACE/NAME/api. " +
+	"Before version 1.36, kubectl --raw drops the prefix that the kubeconfig context sets, so add it to the path yourself")
 
 // inPlace returns the request for the place that its connection was made to. A
 // context names its place by the path of its address and by the name of its server;

@@ -52,7 +52,7 @@ func (v *voyage) unstamp(r *http.Request, inner *url.URL) (*http.Request, *metav
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxRequest+1))
 	switch {
 	case err != nil:
-		status := v.status(http.StatusBadRequest, metav1.StatusReasonBadRequest, "read the request: "+err.Error())
+		status := v.status(http.StatusBadRequest, metav1.StatusReasonBadRequest, "cannot read the request: "+err.Error())
 		return r, &status
 	case len(body) > maxRequest:
 		status := v.status(http.StatusRequestEntityTooLarge, metav1.StatusReasonRequestEntityTooLarge,
@@ -117,7 +117,7 @@ func unstampBody(contentType string, body []byte, m mapping) ([]byte, error) {
 		return unstampJSONPatch(body, m)
 	case "application/yaml", "application/apply-patch+yaml":
 		if body, err = yaml.YAMLToJSON(body); err != nil {
-			return nil, fmt.Errorf("read YAML: %w", err)
+			return nil, fmt.Errorf("cannot read YAML: %w", err)
 		}
 	}
 	return mapJSON(body, objectPlace, m)
@@ -128,7 +128,7 @@ func unstampBody(contentType string, body []byte, m mapping) ([]byte, error) {
 func unstampJSONPatch(body []byte, m mapping) ([]byte, error) {
 	var operations []map[string]json.RawMessage
 	if err := json.Unmarshal(body, &operations); err != nil {
-		return nil, fmt.Errorf("read the patch: %w", err)
+		return nil, fmt.Errorf("cannot read the patch: %w", err)
 	}
 	for _, operation := range operations {
 		var path, value string
@@ -160,7 +160,8 @@ func (v *voyage) answer(response *http.Response) error {
 		if response.StatusCode >= http.StatusBadRequest {
 			return nil // a text
 		}
-		return fmt.Errorf("the cluster's response has content type %q, in which the gateway cannot translate resourceVersions", response.Header.Get("Content-Type"))
+		return fmt.Errorf("the hub cannot forward a response with content type %q through an application's context. "+
+			"Request JSON, or use the cluster's own context", response.Header.Get("Content-Type"))
 	}
 	if v.info.Verb == "watch" && response.StatusCode == http.StatusOK {
 		response.Body = v.watchBody(response.Body, protobuf, parameters)
@@ -169,7 +170,7 @@ func (v *voyage) answer(response *http.Response) error {
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
 	_ = response.Body.Close() // read to its end, or given up
 	if err != nil {
-		return &cutError{fmt.Errorf("read the cluster's response: %w", err)}
+		return &cutError{fmt.Errorf("cannot read the cluster's response: %w", err)}
 	}
 	if len(body) > maxAnswer {
 		return errTooLarge
@@ -182,7 +183,7 @@ func (v *voyage) answer(response *http.Response) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("translate the resourceVersions in the cluster's response: %w", err)
+		return fmt.Errorf("cannot translate the resourceVersions in the cluster's response: %w", err)
 	}
 	response.Body, response.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	response.TransferEncoding = nil
@@ -215,7 +216,7 @@ func hold(response *http.Response) error {
 	body, err := io.ReadAll(io.LimitReader(from, maxDocument))
 	if err != nil {
 		_ = from.Close() // it is broken
-		return &cutError{fmt.Errorf("read the cluster's response: %w", err)}
+		return &cutError{fmt.Errorf("cannot read the cluster's response: %w", err)}
 	}
 	response.Body = struct {
 		io.Reader

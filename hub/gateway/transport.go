@@ -82,7 +82,7 @@ func (t *transports) base(dial func(ctx context.Context, network, address string
 func (t *transports) dialTunnel(ctx context.Context, _, address string) (net.Conn, error) {
 	cluster, _, err := net.SplitHostPort(address)
 	if err != nil {
-		return nil, fmt.Errorf("read the cluster's name: %w", err)
+		return nil, fmt.Errorf("cannot read the cluster's name: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.config.DialTimeout)
 	defer cancel()
@@ -154,12 +154,12 @@ func (t *transports) newDirect(access v1alpha1.ClusterAccess) (*directTransport,
 	}
 	base, err := url.Parse(access.Server)
 	if err != nil || base.Scheme != "https" || base.Host == "" || base.User != nil || base.RawQuery != "" {
-		return nil, fmt.Errorf("spec.access.server %q is not https://HOST:PORT", access.Server)
+		return nil, fmt.Errorf("the Cluster's spec.access.server %q is not of the form https://HOST:PORT", access.Server)
 	}
 	base.Path, base.RawPath = strings.TrimSuffix(base.Path, "/"), ""
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(access.CABundle) {
-		return nil, errors.New("spec.access.caBundle holds no certificate: give the cluster's CA as PEM")
+		return nil, errors.New("the Cluster's spec.access.caBundle holds no certificate. Give the cluster's CA as PEM")
 	}
 	made := &directTransport{base: base, normal: t.base(t.dialDirect), upgrade: t.base(t.dialDirect)}
 	made.upgrade.DisableKeepAlives = true

@@ -166,7 +166,7 @@ func (s *jsonScan) replace(by func(string) (string, error)) error {
 	}
 	quoted, err := json.Marshal(mapped)
 	if err != nil {
-		return fmt.Errorf("quote %q: %w", mapped, err)
+		return fmt.Errorf("cannot quote %q: %w", mapped, err)
 	}
 	s.out = append(append(s.out, s.in[s.copied:start]...), quoted...)
 	s.copied = s.pos

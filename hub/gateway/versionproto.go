@@ -62,7 +62,7 @@ func mapProtobuf(in []byte, m mapping) ([]byte, error) {
 	}
 	out, err := object.Marshal()
 	if err != nil {
-		return nil, fmt.Errorf("encode protobuf again: %w", err)
+		return nil, fmt.Errorf("cannot encode protobuf again: %w", err)
 	}
 	return append(bytes.Clone(protobufMagic), out...), nil
 }

@@ -80,7 +80,7 @@ func nextFrame(from io.Reader, m mapping) ([]byte, error) {
 	}
 	size := binary.BigEndian.Uint32(length[:])
 	if size > maxEvent {
-		return nil, fmt.Errorf("a watch event has %d bytes, which exceeds the gateway's limit", size)
+		return nil, fmt.Errorf("the hub ended the watch, because an event of %d bytes exceeds its size limit", size)
 	}
 	event := make([]byte, size)
 	if _, err := io.ReadFull(from, event); err != nil {

@@ -134,7 +134,8 @@ func (t *Terminals) list(ctx context.Context, options ...client.ListOption) ([]v
 func (t *Terminals) approved(ctx context.Context, spec v1alpha1.TerminalSessionSpec) (*v1alpha1.TerminalSession, error) {
 	open, err := t.list(ctx, client.MatchingLabels{labelOpen: hashOf(spec.User)})
 	if err != nil {
-		return nil, unavailable("terminal policy rule %s needs an approval, but the hub could not look up approvals: %v", spec.Rule, err)
+		return nil, unavailable("the terminal session was refused. Terminal policy rule %s requires an approval, and the hub could not look up approvals: %v",
+			spec.Rule, err)
 	}
 	var pending *v1alpha1.TerminalSession
 	var related []string // kubectl cp runs two commands, and hides the refusal of the first
@@ -156,17 +157,20 @@ func (t *Terminals) approved(ctx context.Context, spec v1alpha1.TerminalSessionS
 		}
 	}
 	if pending == nil && waiting >= mostWaiting {
-		return nil, forbidden("%d terminal sessions of user %s are already waiting for approval: have some approved or ended, or let them expire", waiting, spec.User)
+		return nil, forbidden("the request was refused, because %d terminal sessions of user %s are already waiting for approval. "+
+			"Have some approved or ended, or let them expire", waiting, spec.User)
 	}
 	if pending == nil {
 		pending = newObject(spec)
 		pending.Status.Phase = v1alpha1.TerminalPending
 		if err := t.store(ctx, pending); err != nil {
-			return nil, unavailable("terminal policy rule %s needs an approval, but the hub could not store the approval request: %v", spec.Rule, err)
+			return nil, unavailable("the terminal session was refused. Terminal policy rule %s requires an approval, "+
+				"and the hub could not store the approval request: %v", spec.Rule, err)
 		}
 	}
 	audit.AddAuditAnnotation(ctx, v1alpha1.AnnotationTerminalSession, pending.Name)
-	waits := forbidden("terminal session %[1]s requires approval by a second user: `tripodctl terminal approve %[1]s`; then run the same command again",
+	waits := forbidden("terminal session %[1]s requires approval by a second user. "+
+		"Ask an approver to run `tripodctl terminal approve %[1]s`, and then run the same command again",
 		pending.Name)
 	if len(related) > 0 {
 		waits.ErrStatus.Message += ". Your other sessions for this pod are also waiting for approval: " + strings.Join(related, ", ")

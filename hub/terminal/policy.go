@@ -45,7 +45,7 @@ func decide(policies []v1alpha1.TerminalPolicy, groups []string, spec *v1alpha1.
 	if near == nil {
 		near = []string{"no rule matches this user, namespace and pod"}
 	}
-	return v1alpha1.TerminalRule{}, forbidden("terminal policy %s refuses %s access by user %s to %s in cluster %s: %s",
+	return v1alpha1.TerminalRule{}, forbidden("terminal policy %s refuses %s access by user %s to %s in cluster %s, because %s",
 		strings.Join(names, ", "), spec.Way, spec.User, path.Join("/", spec.Namespace, spec.Pod)[1:], spec.Cluster, strings.Join(near, "; "))
 }
 
@@ -68,11 +68,11 @@ func objection(rule v1alpha1.TerminalRule, spec *v1alpha1.TerminalSessionSpec) s
 	case spec.Way == v1alpha1.WayDebug && !wildcard.Admits(rule.Images, spec.Image):
 		return "allows only the images " + strings.Join(rule.Images, ", ")
 	case piped(spec) && rule.PipedInput == v1alpha1.PipedInputDenied:
-		return "allows input only from a terminal: leave out -i, or add -t"
+		return "does not allow piped input (leave out -i, or add -t)"
 	case len(rule.Programs) == 0:
 		return ""
 	}
-	why := "does not list this command line"
+	why := "does not list this command line as allowed"
 	for _, program := range rule.Programs {
 		switch {
 		case !fits(program, spec.Command):
@@ -81,7 +81,7 @@ func objection(rule v1alpha1.TerminalRule, spec *v1alpha1.TerminalSessionSpec) s
 		case optionLaunchers(spec.Command[0]) && len(spec.Command) > len(program.Command):
 			why = "allows " + spec.Command[0] + " only without further arguments, because they can start other programs"
 		case spec.Input && (program.Input != v1alpha1.PermissionAllowed || launchers(spec.Command[0])):
-			why = "allows this command only without input: leave out -i"
+			why = "allows this command only without input (leave out -i)"
 		default:
 			return ""
 		}

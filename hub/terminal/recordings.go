@@ -55,9 +55,10 @@ func (s *recordings) path(name, suffix string) string { return filepath.Join(s.f
 func (s *recordings) grow(size, more int64) error {
 	switch {
 	case size+more > charge(s.budget/sessionShare):
-		return fmt.Errorf("the recording has reached %d KiB, the limit for one session: raise terminal.maxSizeMB to allow longer recordings", size>>10)
+		return fmt.Errorf("the recording has reached %d KiB, the limit for one session. Raise terminal.maxSizeMB to allow longer recordings", size>>10)
 	case s.used.Load()+charge(size+more)-charge(size) > s.budget:
-		return fmt.Errorf("terminal recordings have filled the %d MiB that terminal.maxSizeMB allows: raise it in this hub member's configuration", s.budget>>20)
+		return fmt.Errorf("terminal recordings have filled the %d MiB that terminal.maxSizeMB allows. Raise that limit in this hub member's configuration",
+			s.budget>>20)
 	}
 	return cryptfile.Room(s.folder, more)
 }
@@ -172,7 +173,7 @@ func (t *Terminals) Rewrap(ctx context.Context) error {
 		wrapped, unread := os.ReadFile(s.path(name, suffixKey))
 		key, unopened := cryptfile.OpenKey(ctx, s.keys, wrapped)
 		if lost := errors.Join(unread, unopened); lost != nil {
-			t.config.Logger.Warn("recording of a terminal session cannot be opened", "session", name, "error", lost)
+			t.config.Logger.Warn("cannot read or decrypt the recording of a terminal session", "session", name, "error", lost)
 		} else if key.Stale {
 			if key, err = key.Rewrap(ctx, s.keys); err == nil {
 				err = durable.WriteConcurrently(s.path(name, suffixKey), key.Wrapped)
@@ -180,7 +181,7 @@ func (t *Terminals) Rewrap(ctx context.Context) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("re-wrap the keys of the terminal recordings: %w", err)
+		return fmt.Errorf("cannot re-encrypt the keys of the terminal recordings: %w", err)
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func (t *Terminals) play(w http.ResponseWriter, r *http.Request, name string) er
 		return failure(http.StatusNotFound, metav1.StatusReasonNotFound, "hub member %s has no recording of terminal session %s", t.config.Member, name)
 	}
 	if err != nil {
-		return fmt.Errorf("open the recording of terminal session %s: %w", name, err)
+		return fmt.Errorf("cannot open the recording of terminal session %s: %w", name, err)
 	}
 	defer func() { _ = file.Close() }() // it was read only
 	w.Header().Set("Content-Type", "application/x-asciicast")

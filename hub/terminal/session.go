@@ -84,7 +84,7 @@ func (s *session) begin(ctx context.Context) error {
 	if err != nil {
 		s.withdraw(context.WithoutCancel(ctx))
 		t.leave(s.object.Name)
-		return unavailable("hub member %s cannot record the terminal session and therefore refuses it (rule %s): %v; try another member",
+		return unavailable("hub member %s cannot record the terminal session, and policy rule %s forbids unrecorded sessions. Try another member. Cause: %v",
 			t.config.Member, s.object.Spec.Rule, err)
 	}
 	if !s.stored.Load() {
@@ -255,7 +255,7 @@ func (s *session) stillWanted(ctx context.Context, seen *time.Time) error {
 	case apierrors.IsNotFound(err):
 		return errors.New("the session's TerminalSession was deleted")
 	case err != nil && time.Since(*seen) > blindLimit:
-		return s.missed("the hub is unreachable, so this member cannot check whether the session has been revoked", err)
+		return s.missed("this hub member cannot reach the hub's API to check whether the session has been revoked", err)
 	case err != nil:
 		return nil
 	}
@@ -288,7 +288,7 @@ func (s *session) finish(ctx context.Context, reason string) {
 		s.recording.close(reason)
 	}
 	if err := s.vouch(stageEnd, reason); err != nil {
-		s.terminals.config.Logger.Error("end of a terminal session is not recorded", "session", s.object.Name, "error", err)
+		s.terminals.config.Logger.Error("cannot write the end of a terminal session to its recording or the audit log", "session", s.object.Name, "error", err)
 	}
 	if refused {
 		s.withdraw(ctx)

@@ -75,7 +75,7 @@ func TestPipedInputIsRecordedOrCounted(t *testing.T) {
 
 func TestARuleCanDenyPipedInput(t *testing.T) {
 	r := newRig(t, "pipedInput: Denied")
-	r.open("SPDY", shell).ends("allows input only from a terminal")
+	r.open("SPDY", shell).ends("does not allow piped input")
 	r.open("SPDY", shell+"&tty=true").sees("ran")
 }
 

@@ -77,7 +77,7 @@ func (t *Terminals) sweep(ctx context.Context) (open bool, err error) {
 			conclude(&o, "hub member "+o.Status.Member+" was interrupted while it served the session")
 			o.Status.Recording = t.recordings.measure(ctx, o.Name)
 		case running && o.Status.StartedAt != nil && timeLeft(&o) < -silenceLimit:
-			conclude(&o, "hub member "+o.Status.Member+" has not reported the end of the session")
+			conclude(&o, "the session is past its time limit, and hub member "+o.Status.Member+" has not reported the end of the session")
 		default:
 			continue
 		}
@@ -90,7 +90,7 @@ func (t *Terminals) sweep(ctx context.Context) (open bool, err error) {
 // has not done so for as long again.
 func (t *Terminals) prune(ctx context.Context) error {
 	if err := errors.Join(t.recordings.prune(time.Now().Add(-t.config.MaxAge)), t.Rewrap(ctx)); err != nil {
-		t.config.Logger.Warn("cannot maintain the terminal recordings", "error", err)
+		t.config.Logger.Warn("cannot delete expired terminal recordings or re-encrypt their keys", "error", err)
 	}
 	for page := (v1alpha1.TerminalSessionList{}); ; {
 		next := page.Continue

@@ -128,7 +128,7 @@ func (t *tap) eachFrame(buffer *bytes.Buffer, take func(frame []byte) error) err
 	for t.last.Load() == nil {
 		size := t.protocol.frameSize(buffer.Bytes())
 		if size > mostFrameBytes {
-			return fmt.Errorf("a frame is larger than the %d MiB that a recorded terminal accepts", mostFrameBytes>>20)
+			return fmt.Errorf("a single message on the connection is larger than the %d MiB that a recorded terminal session accepts", mostFrameBytes>>20)
 		}
 		if size == 0 || size > buffer.Len() {
 			break

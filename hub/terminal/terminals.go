@@ -73,7 +73,8 @@ type Terminals struct {
 func New(config Config) (*Terminals, error) {
 	if config.Member == "" || config.Policies == nil || config.API == nil || config.Audit == nil || config.Peer == nil ||
 		config.Folder == "" || config.Keys == nil {
-		return nil, errors.New("terminal: internal error: the configuration needs Member, Policies, API, Audit, Peer, Folder and Keys")
+		return nil, errors.New("internal error: terminal recording was started without a required setting (Member, Policies, API, Audit, Peer, " +
+			"Folder or Keys). Report this bug")
 	}
 	config.MaxBytes, config.MaxAge = cmp.Or(config.MaxBytes, 1<<30), cmp.Or(config.MaxAge, 30*24*time.Hour)
 	config.Logger = cmp.Or(config.Logger, slog.Default())
@@ -81,13 +82,14 @@ func New(config Config) (*Terminals, error) {
 		config: config, recordings: &recordings{folder: config.Folder, keys: config.Keys, budget: config.MaxBytes},
 		stopping: make(chan struct{}), open: map[string]chan struct{}{}, ungoverned: map[*context.CancelFunc]string{},
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: "tripod", Subsystem: "terminal", Name: "requests_total",
-			Help: "Requests under a TerminalPolicy, by outcome: recorded, unrecorded, waiting, refused or unrecordable."}, []string{"outcome"}),
+			Help: "Number of requests, such as kubectl exec, that a TerminalPolicy applied to, by outcome: recorded, unrecorded, waiting, " +
+				"refused or unrecordable."}, []string{"outcome"}),
 	}
 	if config.Registerer == nil {
 		return t, nil
 	}
 	used := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tripod", Subsystem: "terminal", Name: "recordings_used_ratio",
-		Help: "Share of terminal.maxSizeMB that recordings use. At 1, no recorded session can start on this member."},
+		Help: "Fraction of the disk quota (terminal.maxSizeMB) that terminal recordings use. At 1, no recorded session can start on this hub member."},
 		func() float64 { return float64(t.recordings.used.Load()) / float64(config.MaxBytes) })
 	return t, errors.Join(config.Registerer.Register(t.requests), config.Registerer.Register(used))
 }

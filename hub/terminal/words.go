@@ -85,17 +85,18 @@ func approve(o *v1alpha1.TerminalSession, person user.Info, now time.Time) error
 	name := person.GetName()
 	switch {
 	case o.Status.Phase != v1alpha1.TerminalPending:
-		return conflict(o, "is not waiting for approval: it is "+string(o.Status.Phase))
+		return conflict(o, "is not waiting for approval. Its phase is "+string(o.Status.Phase))
 	case lapsed(o, now):
-		return conflict(o, "has expired: its user must request it again")
+		return conflict(o, "has expired and can no longer be approved. The user must request a new session")
 	case name == o.Spec.User || name == o.Spec.Impersonator:
-		return forbidden("%s requested terminal session %s: a different user must approve it", name, o.Name)
+		return forbidden("user %s requested terminal session %s, so a different user must approve it", name, o.Name)
 	case strings.HasPrefix(name, serviceaccount.ServiceAccountUsernamePrefix):
 		return forbidden("a service account cannot approve a terminal session: a user must approve it")
 	}
 	groups := o.Spec.Approval.Groups
 	if len(groups) > 0 && !slices.ContainsFunc(person.GetGroups(), func(group string) bool { return slices.Contains(groups, group) }) {
-		return forbidden("terminal policy rule %s accepts approvals only from the groups %s", o.Spec.Rule, strings.Join(groups, ", "))
+		return forbidden("you cannot approve this session, because terminal policy rule %s accepts approvals only from the groups %s",
+			o.Spec.Rule, strings.Join(groups, ", "))
 	}
 	o.Status.Phase, o.Status.Approver, o.Status.ApprovedAt = v1alpha1.TerminalApproved, name, &metav1.Time{Time: now}
 	return nil

@@ -110,7 +110,7 @@ type decoder struct {
 
 func (d *decoder) skip(n int) {
 	if n <= 0 || n > len(d.rest) {
-		d.rest, d.err = nil, fmt.Errorf("%w: a frame ends early", cryptfile.ErrDamaged)
+		d.rest, d.err = nil, fmt.Errorf("%w: a record in the cache file is truncated", cryptfile.ErrDamaged)
 		return
 	}
 	d.rest = d.rest[n:]

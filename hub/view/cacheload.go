@@ -45,7 +45,7 @@ func (v *View) Load(ctx context.Context) {
 
 func (v *View) notLoaded(path string, err error) {
 	v.metrics.cacheFailures.Inc()
-	v.config.Logger.Warn("cannot read the whole view cache file; the agents will send the rest", "path", path, "error", err)
+	v.config.Logger.Warn("cannot fully read the hub's disk cache of cluster objects; the agents will resend the missing objects", "path", path, "error", err)
 }
 
 // loading is a collection on its way from the disk.
@@ -83,7 +83,7 @@ func (l *loading) read(ctx context.Context, path string) error {
 	}
 	wrapped := make([]byte, binary.BigEndian.Uint16(start[len(cacheMagic):]))
 	if _, err := io.ReadFull(file, wrapped); err != nil {
-		return fmt.Errorf("read the cache file's key: %w", err)
+		return fmt.Errorf("cannot read the cache file's key: %w", err)
 	}
 	key, err := cryptfile.OpenKey(ctx, l.view.config.Keys, wrapped)
 	if err != nil {

@@ -117,7 +117,8 @@ func (v *View) save(ctx context.Context) {
 	v.metrics.cacheBytes.Set(float64(total))
 	if len(failures) > 0 {
 		v.metrics.cacheFailures.Add(float64(len(failures)))
-		v.config.Logger.Warn("cannot save the view cache to disk; after a restart the view will wait for the agents", "files", len(failures), "error", failures[0])
+		v.config.Logger.Warn("cannot save the hub's cache of cluster objects to disk; after a restart, the agents will have to resend them",
+			"files", len(failures), "error", failures[0])
 	}
 }
 

@@ -48,7 +48,7 @@ func parametersOf(query string, known ...string) *parameters {
 	p := &parameters{values: values}
 	for name := range values {
 		if !slices.Contains(known, name) && name != "timeout" {
-			p.fail(name, "this endpoint has no such parameter: use "+strings.Join(known, ", "))
+			p.fail(name, "this endpoint has no such parameter. Use one of "+strings.Join(known, ", "))
 		}
 	}
 	return p

@@ -33,14 +33,14 @@ func (p customPrinter) Print(ctx context.Context, kind schema.GroupVersionKind, 
 	}
 	convertor, err := tableconvertor.New(columns)
 	if err != nil {
-		return nil, false, fmt.Errorf("make the columns of %s: %w", p.resource.Resource, err)
+		return nil, false, fmt.Errorf("cannot create the columns of %s: %w", p.resource.Resource, err)
 	}
 	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
 	for _, raw := range objects {
 		var one unstructured.Unstructured
 		if err := json.Unmarshal(raw, &one.Object); err != nil {
-			return nil, false, fmt.Errorf("decode an object of %s: %w", p.resource.Resource, err)
+			return nil, false, fmt.Errorf("cannot decode an object of %s: %w", p.resource.Resource, err)
 		}
 		list.Items = append(list.Items, one)
 	}
@@ -83,7 +83,7 @@ func (v *View) definitionsOf(resource syncer.Resource) iter.Seq2[definedVersion,
 			}
 			var definition apiextensionsv1.CustomResourceDefinition
 			err := json.Unmarshal(held.json(nil), &definition)
-			if err != nil && !yield(definedVersion{}, fmt.Errorf("decode the definition of %s in cluster %s: %w", resource.Resource, cluster, err)) {
+			if err != nil && !yield(definedVersion{}, fmt.Errorf("cannot decode the definition of %s in cluster %s: %w", resource.Resource, cluster, err)) {
 				return
 			}
 			for _, version := range definition.Spec.Versions {

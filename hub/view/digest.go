@@ -39,7 +39,8 @@ func (v *View) mend(name string, gvr schema.GroupVersionResource) {
 		return
 	}
 	v.metrics.differences.Inc()
-	v.config.Logger.Warn("the view differs from a cluster; resynchronizing that cluster", "cluster", name, "resource", gvr.GroupResource().String())
+	v.config.Logger.Warn("the hub's cache of a cluster's objects differs from the cluster; resynchronizing the cache",
+		"cluster", name, "resource", gvr.GroupResource().String())
 	if v.config.ReadAgain != nil {
 		v.config.ReadAgain(name)
 	}

@@ -24,7 +24,7 @@ var verbs = metav1.Verbs{"get", "list", "watch"}
 // shape, as kubectl and client-go ask for it.
 func (h *Handler) serveDiscovery(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		refuse(w, notAllowed(schema.GroupResource{}, "the fleet's view is read-only"))
+		refuse(w, notAllowed(schema.GroupResource{}, "the hub's multi-cluster view is read-only"))
 		return
 	}
 	form, ok := negotiate(r.Header.Get("Accept"))
@@ -78,7 +78,7 @@ func (v *View) oldestVersion() version.Info {
 
 func unknownPath() error {
 	err := apierrors.NewGenericServerResponse(http.StatusNotFound, "get", schema.GroupResource{}, "", "", 0, true)
-	err.ErrStatus.Message = "the path was not found: the fleet's view serves /fleet/api, /fleet/apis and /fleet/version"
+	err.ErrStatus.Message = "the path was not found. The hub's multi-cluster view serves /fleet/api, /fleet/apis and /fleet/version"
 	return err
 }
 

@@ -105,18 +105,18 @@ func (c *cluster) freshness(name string, gvr schema.GroupVersionResource, now ti
 		f.Reason = fmt.Sprintf("the data shown is %s old", short(f.Age))
 		switch {
 		case p.unheard:
-			f.Reason = "the cluster's agent cannot reach its API server: " + f.Reason
+			f.Reason = "the cluster's agent cannot reach its API server, so " + f.Reason
 		case c.replica == "":
-			f.Reason = "the cluster is disconnected: " + f.Reason
+			f.Reason = "the cluster is disconnected, so " + f.Reason
 		default:
-			f.Reason = "the hub is resynchronizing the cluster's objects: " + f.Reason
+			f.Reason = "the hub is resynchronizing the cluster's objects, so " + f.Reason
 		}
 	case c.replica == "":
-		f.Reason = fmt.Sprintf("the cluster has been disconnected for %s: its objects are not shown", short(now.Sub(c.lost)))
+		f.Reason = fmt.Sprintf("the cluster has been disconnected for %s, so its objects are not shown", short(now.Sub(c.lost)))
 	case c.served != nil && !c.served[gvr]:
 		f.Whole = true // the cluster has no such resource
 	default:
-		f.Reason = "the hub is reading the cluster for the first time: some of its objects are not shown"
+		f.Reason = "the hub is reading the cluster for the first time, so some of its objects are not shown"
 	}
 	return f
 }

@@ -32,7 +32,7 @@ func (h *Handler) get(w http.ResponseWriter, r *http.Request, q *query) error {
 	default:
 		err := apierrors.NewConflict(name, q.info.Name, nil)
 		err.ErrStatus.Message = fmt.Sprintf(
-			"%s %q exists in the clusters %s: select one with the path /clusters/NAME, with ?cluster=NAME, or in a list with the label selector %s=NAME",
+			"%s %q exists in the clusters %s. Select one with the path /clusters/NAME, with ?cluster=NAME, or in a list with the label selector %s=NAME",
 			name, q.info.Name, strings.Join(where, ", "), ClusterName)
 		return err
 	}
@@ -43,7 +43,7 @@ func (h *Handler) get(w http.ResponseWriter, r *http.Request, q *query) error {
 			return err
 		}
 		if body, err = json.Marshal(table); err != nil {
-			return fmt.Errorf("encode a table of %s: %w", q.resource.Resource, err)
+			return fmt.Errorf("cannot encode a table of %s: %w", q.resource.Resource, err)
 		}
 	} else {
 		body = found[0].as(q.form, nil)

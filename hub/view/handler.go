@@ -73,7 +73,8 @@ type Handler struct {
 // NewHandler makes a Handler.
 func NewHandler(config HandlerConfig) (*Handler, error) {
 	if config.View == nil || config.Authorizer == nil {
-		return nil, errors.New("internal error: the fleet view's handler needs View and Authorizer")
+		return nil, errors.New("internal error: the handler of the hub's multi-cluster view was started without a required component (View or Authorizer). " +
+			"Report this bug")
 	}
 	if config.RecheckEvery == 0 {
 		config.RecheckEvery = 5 * time.Second
@@ -91,7 +92,7 @@ func NewHandler(config HandlerConfig) (*Handler, error) {
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	info, ok := request.RequestInfoFrom(r.Context())
 	if !ok {
-		refuse(w, apierrors.NewInternalError(errors.New("internal error: the API server did not parse the request's verb and resource")))
+		refuse(w, apierrors.NewInternalError(errors.New("internal error: the hub's API server did not parse the request's verb and resource. Report this bug")))
 		return
 	}
 	if search.IsRoute(r.URL.Path) {
@@ -151,12 +152,13 @@ func (h *Handler) serveResource(w http.ResponseWriter, r *http.Request, info *re
 
 func readOnly(info *request.RequestInfo) error {
 	name := schema.GroupResource{Group: info.APIGroup, Resource: info.Resource}
-	const remedy = "send the request to the cluster itself, using its context or /clusters/NAME"
+	const remedy = "Send the request to the cluster itself, using its kubeconfig context or /clusters/NAME"
 	if !slices.Contains(verbs, info.Verb) {
-		return notAllowed(name, fmt.Sprintf("the fleet's view is read-only, so it does not support the verb %s: %s", info.Verb, remedy))
+		return notAllowed(name, fmt.Sprintf("the hub's multi-cluster view is read-only, so it does not support %q requests. %s", info.Verb, remedy))
 	}
 	if info.Subresource != "" {
-		return notAllowed(name, fmt.Sprintf("the fleet's view holds no subresources such as %s/%s: %s", info.Resource, info.Subresource, remedy))
+		return notAllowed(name, fmt.Sprintf("the hub's multi-cluster view does not serve subresources such as %s/%s. %s",
+			info.Resource, info.Subresource, remedy))
 	}
 	return nil
 }
@@ -172,7 +174,7 @@ func (h *Handler) parse(r *http.Request, info *request.RequestInfo) (*query, err
 	collection, ok := h.config.View.find(gvr)
 	if !ok {
 		err := apierrors.NewGenericServerResponse(http.StatusNotFound, info.Verb, gvr.GroupResource(), info.Name, "", 0, true)
-		err.ErrStatus.Message = fmt.Sprintf("no cluster reports the resource %s to the fleet's view", gvr.GroupResource())
+		err.ErrStatus.Message = fmt.Sprintf("no cluster reports the resource %s to the hub's multi-cluster view", gvr.GroupResource())
 		return nil, err
 	}
 	q := &query{info: info, collection: collection, resource: collection.snapshotResource(), cluster: r.URL.Query().Get("cluster")}
@@ -181,7 +183,8 @@ func (h *Handler) parse(r *http.Request, info *request.RequestInfo) (*query, err
 	}
 	if q.form, ok = negotiate(r.Header.Get("Accept")); !ok {
 		return nil, apierrors.NewGenericServerResponse(http.StatusNotAcceptable, info.Verb, gvr.GroupResource(), info.Name,
-			"the fleet's view can only return application/json, optionally with as=Table or as=PartialObjectMetadata: change the Accept header", 0, true)
+			"the hub's multi-cluster view can only return application/json, optionally with as=Table or as=PartialObjectMetadata. Change the Accept header",
+			0, true)
 	}
 	if err := q.parseOptions(r); err != nil {
 		return nil, err
@@ -212,7 +215,7 @@ func (h *Handler) parsePosition(r *http.Request, q *query) (err error) {
 	}
 	asOf := cmp.Or(q.from.Moment, r.URL.Query().Get("asOf"))
 	if asOf != "" && q.info.Verb == "watch" {
-		return apierrors.NewBadRequest("asOf cannot be used with a watch: omit asOf, or use /fleet/difference")
+		return apierrors.NewBadRequest("a watch cannot start at a past time (asOf). Omit asOf, or use /fleet/difference to see what has changed since then")
 	}
 	q.moment, err = h.config.View.moment("asOf", asOf)
 	return err

@@ -47,7 +47,7 @@ func parseToken(s string) (token, error) {
 		err = json.Unmarshal(decoded, &t)
 	}
 	if err != nil {
-		return token{}, apierrors.NewBadRequest("the continue token was not issued by this view: list again without it")
+		return token{}, apierrors.NewBadRequest("the continue token was not issued by the hub's multi-cluster view. List again without it")
 	}
 	return t, nil
 }
@@ -67,7 +67,7 @@ func (h *Handler) list(w http.ResponseWriter, r *http.Request, q *query) error {
 	table.ResourceVersion, table.Continue, table.RemainingItemCount = meta.ResourceVersion, meta.Continue, meta.Remaining
 	text, err := json.Marshal(table)
 	if err != nil {
-		return fmt.Errorf("encode a table of %s: %w", q.resource.Resource, err)
+		return fmt.Errorf("cannot encode a table of %s: %w", q.resource.Resource, err)
 	}
 	send(w, r, text)
 	return nil
@@ -125,7 +125,7 @@ func (h *Handler) checkExact(q *query) error {
 	if q.options.ResourceVersion == strconv.FormatUint(h.config.View.sequence.Load(), 10) {
 		return nil
 	}
-	return apierrors.NewResourceExpired("the fleet's view can only list the latest resourceVersion: list without resourceVersionMatch=Exact")
+	return apierrors.NewResourceExpired("the hub's multi-cluster view can only list the latest resourceVersion. List without resourceVersionMatch=Exact")
 }
 
 // streamList unpacks and sends one object at a time.
@@ -136,7 +136,7 @@ func streamList(w http.ResponseWriter, r *http.Request, q *query, objects []*obj
 	}
 	encoded, err := json.Marshal(meta)
 	if err != nil {
-		return fmt.Errorf("encode list metadata: %w", err)
+		return fmt.Errorf("cannot encode list metadata: %w", err)
 	}
 	size := 0
 	for _, o := range objects {

@@ -19,9 +19,10 @@ func newMetrics() metrics {
 		differences: prometheus.NewCounter(prometheus.CounterOpts(
 			named("differences_total", "Resynchronizations of the hub's cache of a cluster's objects after a checksum mismatch with the agent."))),
 		cacheFailures: prometheus.NewCounter(prometheus.CounterOpts(
-			named("cache_failures_total", "Cache files of the fleet view that could not be read or written."))),
-		pastBytes:  prometheus.NewGauge(prometheus.GaugeOpts(named("history_bytes", "Memory used by earlier versions of objects."))),
-		cacheBytes: prometheus.NewGauge(prometheus.GaugeOpts(named("cache_bytes", "Size of the fleet view's cache files."))),
+			named("cache_failures_total", "Number of failures to read or write a file in the hub's disk cache of cluster objects."))),
+		pastBytes: prometheus.NewGauge(prometheus.GaugeOpts(named("history_bytes",
+			"Bytes of memory that hold earlier versions of cluster objects, for queries about a past time."))),
+		cacheBytes: prometheus.NewGauge(prometheus.GaugeOpts(named("cache_bytes", "Size in bytes of the hub's disk cache of cluster objects."))),
 	}
 }
 

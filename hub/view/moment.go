@@ -30,10 +30,10 @@ func (v *View) moment(parameter, text string) (time.Time, error) {
 	}
 	switch from := v.historyFrom(now); {
 	case at.After(now.Add(clockSlack)):
-		return at, badParameter(parameter, text, "the time is in the future: this hub member's clock says "+now.UTC().Format(time.RFC3339))
+		return at, badParameter(parameter, text, "the time is in the future. This hub member's clock says "+now.UTC().Format(time.RFC3339))
 	case at.Before(from):
 		return at, apierrors.NewResourceExpired(fmt.Sprintf(
-			"%s=%s is too early: the history of this hub member begins at %s; another member may have a longer history",
+			"%s=%s is too early, because this hub member's history of cluster objects begins at %s. Another hub member may have a longer history",
 			parameter, text, from.UTC().Format(time.RFC3339)))
 	case at.After(now):
 		at = now
@@ -122,11 +122,13 @@ func (c *cluster) freshnessAt(name string, gvr schema.GroupVersionResource, mome
 	}
 	age := max(moment.Sub(from), time.Millisecond)
 	return Freshness{Cluster: name, Whole: true, Age: age,
-		Reason: fmt.Sprintf("this hub member was not connected to the cluster at the requested time: the data shown is from %s before that time", short(age))}
+		Reason: fmt.Sprintf("this hub member was not connected to the cluster at the requested time, so the data shown is from %s before that time",
+			short(age))}
 }
 
 func forgottenAt(name string) Freshness {
-	return Freshness{Cluster: name, Reason: "the cluster's history no longer reaches back to that time: some of its objects are not shown"}
+	return Freshness{Cluster: name, Reason: "the hub's history of this cluster no longer reaches back to the requested time, " +
+		"so some of its objects are not shown"}
 }
 
 // worse is the freshness of an answer that is made of both.
@@ -143,7 +145,7 @@ func (v *View) standing(resources []schema.GroupVersionResource, moment time.Tim
 	expected, now := v.config.Expected(), v.config.Clock.Now()
 	found := map[string]Freshness{}
 	for _, name := range expected {
-		found[name] = Freshness{Cluster: name, Reason: "this hub member has never been connected to the cluster: its objects are not shown"}
+		found[name] = Freshness{Cluster: name, Reason: "this hub member has never been connected to the cluster, so its objects are not shown"}
 	}
 	v.mu.Lock()
 	for name, c := range v.clusters {

@@ -54,7 +54,7 @@ var blankVersion = rawjson.Quote(strings.Repeat("0", versionDigits))
 func parse(cluster string, resource syncer.Resource, packer *pack.Packer, raw []byte) (*object, error) {
 	top, err := rawjson.Parse(raw)
 	if err != nil {
-		return nil, fmt.Errorf("decode an object of %s: %w", resource.Resource, err)
+		return nil, fmt.Errorf("cannot decode an object of %s: %w", resource.Resource, err)
 	}
 	metadata := top.Child("metadata")
 	parsed := map[string]rawjson.Object{"spec": top.Child("spec"), "status": top.Child("status")}

@@ -74,13 +74,13 @@ func TestRefusals(t *testing.T) {
 		code         int
 		message      string
 	}{
-		"a name that several clusters have":   {"/api/v1/namespaces/pay/pods/ledger-0", plain, 409, "north-1, south-1: select one"},
+		"a name that several clusters have":   {"/api/v1/namespaces/pay/pods/ledger-0", plain, 409, "north-1, south-1. Select one"},
 		"a name that none has":                {"/api/v1/namespaces/pay/pods/nobody", plain, 404, "not found"},
 		"a resource that no cluster has":      {"/apis/example.test/v1/gadgets", plain, 404, "no cluster reports the resource gadgets.example.test"},
 		"a subresource":                       {"/api/v1/namespaces/pay/pods/ledger-0/log", plain, 405, "/clusters/NAME"},
 		"a field label that the kind has not": {"/api/v1/pods?fieldSelector=spec.color%3Dred", plain, 400, "field label not supported"},
 		"a broken label selector":             {"/api/v1/pods?labelSelector=%3D%3D", plain, 400, ""},
-		"a continue token of somebody else":   {"/api/v1/pods?continue=abc", plain, 400, "list again without it"},
+		"a continue token of somebody else":   {"/api/v1/pods?continue=abc", plain, 400, "List again without it"},
 		"exactly a version that is gone":      {"/api/v1/pods?resourceVersion=7&resourceVersionMatch=Exact", plain, 410, "only list the latest resourceVersion"},
 		"a streaming list of several clusters": {"/api/v1/pods?watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan",
 			plain, 422, "tripod.dev/cluster=NAME"},
@@ -166,8 +166,8 @@ func TestASilentClusterStaysVisibleWithItsAge(t *testing.T) {
 		t.Error(diff)
 	}
 	want := []string{
-		`299 tripod "cluster never-1: this hub member has never been connected to the cluster: its objects are not shown"`,
-		`299 tripod "cluster south-1: the cluster is disconnected: the data shown is 42s old"`,
+		`299 tripod "cluster never-1: this hub member has never been connected to the cluster, so its objects are not shown"`,
+		`299 tripod "cluster south-1: the cluster is disconnected, so the data shown is 42s old"`,
 	}
 	if diff := cmp.Diff(want, header.Values("Warning")); diff != "" {
 		t.Error(diff)

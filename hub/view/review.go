@@ -47,7 +47,7 @@ func (h *Handler) review(w http.ResponseWriter, r *http.Request, info *request.R
 	kind := reviewKind(info)
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, reviewLimit))
 	if err != nil {
-		return apierrors.NewBadRequest(fmt.Sprintf("read a %s of at most %d bytes: %v", kind.Kind, reviewLimit, err))
+		return apierrors.NewBadRequest(fmt.Sprintf("cannot read the request body, which must be a %s of at most %d bytes: %v", kind.Kind, reviewLimit, err))
 	}
 	question, sent, err := scheme.Codecs.UniversalDeserializer().Decode(body, &kind, nil)
 	if err != nil || *sent != kind {
@@ -106,7 +106,8 @@ func (h *Handler) serves(asked authorizer.AttributesRecord) error {
 	if !slices.ContainsFunc(h.config.View.Resources(), func(r syncer.Resource) bool {
 		return (asked.APIGroup == "*" || asked.APIGroup == r.Group) && (asked.Resource == "*" || asked.Resource == r.Resource)
 	}) {
-		return fmt.Errorf("no cluster reports the resource %s to the fleet's view", schema.GroupResource{Group: asked.APIGroup, Resource: asked.Resource})
+		return fmt.Errorf("no cluster reports the resource %s to the hub's multi-cluster view",
+			schema.GroupResource{Group: asked.APIGroup, Resource: asked.Resource})
 	}
 	return nil
 }

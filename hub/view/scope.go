@@ -87,7 +87,7 @@ func (s *scope) chooseKinds(p *parameters) {
 		}
 	}
 	if s.named = len(wanted) > 0; len(unknown) > 0 {
-		p.fail("kind", "no cluster reports the kind "+unknown[0]+" to the fleet's view: `kubectl --context fleet api-resources` lists the kinds")
+		p.fail("kind", "no cluster reports the kind "+unknown[0]+" to the hub. Run `kubectl --context fleet api-resources` to list the available kinds")
 	}
 }
 

@@ -20,7 +20,7 @@ func (h *Handler) serveSearch(w http.ResponseWriter, r *http.Request) {
 	var err error
 	switch ctx, query := r.Context(), r.URL.RawQuery; {
 	case r.Method != http.MethodGet:
-		err = notAllowed(schema.GroupResource{}, "the fleet's view is read-only")
+		err = notAllowed(schema.GroupResource{}, "the hub's multi-cluster view is read-only")
 	case r.URL.Path == search.Path:
 		answer, err = h.search(ctx, parametersOf(query, slices.Concat(choosers, []string{"sort", "limit", "offset", "groupBy", "asOf"})...))
 	case r.URL.Path == search.DifferencePath:

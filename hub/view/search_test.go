@@ -167,13 +167,13 @@ func TestSearchRefusesWhatItCannotRead(t *testing.T) {
 		"/search?fieldSelector=a":                              "fieldSelector=",
 		"/search?asOf=2026-11-21T00:00:00":                     "with its zone",
 		"/search?asOf=2026-11-22T00:00:00Z":                    "in the future",
-		"/search?asOf=1m":                                      "history of this hub member begins at 2026-11-21T00:00:00Z",
+		"/search?asOf=1m":                                      "history of cluster objects begins at 2026-11-21T00:00:00Z",
 		"/search?q=" + strings.Repeat("a+", 65):                "at most 64 words",
 		"/search?q=" + strings.Repeat("a", 9000):               "the limit is 8192",
 		"/search?fieldSelector=" + strings.Repeat("a!=b,", 65): "at most 64 fields",
 		"/difference":                                          "such as from=10m",
 		"/digests?namespace=pay":                               "no such parameter",
-		"/api/v1/pods?watch=true&asOf=0s":                      "asOf cannot be used with a watch",
+		"/api/v1/pods?watch=true&asOf=0s":                      "a watch cannot start at a past time",
 	} {
 		if code, _, status := f.fetch(path, plain); code/100 != 4 || !strings.Contains(fmt.Sprint(status["message"]), want) {
 			t.Errorf("%.60s: %d %v", path, code, status["message"])

@@ -109,7 +109,7 @@ func (h *Handler) printPlain(objects []*object) (*metav1.Table, error) {
 			} `json:"metadata"`
 		}
 		if err := json.Unmarshal(o.json(nil), &top); err != nil {
-			return nil, fmt.Errorf("decode %s/%s of cluster %s: %w", o.key.Namespace, o.key.Name, o.cluster, err)
+			return nil, fmt.Errorf("cannot decode %s/%s of cluster %s: %w", o.key.Namespace, o.key.Name, o.cluster, err)
 		}
 		table.Rows = append(table.Rows, metav1.TableRow{Cells: []any{o.key.Name, h.age(top.Metadata.CreationTimestamp.Time)}})
 	}

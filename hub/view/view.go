@@ -75,13 +75,15 @@ func (c Config) withDefaults() Config {
 // Validate reports what cannot work, after defaults were filled in.
 func (c Config) Validate() error {
 	if c.Start < leastVersion || c.Start > mostVersion {
-		return errors.New("internal error: the fleet view's Start must have 19 digits (10^18 to 9*10^18), or be 0 for the default")
+		return errors.New("internal error: the first resourceVersion (Start) of the hub's multi-cluster view must be 0, " +
+			"or have 19 digits (10^18 to 9*10^18). Report this bug")
 	}
 	if c.History < 0 {
-		return errors.New("internal error: the fleet view's History must be positive, or 0 for the default")
+		return errors.New("internal error: the hub's multi-cluster view was started with a negative watch history size (History). Report this bug")
 	}
 	if c.Past < 0 || c.PastBytes < 0 || c.Folder != "" && c.Keys == nil {
-		return errors.New("view: internal error: Past and PastBytes must not be negative, and a Folder needs Keys")
+		return errors.New("internal error: the hub's multi-cluster view was started with a negative history limit (Past, PastBytes), " +
+			"or with a cache directory but no encryption keys. Report this bug")
 	}
 	return nil
 }
@@ -142,7 +144,7 @@ func (v *View) Apply(clusterName, replica string, delta *agentv1.ViewDelta) {
 	for _, upsert := range delta.GetUpserts() {
 		o, err := parse(clusterName, resource, &held.packer, upsert.GetObject())
 		if err != nil {
-			v.config.Logger.Warn("object of a cluster left out of the view", "cluster", clusterName, "error", err)
+			v.config.Logger.Warn("an invalid object from a cluster is omitted from the hub's multi-cluster view", "cluster", clusterName, "error", err)
 			continue
 		}
 		ch.upserts = append(ch.upserts, o)

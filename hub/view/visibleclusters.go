@@ -118,7 +118,7 @@ func (h *Handler) leftOut(q *query) string {
 		return ""
 	}
 	return fmt.Sprintf(
-		"clusters omitted: %d, because you lack the get permission on their Cluster objects. Ask for that permission, "+
-			"or limit the query to one namespace that the hub manages in those clusters",
+		"the results omit %d of the clusters, because you lack the \"get\" permission on their Cluster objects. "+
+			"Ask for that permission, or limit the query to one namespace that the hub manages in those clusters",
 		hidden)
 }

@@ -43,7 +43,7 @@ func (h *Handler) watch(w http.ResponseWriter, r *http.Request, q *query) error 
 	case initial && watching.begin(ctx) != nil: // the client is gone
 	case !initial && h.lentAfter(q, from):
 		watching.fail(apierrors.NewResourceExpired(
-			"the watch has expired, because the set of clusters in which you may see this namespace may have changed: list again"))
+			"the watch has expired, because your access to this namespace may have changed in some clusters. List again"))
 	default:
 		watching.run(ctx)
 	}
@@ -90,8 +90,8 @@ func (q *query) checkStreaming() error {
 		return nil
 	}
 	reason := field.Forbidden(field.NewPath("sendInitialEvents"),
-		"a streaming list cannot span clusters, because names are unique only within a cluster: use a normal list, "+
-			"or select one cluster with the label selector "+ClusterName+"=NAME")
+		"a streaming list cannot span clusters, because names are unique only within a cluster. "+
+			"Use a normal list, or select one cluster with the label selector "+ClusterName+"=NAME")
 	return apierrors.NewInvalid(schema.GroupKind{Group: metav1.GroupName, Kind: "ListOptions"}, "", field.ErrorList{reason})
 }
 
@@ -121,7 +121,7 @@ func (w *watching) run(ctx context.Context) {
 	for {
 		events, upTo, more, ok := w.query.collection.since(w.version)
 		if !ok {
-			w.fail(apierrors.NewResourceExpired("the resourceVersion is unknown to the fleet view or has expired: list again"))
+			w.fail(apierrors.NewResourceExpired("the resourceVersion is unknown to the hub's multi-cluster view or has expired. List again"))
 			return
 		}
 		for _, e := range events {
@@ -157,7 +157,7 @@ func (w *watching) recheck() *apierrors.StatusError {
 		return apierrors.NewForbidden(w.query.resource.GroupVersionResource.GroupResource(), "", fmt.Errorf("the permission to watch was revoked"))
 	}
 	if w.query.audience.refresh(nil) {
-		return apierrors.NewResourceExpired("the clusters that you may see have changed: list again")
+		return apierrors.NewResourceExpired("the watch has expired, because the clusters that you may see have changed. List again")
 	}
 	return nil
 }
@@ -207,7 +207,7 @@ func (w *watching) bookmark(initialEnd bool) error {
 	}
 	shown, err := json.Marshal(mark)
 	if err != nil {
-		return fmt.Errorf("encode a bookmark: %w", err)
+		return fmt.Errorf("cannot encode a bookmark: %w", err)
 	}
 	return w.write(watch.Bookmark, shown)
 }

@@ -77,7 +77,7 @@ func (h Head) SignWith(key ed25519.PrivateKey) Head {
 func (h Head) Verify(public ed25519.PublicKey) error {
 	signature, err := base64.StdEncoding.DecodeString(h.Signature)
 	if err != nil || !ed25519.Verify(public, h.signed(), signature) {
-		return errors.New("the signature does not match the hub's public key: the record was forged, or the key belongs to another hub")
+		return errors.New("the signature does not match the hub's public key. Either the record was forged, or the key belongs to another hub")
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func (h Head) Line() (line []byte, hash string, err error) {
 		},
 	})
 	if err != nil {
-		return nil, "", fmt.Errorf("encode a signed checkpoint of the audit log: %w", err)
+		return nil, "", fmt.Errorf("cannot encode a signed checkpoint of the audit log: %w", err)
 	}
 	return Chain(event, h.Sequence, h.Previous)
 }
@@ -133,7 +133,7 @@ func headOf(r record, annotations map[string]string, at string) (Head, error) {
 	}
 	var err error
 	if h.At, err = time.Parse(microTime, at); err != nil {
-		return Head{}, fmt.Errorf("read a signed checkpoint: %w", err)
+		return Head{}, fmt.Errorf("cannot read a signed checkpoint: %w", err)
 	}
 	return h, nil
 }

@@ -90,7 +90,8 @@ func parse(line []byte) (record, error) {
 	}
 	text, ok := event.Annotations[AnnotationSequence]
 	if !ok {
-		return record{}, errors.New("the event is not part of a hash chain: an older hub version or another program wrote it")
+		return record{}, errors.New("the event cannot be verified, because it is not part of a hash chain. " +
+			"An older hub version or another program wrote the event")
 	}
 	sequence, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || sequence == 0 {
@@ -109,7 +110,8 @@ func parse(line []byte) (record, error) {
 		return record{}, err
 	}
 	if !bytes.Equal(bytes.TrimRight(again, "\n"), line) {
-		return record{}, errors.New("the record is a signed checkpoint, but its format differs from the one that the hub writes")
+		return record{}, errors.New("this signed checkpoint of the audit log may have been edited, " +
+			"because its format differs from the format that the hub writes")
 	}
 	r.head = &head
 	return r, nil

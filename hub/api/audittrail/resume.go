@@ -38,11 +38,11 @@ func Resume(name string, file io.ReadSeeker) (Position, error) {
 	position := Position{Member: opened.head.Member, Trail: opened.head.Trail}
 	size, err := file.Seek(0, io.SeekEnd)
 	if err != nil {
-		return Position{}, fmt.Errorf("read %s: %w", name, err)
+		return Position{}, fmt.Errorf("cannot read %s: %w", name, err)
 	}
 	for _, from := range []int64{max(0, size-resumeWindow), 0} {
 		if _, err := file.Seek(from, io.SeekStart); err != nil {
-			return Position{}, fmt.Errorf("read %s: %w", name, err)
+			return Position{}, fmt.Errorf("cannot read %s: %w", name, err)
 		}
 		if err := position.readTo(source); err != nil {
 			return Position{}, err

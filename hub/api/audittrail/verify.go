@@ -100,7 +100,8 @@ func Verify(files []File, public ed25519.PublicKey, published map[string]Head) (
 		}
 		w.sequence, w.hash = first.Sequence-1, first.Previous
 		if first.Sequence == 1 && first.Previous != Genesis(first.Member, first.Trail) {
-			w.trail.add(openings[0].file.Name, 1, "the first record does not have the initial hash of audit log %s: the start of the log was altered", first.Key())
+			w.trail.add(openings[0].file.Name, 1, "the start of audit log %s was altered. The first record does not have the expected initial hash",
+				first.Key())
 		}
 		for _, o := range openings {
 			if err := w.file(o.file); err != nil {
@@ -139,7 +140,8 @@ func openingOf(file File) (opening, *Problem, error) {
 	case err != nil:
 		problem.Reason = fmt.Sprintf("the file does not begin with a signed checkpoint: %v", err)
 	case r.head == nil || r.head.Mark != Begin:
-		problem.Reason = fmt.Sprintf("the file begins with record %d instead of a signed checkpoint: the preceding lines were removed", r.sequence)
+		problem.Reason = fmt.Sprintf("the first lines of this audit log file were removed. The file begins with record %d instead of a signed checkpoint",
+			r.sequence)
 	default:
 		return opening{file, *r.head}, nil, nil
 	}

@@ -87,8 +87,8 @@ func (w *walk) settle(torn string) {
 	case odd != nil && w.hashed != torn:
 		w.trail.add(odd.file, odd.line, "the line is not a valid audit record: %s", w.reason)
 	case odd == nil && torn != "":
-		w.trail.add(w.at.file, w.at.line, "a line was removed after this record: the log records that a crash left an incomplete line here, "+
-			"and that line is no longer in the file")
+		w.trail.add(w.at.file, w.at.line,
+			"a line was removed after this record. The audit log notes that a crash left an incomplete line here, and that line is no longer in the file")
 	}
 }
 
@@ -100,10 +100,11 @@ func (w *walk) record(here place, r record, hash string) {
 	w.settle(torn)
 	w.link(here, r)
 	if here.line == 1 && (r.head == nil || r.head.Mark != Begin) {
-		w.trail.add(here.file, here.line, "the file does not begin with a signed checkpoint")
+		w.trail.add(here.file, here.line,
+			"the start of this audit log file is missing or was altered, because the file does not begin with a signed checkpoint")
 	}
 	if w.trail.Ended && (r.head == nil || r.head.Mark != Begin) {
-		w.trail.add(here.file, here.line, "record %d was added after the signed checkpoint that closed the file", r.sequence)
+		w.trail.add(here.file, here.line, "audit record %d was added after the signed checkpoint that closed the file", r.sequence)
 	}
 	w.trail.Ended = false
 	if r.head != nil {
@@ -112,7 +113,8 @@ func (w *walk) record(here place, r record, hash string) {
 	if w.published != nil && r.sequence == w.published.Sequence-1 {
 		w.met = true
 		if hash != w.published.Previous {
-			w.trail.add(here.file, here.line, "record %d does not match the checkpoint that the hub published: this record or an earlier one was replaced", r.sequence)
+			w.trail.add(here.file, here.line,
+				"audit record %d does not match the checkpoint that the hub published, so this record or an earlier one was replaced", r.sequence)
 		}
 	}
 	w.sequence, w.hash, w.at = r.sequence, hash, here
@@ -122,13 +124,14 @@ func (w *walk) record(here place, r record, hash string) {
 func (w *walk) link(here place, r record) {
 	switch {
 	case r.sequence <= w.sequence:
-		w.trail.add(here.file, here.line, "record %d follows record %d, which is out of order: it was moved or repeated", r.sequence, w.sequence)
+		w.trail.add(here.file, here.line, "audit record %d follows record %d, which is out of order. A record was moved or repeated", r.sequence, w.sequence)
 	case r.sequence == w.sequence+2:
-		w.trail.add(here.file, here.line, "record %d is missing before this one", w.sequence+1)
+		w.trail.add(here.file, here.line, "audit record %d is missing before this line", w.sequence+1)
 	case r.sequence > w.sequence+1:
-		w.trail.add(here.file, here.line, "records %d to %d are missing before this one", w.sequence+1, r.sequence-1)
+		w.trail.add(here.file, here.line, "audit records %d to %d are missing before this line", w.sequence+1, r.sequence-1)
 	case r.previous != w.hash:
-		w.trail.add(w.at.file, w.at.line, "record %d does not match the hash stored in record %d: it was edited after it was written", w.sequence, r.sequence)
+		w.trail.add(w.at.file, w.at.line, "audit record %d was edited after it was written. It does not match the hash stored in record %d",
+			w.sequence, r.sequence)
 	}
 }
 
@@ -155,10 +158,10 @@ func (w *walk) end() {
 		return
 	}
 	if last := w.published.Sequence - 1; last > w.sequence {
-		w.trail.add(w.at.file, w.at.line, "records %d to %d are missing after this one: the hub published a signed checkpoint that covers them at %s",
+		w.trail.add(w.at.file, w.at.line, "audit records %d to %d are missing after this line. They existed when the hub published a signed checkpoint at %s",
 			w.sequence+1, last, w.published.At.Format("2006-01-02 15:04:05"))
 	} else if last >= w.trail.First {
-		w.trail.add(w.at.file, 0, "record %d is missing, although the hub published a signed checkpoint for it", last)
+		w.trail.add(w.at.file, 0, "audit record %d is missing, although the hub published a signed checkpoint for it", last)
 	}
 }
 
@@ -172,7 +175,7 @@ type lines struct {
 func openLines(file File) (*lines, error) {
 	source, err := file.Open()
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", file.Name, err)
+		return nil, fmt.Errorf("cannot open %s: %w", file.Name, err)
 	}
 	return &lines{name: file.Name, source: source, reader: bufio.NewReaderSize(source, 1<<20)}, nil
 }
@@ -185,7 +188,7 @@ func (l *lines) next() (line []byte, whole bool, err error) {
 		return line, false, nil
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, false, fmt.Errorf("read %s: %w", l.name, err)
+		return nil, false, fmt.Errorf("cannot read %s: %w", l.name, err)
 	}
 	return bytes.TrimSuffix(line, []byte("\n")), true, err
 }

@@ -66,11 +66,11 @@ var (
 // origin into it, makes it durable and appends the SHA-256.
 func Seal(path string, origin Origin) error {
 	if err := writeOrigin(path, origin); err != nil {
-		return fmt.Errorf("write the backup's metadata to %s: %w", path, err)
+		return fmt.Errorf("cannot write the backup's metadata to %s: %w", path, err)
 	}
 	f, err := os.OpenFile(path, os.O_RDWR, 0o600)
 	if err != nil {
-		return fmt.Errorf("append the checksum to the backup: %w", err)
+		return fmt.Errorf("cannot append the checksum to the backup: %w", err)
 	}
 	hash := sha256.New()
 	_, err = io.Copy(hash, f)
@@ -81,7 +81,7 @@ func Seal(path string, origin Origin) error {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		return fmt.Errorf("append the checksum to backup %s: %w", path, err)
+		return fmt.Errorf("cannot append the checksum to backup %s: %w", path, err)
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func verify(path string) (Facts, error) {
 	// bbolt reads the pages it knows of; the sum behind them is not one.
 	db, err := bolt.Open(path, 0o400, &bolt.Options{ReadOnly: true, Timeout: time.Second})
 	if err != nil {
-		return Facts{}, fmt.Errorf("open the database: %w", err)
+		return Facts{}, fmt.Errorf("cannot open the database: %w", err)
 	}
 	facts := Facts{SHA256: sum, Bytes: size}
 	err = db.View(func(tx *bolt.Tx) error {
@@ -151,7 +151,7 @@ func checkSum(path string) (sum string, size int64, err error) {
 	}
 	// Pages are of 512 bytes at least.
 	if info.Size()%512 != sha256.Size {
-		return "", 0, fmt.Errorf("the file size (%d bytes) does not fit a database followed by its SHA-256 checksum: the file is truncated or is not a hub backup",
+		return "", 0, fmt.Errorf("the file is truncated or is not a hub backup. Its size (%d bytes) does not fit a database followed by a SHA-256 checksum",
 			info.Size())
 	}
 	size = info.Size() - sha256.Size
@@ -164,7 +164,7 @@ func checkSum(path string) (sum string, size int64, err error) {
 		return "", 0, err
 	}
 	if got := [sha256.Size]byte(hash.Sum(nil)); got != want {
-		return "", 0, fmt.Errorf("the file's SHA-256 checksum is %x instead of %x: the file was altered or corrupted", got, want)
+		return "", 0, fmt.Errorf("the file was altered or corrupted. Its SHA-256 checksum is %x instead of %x", got, want)
 	}
 	return hex.EncodeToString(want[:]), size, nil
 }
@@ -198,7 +198,7 @@ func (f *Facts) read(tx *bolt.Tx) error {
 	}
 	if b := tx.Bucket(bucketBackup); b != nil {
 		if err := json.Unmarshal(b.Get(keyOrigin), &f.Origin); err != nil {
-			return fmt.Errorf("read the backup's metadata: %w", err)
+			return fmt.Errorf("cannot read the backup's metadata: %w", err)
 		}
 	}
 	return nil
@@ -209,7 +209,7 @@ func (f *Facts) readKeys(revisions *bolt.Bucket) error {
 	err := revisions.ForEach(func(_, value []byte) error {
 		var kv mvccpb.KeyValue
 		if err := kv.Unmarshal(value); err != nil {
-			return fmt.Errorf("read a revision: %w", err)
+			return fmt.Errorf("cannot read a revision: %w", err)
 		}
 		if name := EncryptionKey(kv.Value); name != "" {
 			found[name] = true
@@ -243,12 +243,12 @@ func EncryptionKey(value []byte) string {
 func Extract(backup string, facts Facts, path string) error {
 	in, err := os.Open(backup)
 	if err != nil {
-		return fmt.Errorf("extract the backup: %w", err)
+		return fmt.Errorf("cannot extract the backup: %w", err)
 	}
 	defer func() { _ = in.Close() }() // only read
 	out, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
-		return fmt.Errorf("extract the backup: %w", err)
+		return fmt.Errorf("cannot extract the backup: %w", err)
 	}
 	hash := sha256.New()
 	_, err = io.CopyN(io.MultiWriter(out, hash), in, facts.Bytes)
@@ -259,7 +259,7 @@ func Extract(backup string, facts Facts, path string) error {
 		err = out.Sync()
 	}
 	if err = errors.Join(err, out.Close()); err != nil {
-		return fmt.Errorf("extract the backup %s: %w", backup, err)
+		return fmt.Errorf("cannot extract the backup %s: %w", backup, err)
 	}
 	return nil
 }

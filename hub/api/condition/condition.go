@@ -42,18 +42,18 @@ func CompileWithRoutes(text string, proven func(service string) (bool, error)) (
 	}
 	env, err := cel.NewEnv(options...)
 	if err != nil {
-		return nil, fmt.Errorf("create the CEL environment for conditions: %w", err)
+		return nil, fmt.Errorf("cannot create the CEL environment for conditions: %w", err)
 	}
 	ast, issues := env.Compile(text)
 	if issues.Err() != nil {
 		return nil, fmt.Errorf("condition is not valid: %w", issues.Err())
 	}
 	if out := ast.OutputType(); out != cel.BoolType && out != cel.DynType {
-		return nil, fmt.Errorf("the CEL condition is a %s, want a bool: write an expression that returns true or false", out)
+		return nil, fmt.Errorf("the CEL condition returns a value of type %s instead of a bool. Write an expression that returns true or false", out)
 	}
 	program, err := env.Program(ast, cel.CostLimit(costLimit), cel.InterruptCheckFrequency(100))
 	if err != nil {
-		return nil, fmt.Errorf("prepare the condition: %w", err)
+		return nil, fmt.Errorf("cannot prepare the condition: %w", err)
 	}
 	return program, nil
 }

@@ -30,12 +30,12 @@ func All() ([]*apiextensionsv1.CustomResourceDefinition, error) {
 		}
 		crd := &apiextensionsv1.CustomResourceDefinition{}
 		if err := yaml.UnmarshalStrict(data, crd); err != nil {
-			return nil, fmt.Errorf("parse %s: %w", name, err)
+			return nil, fmt.Errorf("cannot parse %s: %w", name, err)
 		}
 		all = append(all, crd)
 	}
 	if len(all) == 0 {
-		return nil, errors.New("no CRD is embedded: run `make generate`")
+		return nil, errors.New("this binary was built without Tripod's CRDs. Run `make generate`, and build it again")
 	}
 	return all, nil
 }

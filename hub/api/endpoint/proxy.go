@@ -43,7 +43,7 @@ func (p Proxy) Dial(ctx context.Context, member string, limit time.Duration) (ne
 	}
 	conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(p.url.Hostname(), cmp.Or(p.url.Port(), "80")))
 	if err != nil {
-		return nil, fmt.Errorf("reach the proxy %s: %w", p.url.Host, err)
+		return nil, fmt.Errorf("cannot reach the proxy %s: %w", p.url.Host, err)
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	err = p.connect(conn, member)
@@ -52,7 +52,7 @@ func (p Proxy) Dial(ctx context.Context, member string, limit time.Duration) (ne
 	}
 	if err != nil {
 		_ = conn.Close()
-		return nil, fmt.Errorf("ask the proxy %s to connect to hub member %s: %w", p.url.Host, member, err)
+		return nil, fmt.Errorf("the proxy %s did not connect to hub member %s: %w", p.url.Host, member, err)
 	}
 	return conn, nil
 }
@@ -71,7 +71,7 @@ func (p Proxy) connect(conn net.Conn, member string) error {
 		return err
 	}
 	if answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("the proxy returned %s: it must allow CONNECT to the ports %s and %s", answer.Status, APIPort, RPCPort)
+		return fmt.Errorf("the proxy returned %s. The proxy must allow CONNECT to the ports %s and %s", answer.Status, APIPort, RPCPort)
 	}
 	return nil
 }

@@ -13,8 +13,8 @@ func TestAProxysFailureIsNamedWithoutItsPassword(t *testing.T) {
 		limit  time.Duration
 		answer http.HandlerFunc
 	}{
-		"403 Forbidden: it must allow CONNECT": {time.Minute, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }},
-		"the proxy 127.0.0.1":                  {50 * time.Millisecond, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }},
+		"403 Forbidden. The proxy must allow CONNECT": {time.Minute, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }},
+		"the proxy 127.0.0.1":                         {50 * time.Millisecond, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }},
 	} {
 		server := httptest.NewServer(tc.answer)
 		proxy, err := ParseProxy("http://ann:secret@" + server.Listener.Addr().String())

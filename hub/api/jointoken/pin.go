@@ -41,11 +41,11 @@ func (t Token) VerifyChain(chain []*x509.Certificate, serverName string) (*x509.
 		roots := x509.NewCertPool()
 		roots.AddCert(ca)
 		if _, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, DNSName: serverName}); err != nil {
-			return nil, fmt.Errorf("verify the hub's certificate: %w", err)
+			return nil, fmt.Errorf("cannot verify the hub's certificate: %w", err)
 		}
 		return ca, nil
 	}
-	return nil, fmt.Errorf("the hub's CA is not the one that the join token of cluster %q pins (sha256:%s): check the hub's address, "+
-		"or create a token on this hub with `tripodctl join-token %s`",
+	return nil, fmt.Errorf("the join token of cluster %q expects a different CA (sha256:%s) than this hub presents, so it may be for another hub. "+
+		"Check the hub's address, or create a token on this hub with `tripodctl join-token %s`",
 		t.Cluster, hex.EncodeToString(t.CAHash[:]), t.Cluster)
 }

@@ -84,7 +84,7 @@ func (t Token) String() string {
 func Parse(text string) (Token, error) {
 	parts := strings.Split(strings.TrimSpace(text), ".")
 	bad := func(what string) (Token, error) {
-		return Token{}, fmt.Errorf("join token is malformed: %s: copy the whole token (CLUSTER.ID.SECRET.CAHASH)", what)
+		return Token{}, fmt.Errorf("join token is malformed, because %s. Copy the whole token (CLUSTER.ID.SECRET.CAHASH)", what)
 	}
 	if strings.TrimSpace(text) == "" {
 		return bad("the token is empty")
@@ -124,7 +124,8 @@ func (t Token) User() string { return UserPrefix + t.ID }
 
 // Rejected explains a 401 from the hub: it no longer knows the token.
 func (t Token) Rejected() error {
-	return fmt.Errorf("the hub does not accept the join token of cluster %q: it was used, has expired or was revoked: %s", t.Cluster, Remedy(t.Cluster))
+	return fmt.Errorf("the hub does not accept the join token of cluster %q, because the token was used, has expired or was revoked. To join, %s",
+		t.Cluster, Remedy(t.Cluster))
 }
 
 // Remedy says how a cluster gets a token in the place of one that is no good.
@@ -169,7 +170,7 @@ func randomText(n int) (string, error) {
 	buffer := make([]byte, 64)
 	for len(text) < n {
 		if _, err := rand.Read(buffer); err != nil {
-			return "", fmt.Errorf("generate a join token: %w", err)
+			return "", fmt.Errorf("cannot generate a join token: %w", err)
 		}
 		for _, b := range buffer {
 			if int(b) < 256/len(alphabet)*len(alphabet) && len(text) < n {

@@ -76,7 +76,7 @@ func TestMalformedTokensNameTheRemedyAndNoSecret(t *testing.T) {
 		"one whose secret is wrong": strings.Replace(good.String(), good.Secret, good.Secret+"x", 1),
 	} {
 		_, err := Parse(text)
-		if err == nil || !strings.Contains(err.Error(), "copy the whole token") || strings.Contains(err.Error(), "north") {
+		if err == nil || !strings.Contains(err.Error(), "Copy the whole token") || strings.Contains(err.Error(), "north") {
 			t.Errorf("%s: %v, wants the remedy", name, err)
 			continue
 		}

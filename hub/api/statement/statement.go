@@ -51,7 +51,7 @@ type Signature struct {
 func (s Statement) Encode() ([]byte, error) {
 	text, err := json.MarshalIndent(s, "", "  ")
 	if err != nil {
-		return nil, fmt.Errorf("encode the statement: %w", err)
+		return nil, fmt.Errorf("cannot encode the recovery statement: %w", err)
 	}
 	return append(text, '\n'), nil
 }
@@ -61,14 +61,15 @@ func (s Statement) Encode() ([]byte, error) {
 func Decode(text []byte) (Statement, error) {
 	var s Statement
 	if err := json.Unmarshal(text, &s); err != nil {
-		return Statement{}, fmt.Errorf("read the statement: %w", err)
+		return Statement{}, fmt.Errorf("cannot parse the recovery statement: %w", err)
 	}
 	again, err := s.Encode()
 	if err != nil {
 		return Statement{}, err
 	}
 	if string(again) != string(text) {
-		return Statement{}, errors.New("the recovery statement was changed after tripod-hub printed it: print it again, and give every operator the same file")
+		return Statement{}, errors.New("the recovery statement (the file that operators sign to authorize a hub recovery) was changed after tripod-hub " +
+			"printed it. Print it again, and give every operator the same file")
 	}
 	return s, nil
 }
@@ -96,7 +97,8 @@ func Verify(text []byte, signatures []Signature, keys map[string]ed25519.PublicK
 		key, ok := keys[s.Operator]
 		switch {
 		case !ok:
-			return nil, fmt.Errorf("operator %q has no key registered in this hub; operators with a registered key: %s", s.Operator, operators(keys))
+			return nil, fmt.Errorf("operator %q has no key registered in this hub, so their signature cannot authorize a hub recovery. "+
+				"These operators have a registered key: %s", s.Operator, operators(keys))
 		case !ed25519.Verify(key, append([]byte(domain+s.Operator+"\n"), text...), s.Value):
 			return nil, fmt.Errorf("the signature of operator %q does not match this recovery statement: have the operator sign this exact file again", s.Operator)
 		case slices.Contains(good, s.Operator):
@@ -107,7 +109,8 @@ func Verify(text []byte, signatures []Signature, keys map[string]ed25519.PublicK
 		good, used[string(key)] = append(good, s.Operator), s.Operator
 	}
 	if len(good) < Required {
-		return nil, fmt.Errorf("the recovery statement has only %d of %d signatures: have another operator sign it (operators with a registered key: %s)",
+		return nil, fmt.Errorf("the hub recovery is not authorized yet, because the recovery statement has only %d of %d signatures. "+
+			"Have another operator sign it (operators with a registered key: %s)",
 			len(good), Required, operators(keys))
 	}
 	return good, nil

@@ -43,7 +43,7 @@ func badCharacter(text []byte) error {
 		case !utf8.ValidString(line) || strings.Contains(line, "\x00"):
 			return fmt.Errorf("line %d is not UTF-8: save the file as UTF-8", i+1)
 		case strings.HasPrefix(strings.TrimLeft(line, " "), "\t"):
-			return fmt.Errorf("line %d is indented with a tab: type spaces", i+1)
+			return fmt.Errorf("line %d is indented with a tab, which YAML does not allow. Use spaces", i+1)
 		case strings.HasPrefix(line, "```"):
 			return fmt.Errorf("line %d is a Markdown code fence: remove it", i+1)
 		case strings.Contains(line, "\u00a0"):
