@@ -106,7 +106,7 @@ func (c *controller) reconcile(ctx context.Context, key string) error {
 		return nil
 	}
 	if err != nil && c.queue.NumRequeues(key) == 1 {
-		c.config.Log.Warn("a route could not be updated, and will be retried", "service", key, "error", err)
+		c.config.Log.Warn("cannot update the traffic route of a GlobalService; the agent will retry", "service", key, "error", err)
 	}
 	return err
 }
@@ -147,8 +147,10 @@ func (c *controller) remove(ctx context.Context, r *route) error {
 func (c *controller) callDriver(ctx context.Context, method func(context.Context, *reconcile.Pass) error, pass *reconcile.Pass) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			c.config.Log.Error("a traffic driver has panicked", "service", pass.Key, "panic", cause, "stack", string(debug.Stack()))
-			err = reconcile.Failed("ApplyFailed", "the traffic driver has panicked: %v. Report this bug with the agent's log", cause)
+			c.config.Log.Error("the agent panicked while applying a traffic route; report this bug",
+				"service", pass.Key, "panic", cause, "stack", string(debug.Stack()))
+			err = reconcile.Failed("ApplyFailed",
+				"the route was not applied, because the agent's routing code has panicked: %v. Report this bug with the agent's log", cause)
 		}
 	}()
 	return method(ctx, pass)
@@ -159,7 +161,8 @@ func (c *controller) driverFor(ctx context.Context, r *route, pass *reconcile.Pa
 	inHub, namespace := v1alpha1.HubNamespace{Name: r.service.Namespace, UID: r.NamespaceUID}, &corev1.Namespace{}
 	switch err := pass.Get(ctx, "", inHub.Name, namespace); {
 	case apierrors.IsNotFound(err):
-		return nil, reconcile.Failed("NamespaceMissing", "namespace %s does not exist: deploy to it with a Placement, or create it with the label %s=%s",
+		return nil, reconcile.Failed("NamespaceMissing",
+			"the route cannot be applied, because namespace %s does not exist. Deploy to it with a Placement, or create it with the label %s=%s",
 			inHub.Name, v1alpha1.LabelHubNamespace, inHub.UID)
 	case err != nil:
 		return nil, err
@@ -169,7 +172,8 @@ func (c *controller) driverFor(ctx context.Context, r *route, pass *reconcile.Pa
 	if driver := c.drivers[r.service.ClusterDriver()]; driver != nil {
 		return driver, nil
 	}
-	return nil, reconcile.Failed("UnknownDriver", "the agent does not support the traffic drivers %q: upgrade the agent", r.service.Spec.Drivers)
+	return nil, reconcile.Failed("UnknownDriver", "the agent does not support the traffic drivers %q in the GlobalService's spec.drivers, "+
+		"so the route is not applied. Upgrade the agent", r.service.Spec.Drivers)
 }
 
 func statusOf(status v1alpha1.ClusterRoute, err error) v1alpha1.ClusterRoute {
@@ -180,7 +184,7 @@ func statusOf(status v1alpha1.ClusterRoute, err error) v1alpha1.ClusterRoute {
 		status.State, status.Reason, status.Message = problem.State, problem.Reason, problem.Message
 	case apierrors.IsForbidden(err):
 		status.State, status.Reason = v1alpha1.RouteFailed, "Forbidden"
-		status.Message = err.Error() + ". If the agent lacks a permission, upgrade its manifest and keep the feature traffic enabled"
+		status.Message = err.Error() + ". If the agent lacks a permission, upgrade its manifest and keep the \"traffic\" feature enabled"
 	default:
 		status.State, status.Reason, status.Message = v1alpha1.RouteFailed, "ApplyFailed", err.Error()
 	}

@@ -68,7 +68,7 @@ func (r *Router) Run(ctx context.Context) error {
 			r.update(func() { r.controller = nil })
 		}
 		if err != nil && ctx.Err() == nil {
-			r.config.Log.Warn("the agent cannot update routes, and will retry", "error", err)
+			r.config.Log.Warn("the agent cannot update traffic routes, and will retry", "error", err)
 		}
 	}, retryInterval)
 	return nil
@@ -79,7 +79,7 @@ func (r *Router) Follow(ctx context.Context, member agentv1.RoutesClient) {
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		var c *controller
 		if r.await(ctx, func() bool { c = r.controller; return c != nil }) {
-			r.config.Log.Debug("the stream of routes has ended", "error", c.follow(ctx, member))
+			r.config.Log.Debug("the connection that delivers traffic routes from the hub has ended", "error", c.follow(ctx, member))
 		}
 	}, retryInterval)
 }

@@ -21,7 +21,7 @@ const routeKey = "route.json"
 var (
 	storeLabels = map[string]string{"app.kubernetes.io/name": "tripod-agent", "app.kubernetes.io/component": "route"}
 
-	errSuperseded = errors.New("the agent's other replica has already stored a newer version of the route")
+	errSuperseded = errors.New("another agent pod in this cluster has already stored a newer version of the traffic route")
 )
 
 // store keeps each route in a ConfigMap, which is written before the route's objects and deleted after them.
@@ -43,13 +43,14 @@ type storeEntry struct {
 func (s *store) load(ctx context.Context, log *slog.Logger) (map[string]*route, error) {
 	var list corev1.ConfigMapList
 	if err := s.client.List(ctx, &list, client.InNamespace(s.namespace), client.MatchingLabels(storeLabels)); err != nil {
-		return nil, fmt.Errorf("list the stored routes: %w", err)
+		return nil, fmt.Errorf("cannot list the stored routes: %w", err)
 	}
 	routes := map[string]*route{}
 	for _, stored := range list.Items {
 		r, err := decodeStored(&stored)
 		if err != nil {
-			log.Warn("a stored route is corrupt; its objects stay unchanged until the hub sends it again", "configMap", stored.Name, "error", err)
+			log.Warn("the agent's saved copy of a traffic route is corrupt; routing stays unchanged until the hub resends the route",
+				"configMap", stored.Name, "error", err)
 			continue
 		}
 		routes[r.key()] = r
@@ -88,7 +89,7 @@ func (s *store) save(ctx context.Context, r *route) error {
 	object := s.configMap(r)
 	if object.ResourceVersion = last.resourceVersion; object.ResourceVersion == "" {
 		if err := s.client.Get(ctx, client.ObjectKeyFromObject(object), object); client.IgnoreNotFound(err) != nil {
-			return fmt.Errorf("read ConfigMap %s: %w", object.Name, err)
+			return fmt.Errorf("cannot read ConfigMap %s: %w", object.Name, err)
 		}
 		if stored, err := decodeStored(object); err == nil && r.Version.before(stored.Version) {
 			return errSuperseded
@@ -102,7 +103,7 @@ func (s *store) save(ctx context.Context, r *route) error {
 		err = s.client.Update(ctx, object)
 	}
 	if err != nil {
-		return fmt.Errorf("store the route in ConfigMap %s: %w", object.Name, err)
+		return fmt.Errorf("cannot store the route in ConfigMap %s: %w", object.Name, err)
 	}
 	s.entries.Store(r.key(), storeEntry{r, object.ResourceVersion})
 	return nil
@@ -110,7 +111,7 @@ func (s *store) save(ctx context.Context, r *route) error {
 
 func (s *store) delete(ctx context.Context, r *route) error {
 	if err := s.client.Delete(ctx, s.configMap(r)); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("delete the stored route: %w", err)
+		return fmt.Errorf("cannot delete the stored route: %w", err)
 	}
 	s.entries.Delete(r.key())
 	return nil

@@ -11,7 +11,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-var errInactive = errors.New("this replica of the agent is not the active one any more")
+var errInactive = errors.New("this agent pod has stopped updating traffic routes, because it is no longer the active agent pod")
 
 // follow runs one stream until it fails or the controller stops.
 func (c *controller) follow(ctx context.Context, member agentv1.RoutesClient) error {
@@ -65,7 +65,7 @@ func receiveBatch(receive func() (*agentv1.RouteChange, error)) (batch, error) {
 		case *agentv1.RouteChange_Route:
 			r := &route{Version: version{Revision: kind.Route.GetRevision()}, NamespaceUID: types.UID(kind.Route.GetNamespaceUid()), Service: kind.Route.GetService()}
 			if err := r.decode(); err != nil {
-				return batch{}, fmt.Errorf("decode a route from the hub: %w", err)
+				return batch{}, fmt.Errorf("cannot decode a route from the hub: %w", err)
 			}
 			routes[r.key()] = r
 		case *agentv1.RouteChange_Commit:

@@ -60,7 +60,7 @@ func NewPoller(remedy string) Poller {
 func (p Poller) Valid(s Secret) (*Certificate, error) {
 	c := p.Get(s)
 	if c == nil {
-		return nil, reconcile.Pending("ReadingCertificate", "the agent has not been able to read Secret %s yet", s.Name)
+		return nil, reconcile.Pending("ReadingCertificate", "the agent has not been able to read the gateway's TLS certificate from Secret %s yet", s.Name)
 	}
 	return c, c.problem
 }
@@ -113,7 +113,7 @@ func (s Secret) Parse(data map[string][]byte) *Certificate {
 	}
 	c := &Certificate{secret: s.Name, CA: data[CAKey], Roots: x509.NewCertPool()}
 	if err := c.load(chain, key, s.PeerName); err != nil {
-		c.problem = reconcile.Failed("CertificateInvalid", "the certificate in Secret %s cannot be used: %v. Issue a new certificate", s.Name, err)
+		c.problem = reconcile.Failed("CertificateInvalid", "the certificate in Secret %s cannot be used (%v). Issue a new certificate", s.Name, err)
 	}
 	return c
 }
@@ -121,7 +121,8 @@ func (s Secret) Parse(data map[string][]byte) *Certificate {
 // Check returns a *reconcile.Problem unless the certificate is usable and covers host.
 func (c *Certificate) Check(host string) error {
 	if c.problem == nil && c.Pair.Leaf.VerifyHostname(host) != nil {
-		return reconcile.Failed("CertificateInvalid", "the certificate in Secret %s is not valid for %s: add that name to it", c.secret, host)
+		return reconcile.Failed("CertificateInvalid", "the gateway's certificate in Secret %s is not valid for %s. Reissue the certificate with that DNS name",
+			c.secret, host)
 	}
 	return c.problem
 }

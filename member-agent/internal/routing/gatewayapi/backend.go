@@ -30,7 +30,8 @@ func readBackend(ctx context.Context, p *reconcile.Pass, g *gateway) (b localBac
 	}
 	service, port := backend.Service, backend.Port
 	if g.traefik && p.Service.Spec.HTTP.Protocol == v1alpha1.RouteGRPC && ptr.Deref(port.AppProtocol, "") == "" {
-		b.problem = reconcile.Failed("BackendInvalid", "Traefik would send gRPC calls to Service %s/%s over HTTP/1.1: set appProtocol to %s on its port %d",
+		b.problem = reconcile.Failed("BackendInvalid",
+			"gRPC calls would fail, because Traefik would send them to Service %s/%s over HTTP/1.1. Set appProtocol to %s on the Service's port %d",
 			service.Namespace, service.Name, appProtocolH2C, port.Port)
 		return b, nil
 	}

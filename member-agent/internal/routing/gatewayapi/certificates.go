@@ -46,7 +46,8 @@ func (u *update) checkCertificates(listeners []listener) (problem error) {
 		_, problem = u.driver.certificates.Valid(u.peerSecret())
 		if !u.gateway.traefik && u.gateway.Spec.TLS.Backend.ClientCertificateRef.Name == "" {
 			problem = reconcile.Failed("CertificateMissing",
-				"Gateway %s has no client certificate for other gateways: set its spec.tls.backend.clientCertificateRef", u.gateway)
+				"Gateway %s has no client certificate to authenticate to the gateways of other clusters. Set its spec.tls.backend.clientCertificateRef",
+				u.gateway)
 		}
 	}
 	for _, l := range listeners {

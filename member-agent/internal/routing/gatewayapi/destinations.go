@@ -46,10 +46,11 @@ func (u *update) chooseDestinations(peers []peer, current storedRoute) (usable [
 	u.state.loadedAt, u.Status.Targets = loadedAt, u.targets(slices.Concat(unreachable, starting))
 	switch {
 	case !reflect.DeepEqual(u.Status.Targets, u.targets(unreachable)):
-		problem = reconcile.Pending("PeerStarting", "the route is not applied yet, because the gateway is still connecting to and checking the "+
-			"clusters %q", starting)
+		problem = reconcile.Pending("PeerStarting",
+			"the route is not applied yet, because the gateway is still connecting to and health-checking the gateways of the clusters %q", starting)
 	case u.Status.Targets[0].Reason == v1alpha1.TargetNoDestination:
-		problem = reconcile.Pending("NoDestination", "the gateway refuses requests, because none of the route's destination clusters has reported a backend")
+		problem = reconcile.Pending("NoDestination",
+			"the gateway refuses requests, because none of the route's destination clusters has reported a backend Service to send them to")
 	}
 	return usable, problem
 }

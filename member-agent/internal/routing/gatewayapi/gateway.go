@@ -39,12 +39,13 @@ func (g *gateway) String() string { return g.Metadata.Namespace + "/" + g.Metada
 
 func readGateway(ctx context.Context, p *reconcile.Pass) (*gateway, error) {
 	if p.Service.Spec.HTTP == nil {
-		return nil, reconcile.Failed("GatewayMissing", "the GlobalService names no Gateway: set spec.http")
+		return nil, reconcile.Failed("GatewayMissing", "HTTP requests cannot be routed, because the GlobalService names no Gateway. Set spec.http.gateway")
 	}
 	ref, g := p.Service.Spec.HTTP.Gateway, &gateway{object: reconcile.Empty(gatewayKind)}
 	switch err := p.Get(ctx, ref.Namespace, ref.Name, g.object); {
 	case apierrors.IsNotFound(err):
-		return nil, reconcile.Failed("GatewayMissing", "Gateway %s/%s does not exist: create it, or correct spec.http.gateway", ref.Namespace, ref.Name)
+		return nil, reconcile.Failed("GatewayMissing", "Gateway %s/%s does not exist. Create it, or correct the GlobalService's spec.http.gateway",
+			ref.Namespace, ref.Name)
 	case err != nil:
 		return nil, explainMissingCRD(gatewayKind, err)
 	}

@@ -102,7 +102,7 @@ func (f *fleet) testSlotMove(t *testing.T, location v1alpha1.KeyLocation) {
 	}
 	f.commit("a", withKeys(largest))
 	f.awaitCells(t, "a")
-	must(t, equal(strings.Contains(f.await(t, "a", f.north, proven).Message, "fit into a route"), true))
+	must(t, equal(strings.Contains(f.await(t, "a", f.north, proven).Message, "fit into a gateway route"), true))
 	f.expectCell(t, "450", "south b", cells.HeaderCell, "b")
 }
 

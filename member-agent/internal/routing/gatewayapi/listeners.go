@@ -69,7 +69,8 @@ func (g *gateway) clientListeners(service *v1alpha1.GlobalService) (allowed []li
 		only = fmt.Sprintf(" named %q", only)
 	}
 	return nil, cmp.Or(refusal, reconcile.Failed("ListenerMissing",
-		"Gateway %s has no HTTP or HTTPS listener%s for clients of the host %s: add one, or correct spec.http.gateway", g, only, httproute.Host(service)))
+		"Gateway %s has no HTTP or HTTPS listener%s for clients of the host %s. Add a listener, or correct the GlobalService's spec.http.gateway",
+		g, only, httproute.Host(service)))
 }
 
 func (g *gateway) peerListener(service *v1alpha1.GlobalService) (listener, error) {
@@ -77,11 +78,13 @@ func (g *gateway) peerListener(service *v1alpha1.GlobalService) (listener, error
 	switch {
 	case l.Name == "":
 		return l, reconcile.Failed("PeerListenerMissing",
-			"Gateway %s has no listener named peer for requests from other clusters: add it, as docs/gateway-api.md describes", g)
+			"Gateway %s has no listener named \"peer\" for requests from other clusters. Add that listener, as docs/gateway-api.md describes", g)
 	case l.Hostname != "":
-		return l, reconcile.Failed("PeerListenerInvalid", "listener peer of Gateway %s must accept every host: remove its hostname", g)
+		return l, reconcile.Failed("PeerListenerInvalid",
+			"the cross-cluster listener \"peer\" of Gateway %s must accept every host. Remove the listener's hostname", g)
 	case l.Protocol != protocolHTTPS && !g.traefik:
-		return l, reconcile.Failed("PeerListenerInvalid", "listener peer of Gateway %s has the protocol %s: change it to HTTPS", g, l.Protocol)
+		return l, reconcile.Failed("PeerListenerInvalid", "the cross-cluster listener \"peer\" of Gateway %s has the protocol %s. Change the protocol to HTTPS",
+			g, l.Protocol)
 	}
 	return l, g.checkAllowed(l, service, peerRole)
 }

@@ -105,14 +105,17 @@ func (u *update) checkMutualTLS(pods []gatewaypods.Pod) (problem error) {
 		switch check := u.driver.mutualTLS.Get(target); {
 		case check.acceptsAnonymous:
 			return reconcile.Failed("PeerListenerInsecure",
-				"listener peer of Gateway %s accepts clients without a certificate at %s: require client certificates, as docs/gateway-api.md describes",
+				"the cross-cluster listener \"peer\" of Gateway %s is insecure, because it accepts clients without a certificate at %s. "+
+					"Require client certificates, as docs/gateway-api.md describes",
 				u.gateway, target.address)
 		case check.handshakeError != "":
 			return reconcile.Failed("PeerListenerInvalid",
-				"mutual TLS with listener peer of Gateway %s fails at %s: %s. Configure the listener with the certificate and the CA in Secret %s",
+				"mutual TLS with the cross-cluster listener \"peer\" of Gateway %s fails at %s: %s. "+
+					"Configure the listener with the certificate and the CA in Secret %s",
 				u.gateway, target.address, check.handshakeError, target.secret.Name)
 		case !check.secure:
-			problem = reconcile.Pending("NotServed", "listener peer of Gateway %s has not completed a TLS handshake at %s yet", u.gateway, target.address)
+			problem = reconcile.Pending("NotServed", "the cross-cluster listener \"peer\" of Gateway %s has not completed a TLS handshake at %s yet",
+				u.gateway, target.address)
 		}
 	}
 	return problem

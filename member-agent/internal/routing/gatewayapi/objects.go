@@ -27,7 +27,8 @@ type reference struct{ Namespace, Name string }
 // explainMissingCRD returns any other error unchanged.
 func explainMissingCRD(kind schema.GroupVersionKind, err error) error {
 	if meta.IsNoMatchError(err) {
-		return reconcile.Failed("CRDMissing", "the cluster does not serve the kind %s of %s: install its CRD, as docs/gateway-api.md describes",
+		return reconcile.Failed("CRDMissing",
+			"the route cannot be applied, because the cluster does not serve the kind %s of %s. Install its CRD, as docs/gateway-api.md describes",
 			kind.Kind, kind.GroupVersion())
 	}
 	return err

@@ -112,7 +112,7 @@ func (r *route) apply(ctx context.Context, p *reconcile.Pass) error {
 				report = reconcile.Pending
 			}
 			problem = reconcile.MostSevere(problem, report("RouteNotAccepted",
-				"%s %s/%s has the condition %s=False (%s): check the Gateway's status and its controller's log",
+				"%s %s/%s has the condition %s=False (%s). Check the Gateway's status and its controller's log",
 				r.kind.Kind, p.Service.Namespace, r.name, c.Type, cmp.Or(c.Message, c.Reason)))
 		}
 	}
@@ -152,7 +152,8 @@ func (u *update) checkConflicts(ctx context.Context, r *route, listeners ...list
 			return u.gateway.Metadata == reference{cmp.Or(ref.Namespace, other.GetNamespace()), ref.Name} && slices.ContainsFunc(listeners, ref.selects)
 		})
 		if attached && stored.accepted() && slices.ContainsFunc(stored.Spec.Rules, storedRule.matchesEverything) {
-			return reconcile.Failed("HostConflict", "%s %s also routes all requests for %s on Gateway %s: delete it, or attach it to another listener",
+			return reconcile.Failed("HostConflict", "%s %s conflicts with this GlobalService, because it also routes all requests for %s on Gateway %s. "+
+				"Delete that route, or attach it to another listener",
 				r.kind.Kind, client.ObjectKeyFromObject(other), httproute.Host(u.Service), u.gateway)
 		}
 	}

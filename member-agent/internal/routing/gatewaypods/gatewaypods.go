@@ -69,7 +69,7 @@ func (f Finder) Service(ctx context.Context, p *reconcile.Pass, listener string,
 		return service, port, err
 	}
 	return nil, corev1.ServicePort{}, reconcile.Failed("GatewayPodsMissing",
-		"Service %s/%s does not exist, so the agent cannot find the pods of Gateway %s: annotate the Gateway with %s=NAMESPACE/NAME",
+		"Service %s/%s does not exist, so the agent cannot find the pods of Gateway %s. Name the Gateway's Service in the Gateway annotation %s=NAMESPACE/NAME",
 		namespace, names[0], client.ObjectKeyFromObject(f.Gateway), AnnotationService)
 }
 
@@ -114,7 +114,8 @@ func PeerAddresses(gateway client.Object, hosts []string, port int32) (addresses
 		address, err := netip.ParseAddrPort(text)
 		if err != nil || !address.Addr().IsGlobalUnicast() || address.Port() == 0 {
 			return nil, reconcile.Failed("PeerAddressInvalid",
-				"the annotation %s of Gateway %s contains %q: list IP:PORT pairs that other clusters can reach", AnnotationPeerAddresses, name, text)
+				"the annotation %s of Gateway %s contains %q, which is not a usable address. List IP:PORT pairs that other clusters can reach",
+				AnnotationPeerAddresses, name, text)
 		}
 		addresses, hosts = append(addresses, address.String()), nil
 	}
@@ -125,7 +126,8 @@ func PeerAddresses(gateway client.Object, hosts []string, port int32) (addresses
 	}
 	if len(addresses) == 0 {
 		return nil, reconcile.Failed("PeerAddressMissing",
-			"Gateway %s has no IP address for other clusters: give its Service a load balancer, or annotate the Gateway with %s=IP:PORT", name, AnnotationPeerAddresses)
+			"Gateway %s has no IP address that other clusters can connect to. Give its Service a load balancer, or annotate the Gateway with %s=IP:PORT",
+			name, AnnotationPeerAddresses)
 	}
 	slices.Sort(addresses)
 	return slices.Compact(addresses), nil

@@ -50,18 +50,23 @@ func ReadBackend(ctx context.Context, p *reconcile.Pass) (b Backend, _ error) {
 	case apierrors.IsNotFound(err) && (p.Service.Spec.Mode.ServesEverywhere() || !HasEndpoint(p.Service, p.Cluster.Name)):
 		// The cluster only forwards requests.
 	case apierrors.IsNotFound(err):
-		b.Problem = reconcile.Failed("BackendMissing", "Service %s does not exist: deploy it to this cluster, or correct spec.http.backend", name)
+		b.Problem = reconcile.Failed("BackendMissing",
+			"the backend Service %s does not exist. Deploy it to this cluster, or correct the GlobalService's spec.http.backend", name)
 	case err != nil:
 		return b, err
 	case service.Spec.Type == corev1.ServiceTypeExternalName:
 		b.Problem = reconcile.Failed("BackendInvalid",
-			"Service %s has the type ExternalName, which can point outside its namespace: use a Service that selects pods", name)
+			"Service %s cannot be the route's backend, because it has the type ExternalName, which can point outside its namespace. "+
+				"Use a Service that selects pods", name)
 	case service.Labels[v1alpha1.LabelTrafficDriver] != "":
-		b.Problem = reconcile.Failed("BackendInvalid", "Service %s is managed by a traffic driver: use the application's own Service", name)
+		b.Problem = reconcile.Failed("BackendInvalid",
+			"Service %s cannot be the route's backend, because Tripod manages that Service for its own routing. Use the application's own Service", name)
 	case len(service.Spec.Selector) == 0:
-		b.Problem = reconcile.Failed("BackendInvalid", "Service %s has no selector, so it can point outside its namespace: use a Service that selects pods", name)
+		b.Problem = reconcile.Failed("BackendInvalid",
+			"Service %s cannot be the route's backend, because it has no selector and could point outside its namespace. Use a Service that selects pods", name)
 	case i < 0:
-		b.Problem = reconcile.Failed("BackendInvalid", "Service %s has no TCP port %d: correct spec.http.backend.port", name, spec.Backend.Port)
+		b.Problem = reconcile.Failed("BackendInvalid", "the backend Service %s has no TCP port %d. Correct the GlobalService's spec.http.backend.port",
+			name, spec.Backend.Port)
 	default:
 		b.Service, b.Port = service, service.Spec.Ports[i]
 	}

@@ -56,11 +56,12 @@ func (d *Driver) Run(ctx context.Context) error {
 // Apply implements reconcile.Driver.
 func (d *Driver) Apply(ctx context.Context, p *reconcile.Pass) error {
 	if p.Service.Spec.HTTP == nil {
-		return reconcile.Failed("GatewayMissing", "the GlobalService names no Gateway: set spec.http")
+		return reconcile.Failed("GatewayMissing", "HTTP requests cannot be routed, because the GlobalService names no Gateway. Set spec.http.gateway")
 	}
 	err := d.apply(ctx, p)
 	if meta.IsNoMatchError(err) {
-		return reconcile.Failed("CRDMissing", "the cluster does not serve the kinds of %s: install or upgrade Istio (%v)", apiVersion, err)
+		return reconcile.Failed("CRDMissing", "the route cannot be applied, because the cluster lacks Istio's CRDs for %s. Install or upgrade Istio (%v)",
+			apiVersion, err)
 	}
 	return err
 }
@@ -184,7 +185,8 @@ func applyPeers(ctx context.Context, p *reconcile.Pass, view targets.View, peers
 func checkDestinations(p *reconcile.Pass, view targets.View, propagating []string) error {
 	if len(propagating) > 0 {
 		p.Requeue(propagationRecheck)
-		return reconcile.Pending("PeerStarting", "the route waits for the proxies to load the destinations of the clusters %q", propagating)
+		return reconcile.Pending("PeerStarting",
+			"the route is not applied yet, because Istio's proxies are still loading the gateway addresses of the clusters %q", propagating)
 	}
 	if view.Default().Reason == v1alpha1.TargetNoDestination && len(p.Service.Status.Active) > 0 {
 		return reconcile.Pending("NoDestination", "the gateway refuses requests, because none of the route's destination clusters has reported its "+

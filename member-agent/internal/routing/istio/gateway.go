@@ -70,7 +70,7 @@ func readGateway(ctx context.Context, p *reconcile.Pass) (*gateway, error) {
 	ref := p.Service.Spec.HTTP.Gateway
 	g := &gateway{key: ref.Namespace + "/" + ref.Name, object: reconcile.Empty(kindGateway)}
 	if err := p.Get(ctx, ref.Namespace, ref.Name, g.object); err != nil {
-		g.problem = reconcile.Failed("GatewayMissing", "Gateway %s of networking.istio.io does not exist: create it, or correct spec.http.gateway", g.key)
+		g.problem = reconcile.Failed("GatewayMissing", "Istio Gateway %s does not exist. Create it, or correct the GlobalService's spec.http.gateway", g.key)
 		return g, client.IgnoreNotFound(err)
 	}
 	var stored struct {
@@ -122,14 +122,15 @@ func (g *gateway) selectClientServers(all []server, service *v1alpha1.GlobalServ
 	}
 	switch {
 	case len(usable) == 0:
-		return reconcile.Failed("ListenerMissing", "no HTTP or HTTPS server of Gateway %s accepts this host and namespace: add %s/%s to a server's hosts",
+		return reconcile.Failed("ListenerMissing",
+			"no HTTP or HTTPS server of Istio Gateway %s accepts the GlobalService's host and namespace. Add %s/%s to a server's hosts",
 			g.key, service.Namespace, host)
 	case len(g.clients) == 0:
-		return reconcile.Failed("ListenerMissing", "Gateway %s has no server for %s with the port name %s: correct spec.http.gateway.listener", g.key, host, listener)
+		return reconcile.Failed("ListenerMissing",
+			"Istio Gateway %s has no server for host %s with the port name %q. Correct the GlobalService's spec.http.gateway.listener", g.key, host, listener)
 	case len(g.probed) == 0:
-		return reconcile.Failed("ListenerMissing", "the agent cannot send a test request through the route, "+
-			"because every server of Gateway %s for %s redirects or requires a "+
-			"client certificate: set spec.http.gateway.listener to the clients' server, and add an HTTP server on another port", g.key, host)
+		return reconcile.Failed("ListenerMissing", "the agent cannot test the route, because every server of Istio Gateway %s for %s redirects or requires "+
+			"a client certificate. Add an HTTP server on another port, and set spec.http.gateway.listener to the server that clients use", g.key, host)
 	}
 	return nil
 }
@@ -138,16 +139,19 @@ func (g *gateway) selectPeerServer(all []server, namespace string) error {
 	i := slices.IndexFunc(all, func(s server) bool { return s.Port.Name == peerPortName })
 	if i < 0 {
 		return reconcile.Failed("PeerListenerMissing",
-			"Gateway %s has no server for other clusters: add one with the port name peer, as docs/istio.md describes", g.key)
+			"Istio Gateway %s has no server for requests from other clusters. Add a server with the port name \"peer\", as docs/istio.md describes", g.key)
 	}
 	switch peer := all[i]; {
 	case !peer.terminatesTLS("ISTIO_MUTUAL"):
 		return reconcile.Failed("PeerListenerInsecure",
-			"server peer of Gateway %s does not use Istio's mutual TLS: set its protocol to HTTPS and its tls.mode to ISTIO_MUTUAL", g.key)
+			"the cross-cluster server \"peer\" of Istio Gateway %s does not use Istio's mutual TLS. Set its protocol to HTTPS and its tls.mode to ISTIO_MUTUAL",
+			g.key)
 	case slices.ContainsFunc(slices.Concat(all[:i], all[i+1:]), func(s server) bool { return s.Port.Number == peer.Port.Number }):
-		return reconcile.Failed("PeerListenerInvalid", "server peer of Gateway %s shares port %d with another server: give it its own port", g.key, peer.Port.Number)
+		return reconcile.Failed("PeerListenerInvalid",
+			"the cross-cluster server \"peer\" of Istio Gateway %s shares port %d with another server. Give \"peer\" its own port", g.key, peer.Port.Number)
 	case !g.admits(peer, namespace, "*"): // Any other host makes Envoy require SNI, which the shared health checks do not send.
-		return reconcile.Failed("PeerListenerInvalid", "server peer of Gateway %s must accept every host of this namespace: add %s/* to its hosts", g.key, namespace)
+		return reconcile.Failed("PeerListenerInvalid",
+			"the cross-cluster server \"peer\" of Istio Gateway %s must accept every host of this namespace. Add %s/* to its hosts", g.key, namespace)
 	}
 	g.peerPort = all[i].Port.Number
 	return nil
@@ -157,7 +161,8 @@ func (g *gateway) readIdentities() error {
 	identities := strings.Fields(strings.ReplaceAll(g.object.GetAnnotations()[annotationPeerIdentities], ",", " "))
 	if len(identities) == 0 || slices.ContainsFunc(identities, func(id string) bool { return !strings.HasPrefix(id, "spiffe://") }) {
 		return reconcile.Failed("PeerIdentityMissing",
-			"proxies cannot authenticate the gateways of other clusters: annotate Gateway %s with %s=spiffe://TRUST_DOMAIN/ns/NAMESPACE/sa/SERVICE_ACCOUNT",
+			"Istio's proxies do not know which identity to expect from the gateways of other clusters. "+
+				"Annotate Gateway %s with %s=spiffe://TRUST_DOMAIN/ns/NAMESPACE/sa/SERVICE_ACCOUNT",
 			g.key, annotationPeerIdentities)
 	}
 	g.identities = identities

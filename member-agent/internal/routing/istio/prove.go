@@ -65,7 +65,8 @@ func (d *Driver) prove(ctx context.Context, p *reconcile.Pass, g *gateway, route
 	}
 	result := d.prover.Check(p.Key, probes, func() { p.Requeue(0) })
 	if p.Status.GatewayPods, p.Status.ProvenPods = result.Pods, result.Proven; result.Err != nil {
-		return reconcile.Pending("NotServed", "%d of %d gateway pods have applied the last change of VirtualService %s; %v",
+		return reconcile.Pending("NotServed",
+			"the route is not fully in effect yet. %d of %d gateway pods have applied the last change of VirtualService %s, and %v",
 			result.Proven, result.Pods, strings.Join(names, " and "), result.Err)
 	}
 	return nil
@@ -87,10 +88,12 @@ func (d *Driver) checkPeerServer(ctx context.Context, p *reconcile.Pass, g *gate
 		switch health := d.health.Get(address); {
 		case health.Down:
 			return reconcile.Failed("PeerListenerInvalid",
-				"server peer of Gateway %s fails the TLS handshake at %s: %s. Check that the Gateway's selector matches this pod, and that the agent may connect to it",
+				"the cross-cluster server \"peer\" of Istio Gateway %s fails the TLS handshake at %s: %s. "+
+					"Check that the Gateway's selector matches this pod, and that the agent may connect to it",
 				g.key, address, health.Cause)
 		case !health.Up:
-			err = reconcile.Pending("NotServed", "server peer of Gateway %s has not responded at %s yet", g.key, address)
+			err = reconcile.Pending("NotServed", "the cross-cluster server \"peer\" of Istio Gateway %s has not responded to a health check at %s yet",
+				g.key, address)
 		}
 	}
 	return err
@@ -107,7 +110,8 @@ func checkHostConflict(ctx context.Context, p *reconcile.Pass, g *gateway) error
 		})
 		ofCell := other.GetName() == keysName(other.GetLabels()[v1alpha1.LabelGlobalService])
 		if own := other.GetNamespace() == p.Service.Namespace && (p.Created(other) || ofCell); overlaps && !own {
-			return reconcile.Failed("HostConflict", "VirtualService %s also routes %s on Gateway %s or in the mesh: delete it, or remove that host from it",
+			return reconcile.Failed("HostConflict", "VirtualService %s conflicts with this GlobalService, "+
+				"because it also routes %s on Gateway %s or in the mesh. Delete that VirtualService, or remove the host from it",
 				client.ObjectKeyFromObject(other), httproute.Host(p.Service), g.key)
 		}
 	}

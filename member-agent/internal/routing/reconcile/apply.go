@@ -55,14 +55,15 @@ func (p *Pass) Apply(ctx context.Context, object client.Object) error {
 	case err != nil:
 		return err
 	case !p.Created(live):
-		return Failed("NameTaken", "%s %s/%s already exists and does not belong to this GlobalService: rename or delete it", kind.Kind, id.namespace, id.name)
+		return Failed("NameTaken", "the route cannot be applied, because %s %s/%s already exists and does not belong to this GlobalService. "+
+			"Rename or delete that object", kind.Kind, id.namespace, id.name)
 	case last.manifest == digest && last.intact(live):
 		reflect.ValueOf(object).Elem().Set(reflect.ValueOf(live).Elem())
 		return nil
 	}
 	delete(p.written, id) // A write that reports an error may still have happened.
 	if err := p.Cluster.Client.Patch(ctx, object, client.RawPatch(types.ApplyPatchType, manifest), client.ForceOwnership); err != nil {
-		return fmt.Errorf("apply %s %s/%s: %w", kind.Kind, id.namespace, id.name, err)
+		return fmt.Errorf("cannot apply %s %s/%s: %w", kind.Kind, id.namespace, id.name, err)
 	}
 	p.written[id] = lastWrite{digest, object.GetUID(), object.GetResourceVersion(), object.GetGeneration()}
 	return nil
@@ -120,7 +121,7 @@ func (p *Pass) deleteUnlessKept(ctx context.Context, id dependency, uid types.UI
 		err = p.Cluster.Client.Delete(ctx, object, client.Preconditions{UID: &uid})
 	}
 	if client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("delete %s %s/%s: %w", id.kind.Kind, id.namespace, id.name, err)
+		return fmt.Errorf("cannot delete %s %s/%s: %w", id.kind.Kind, id.namespace, id.name, err)
 	}
 	delete(p.written, id)
 	return nil

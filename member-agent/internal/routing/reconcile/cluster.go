@@ -46,11 +46,11 @@ func NewCluster(config *rest.Config, name, agentNamespace string, requeue func(r
 	config.QPS, config.WarningHandler = -1, rest.NoWarnings{}
 	direct, err := client.New(config, client.Options{})
 	if err != nil {
-		return nil, fmt.Errorf("create the Kubernetes client for routes: %w", err)
+		return nil, fmt.Errorf("cannot create the Kubernetes client for routes: %w", err)
 	}
 	cached, err := cache.New(config, cache.Options{Mapper: direct.RESTMapper(), DefaultTransform: trim})
 	if err != nil {
-		return nil, fmt.Errorf("create the cache for routes: %w", err)
+		return nil, fmt.Errorf("cannot create the cache for routes: %w", err)
 	}
 	return &Cluster{
 		Name: name, AgentNamespace: agentNamespace, Client: client.WithFieldOwner(direct, FieldManager), cache: cached, requeue: requeue,
@@ -123,11 +123,11 @@ func (c *Cluster) watch(ctx context.Context, example client.Object) (schema.Grou
 	}
 	// An informer retries a refused list, so the pass would time out without learning that a permission is missing.
 	if err := c.Client.List(ctx, c.emptyList(kind), client.Limit(1)); err != nil {
-		return kind, fmt.Errorf("list the kind %s: %w", kind.GroupKind(), err)
+		return kind, fmt.Errorf("cannot list the kind %s: %w", kind.GroupKind(), err)
 	}
 	informer, err := c.cache.GetInformer(ctx, c.empty(kind))
 	if err != nil {
-		return kind, fmt.Errorf("watch the kind %s: %w", kind.GroupKind(), err)
+		return kind, fmt.Errorf("cannot watch the kind %s: %w", kind.GroupKind(), err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

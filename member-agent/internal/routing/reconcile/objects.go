@@ -30,7 +30,7 @@ func Decode(object *unstructured.Unstructured, into any) error {
 		err = json.Unmarshal(data, into)
 	}
 	if err != nil {
-		return fmt.Errorf("decode %s %s: %w", object.GetKind(), object.GetName(), err)
+		return fmt.Errorf("cannot decode %s %s: %w", object.GetKind(), object.GetName(), err)
 	}
 	return nil
 }

@@ -33,7 +33,8 @@ func findBackend(ctx context.Context, p *reconcile.Pass) (found backend, problem
 		}
 		if service == nil {
 			problem = reconcile.Failed("BackendMissing",
-				"endpoint %s is not a node port or load balancer of a Service in namespace %s: create that Service, or correct spec.endpoints",
+				"endpoint %s is not a node port or load balancer of a Service in namespace %s. "+
+					"Create that Service, or correct the GlobalService's spec.endpoints",
 				e.Target(), p.Service.Namespace)
 			continue
 		}
@@ -49,7 +50,8 @@ func findBackend(ctx context.Context, p *reconcile.Pass) (found backend, problem
 			found.addresses = append(found.addresses, e.Target())
 		default:
 			problem = reconcile.Failed("UnknownAddress",
-				"endpoint address %s belongs to no node of this cluster: correct spec.endpoints or, for a virtual IP, add it to the annotation %s of namespace %s",
+				"endpoint address %s belongs to no node of this cluster. Correct the GlobalService's spec.endpoints. "+
+					"If the address is a virtual IP, add it to the annotation %s of namespace %s",
 				e.Address, v1alpha1.AnnotationExternalAddresses, p.Cluster.AgentNamespace)
 		}
 	}

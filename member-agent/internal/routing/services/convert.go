@@ -37,17 +37,19 @@ func checkConvertible(ctx context.Context, p *reconcile.Pass, service *corev1.Se
 			return err
 		}
 		return reconcile.Failed("NameTaken",
-			"Service %s already exists. To let Tripod route it to the application's active cluster, run in that cluster: "+
-				"`kubectl -n %s label service %[1]s %[3]s=%[4]s`",
+			"Service %s already exists, and Tripod does not take it over without permission. "+
+				"To route it to the application's active cluster, run in the Service's cluster: `kubectl -n %s label service %[1]s %[3]s=%[4]s`",
 			service.Name, service.Namespace, v1alpha1.LabelGlobalService, p.Service.Name)
 	case service.Spec.Type == corev1.ServiceTypeExternalName:
-		return reconcile.Failed("NameTaken", "Service %s has the type ExternalName, which cannot have endpoints: delete it, or change its type", service.Name)
+		return reconcile.Failed("NameTaken", "Tripod cannot route Service %s to the primary, because a Service of type ExternalName cannot have endpoints. "+
+			"Delete the Service, or change its type", service.Name)
 	case service.Spec.InternalTrafficPolicy != nil && *service.Spec.InternalTrafficPolicy == corev1.ServiceInternalTrafficPolicyLocal,
 		service.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal:
 		return reconcile.Failed("LocalTrafficPolicy",
-			"Service %s has the traffic policy Local, so it cannot reach another cluster: set the policy to Cluster", service.Name)
+			"Service %s cannot forward traffic to another cluster, because it has the traffic policy \"Local\". Set the policy to \"Cluster\"", service.Name)
 	case service.Labels[v1alpha1.LabelManagedBy] != "" && len(service.Spec.Selector) > 0:
-		return reconcile.Failed("NameTaken", "Service %s is deployed from the hub with a selector: remove spec.selector from its manifest in the hub", service.Name)
+		return reconcile.Failed("NameTaken", "Tripod cannot route Service %s to the primary, "+
+			"because the Service is deployed from the hub with a pod selector. Remove spec.selector from its manifest in the hub", service.Name)
 	}
 	return nil
 }
@@ -64,7 +66,7 @@ func removeSelector(ctx context.Context, p *reconcile.Pass, service *corev1.Serv
 		metav1.SetMetaDataAnnotation(&service.ObjectMeta, v1alpha1.AnnotationOriginalSelector, string(selector))
 		service.Spec.Selector = nil
 		if err := p.Cluster.Client.Patch(ctx, service, patch); err != nil {
-			return fmt.Errorf("remove the selector of Service %s: %w", service.Name, err)
+			return fmt.Errorf("cannot remove the selector of Service %s: %w", service.Name, err)
 		}
 	}
 	stale := false
@@ -88,7 +90,7 @@ func deleteSlices(ctx context.Context, p *reconcile.Pass, service *corev1.Servic
 			continue
 		}
 		if err := p.Cluster.Client.Delete(ctx, slice); client.IgnoreNotFound(err) != nil {
-			return fmt.Errorf("delete the outdated EndpointSlice %s: %w", slice.Name, err)
+			return fmt.Errorf("cannot delete the outdated EndpointSlice %s: %w", slice.Name, err)
 		}
 	}
 	return err
@@ -122,7 +124,7 @@ func restoreSelector(ctx context.Context, p *reconcile.Pass, service *corev1.Ser
 	}
 	delete(service.Annotations, v1alpha1.AnnotationOriginalSelector)
 	if err := p.Cluster.Client.Patch(ctx, service, patch); err != nil {
-		return fmt.Errorf("restore the selector of Service %s: %w", service.Name, err)
+		return fmt.Errorf("cannot restore the selector of Service %s: %w", service.Name, err)
 	}
 	return nil
 }
@@ -133,7 +135,8 @@ func originalSelector(service *corev1.Service) (selector map[string]string, _ er
 	}
 	if json.Unmarshal([]byte(service.Annotations[v1alpha1.AnnotationOriginalSelector]), &selector) != nil {
 		return nil, reconcile.Failed("InvalidSelector",
-			"the annotation %s of Service %s is not a selector in JSON: correct or remove it", v1alpha1.AnnotationOriginalSelector, service.Name)
+			"the original pod selector, saved in the annotation %s of Service %s, is not a valid selector in JSON. Correct or remove the annotation",
+			v1alpha1.AnnotationOriginalSelector, service.Name)
 	}
 	return selector, nil
 }

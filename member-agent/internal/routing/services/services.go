@@ -48,7 +48,8 @@ func (Driver) Apply(ctx context.Context, p *reconcile.Pass) error {
 		}
 		if slices.Contains(local.services, spec.Name) {
 			failed = reconcile.Failed("ServiceIsBackend",
-				"Service %s exposes the local replica to other clusters, so it cannot also route to the primary: use another name in spec.clusterServices", spec.Name)
+				"Service %s exposes the local database replica to other clusters, so it cannot also route to the primary. "+
+					"Use another Service name in the GlobalService's spec.clusterServices", spec.Name)
 			continue
 		}
 		failed = cmp.Or(failed, route(ctx, p, spec, addresses))
@@ -93,7 +94,8 @@ func route(ctx context.Context, p *reconcile.Pass, spec v1alpha1.ClusterService,
 		return port.Port == spec.Port && port.Protocol == corev1.ProtocolTCP
 	}
 	if !slices.ContainsFunc(service.Spec.Ports, follows) {
-		return reconcile.Failed("PortMissing", "Service %s has no TCP port %d: add the port, or correct it in spec.clusterServices", spec.Name, spec.Port)
+		return reconcile.Failed("PortMissing", "Service %s has no TCP port %d. Add the port, or correct it in the GlobalService's spec.clusterServices",
+			spec.Name, spec.Port)
 	}
 	proxied := service
 	if service.Spec.ClusterIP == corev1.ClusterIPNone {
