@@ -66,8 +66,12 @@ func (t turn) follow(b *v1alpha1.Backup) {
 		t.enter(b, v1alpha1.BackupGood, "")
 		store.Failures = 0
 	case t.Now.Sub(b.ChangedAt.Time) > t.spec.Timeout():
-		t.fail(b, fmt.Sprintf("the backup timed out: it was still %s after %v (spec.timeoutSeconds): %s",
-			b.Phase, t.spec.Timeout(), cmp.Or(report.Message, b.Message)))
+		stage := "the test restore"
+		if taking {
+			stage = "the backup"
+		}
+		t.fail(b, fmt.Sprintf("%s timed out after %v (spec.timeoutSeconds). Last status: %s",
+			stage, t.spec.Timeout(), cmp.Or(report.Message, b.Message)))
 	case !taking && !slices.Contains(store.AvailableIn, b.CheckedIn) && t.checker(b) != "":
 		t.enter(b, v1alpha1.BackupTaken, "")
 		b.CheckedIn = ""
@@ -145,8 +149,8 @@ func (t turn) beginCheck(store *v1alpha1.BackupStore) {
 			return
 		}
 		b.Message = fmt.Sprintf(
-			"the backup's test restore waits for a cluster to run in. Apart from the source cluster %s, no cluster in spec.check.clusters can reach the "+
-				"backup store", b.Cluster)
+			"the backup is not verified yet, because no cluster can run its test restore. "+
+				"Apart from the source cluster %s, no cluster in spec.check.clusters can reach the backup store", b.Cluster)
 	}
 }
 

@@ -90,7 +90,7 @@ func TestACheckMovesOnWhenItsClusterIsLostAndABackupEndsWithItsTime(t *testing.T
 	w.pass(time.Second)
 	w.dark["north-1"] = true
 	w.pass(11 * time.Minute)
-	if failed := w.backups("south-1", v1alpha1.BackupFailed); len(failed) != 1 || !strings.Contains(failed[0].Message, "still Taking after 10m0s") {
+	if failed := w.backups("south-1", v1alpha1.BackupFailed); len(failed) != 1 || !strings.Contains(failed[0].Message, "the backup timed out after 10m0s") {
 		t.Errorf("want one backup that has taken too long: %+v", w.policy.Status.Backups)
 	}
 }

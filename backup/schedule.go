@@ -26,7 +26,8 @@ func Validate(spec *v1alpha1.BackupPolicySpec) error {
 		times, err := crontab.Parse(s.Cron)
 		if err != nil {
 			return fmt.Errorf(
-				"spec.schedules[%d].cron %q: %w: write the five fields of a crontab line, such as \"0 */4 * * *\", or @hourly, @daily, @weekly or @monthly", i, s.Cron, err)
+				"spec.schedules[%d].cron %q is invalid (%w). Write the five fields of a crontab line, such as \"0 */4 * * *\", or @hourly, @daily, "+
+					"@weekly or @monthly", i, s.Cron, err)
 		}
 		// Any start would do; this one has a leap day ahead.
 		first := times.Next(time.Date(2024, time.January, 1, 0, 0, 0, 0, time.UTC))
@@ -38,8 +39,8 @@ func Validate(spec *v1alpha1.BackupPolicySpec) error {
 		}
 	}
 	if kept > MostKept {
-		return fmt.Errorf("spec.schedules would keep more than %d backups in all stores together: keep the frequent ones for fewer hours, "+
-			"and add a rarer schedule for the long term", MostKept)
+		return fmt.Errorf("spec.schedules would keep more than %d backups in all stores together, which is the limit. "+
+			"Keep the frequent backups for fewer hours, and add a less frequent schedule for the long term", MostKept)
 	}
 	return nil
 }

@@ -35,11 +35,13 @@ func SourceOf(policy *v1alpha1.BackupPolicy, app *v1alpha1.Application, datasets
 	}
 	switch {
 	case len(datasets) < len(app.DatasetNames()):
-		s.Obstacle = "a dataset of the application does not exist"
+		s.Obstacle = "a Dataset that the application lists does not exist"
 	case len(active) == 0:
-		s.Obstacle = "the application is not active in any cluster: add a Dataset to it (use the driver velero if it has no database)"
+		s.Obstacle = "the application is not active in any cluster. " +
+			"Add a Dataset to the application (with the driver \"velero\" if it has no database)"
 	case len(active) > 1:
-		s.Obstacle = fmt.Sprintf("the application is active in clusters %s, but a backup can cover only one cluster", strings.Join(active, " and "))
+		s.Obstacle = fmt.Sprintf("the application is active in clusters %s, and a backup can cover only one cluster",
+			strings.Join(active, " and "))
 	default:
 		s.Cluster = active[0]
 	}

@@ -65,7 +65,7 @@ func (t turn) unwritable(store string) string {
 	case t.Source.Obstacle != "":
 		return t.Source.Obstacle
 	case !answers:
-		return fmt.Sprintf("cluster %s does not answer", cluster)
+		return fmt.Sprintf("cluster %s does not answer the hub's requests", cluster)
 	case !found:
 		return fmt.Sprintf("cluster %s has no BackupStorageLocation velero/%s: install Velero there, and create that location", cluster, store)
 	case l.Center == "":
@@ -92,16 +92,19 @@ func (t turn) judgeFresh() {
 			t.status.LastGood = new(b.StartedAt)
 		}
 	}
-	see := fmt.Sprintf("see tripodctl backups %s/%s", t.Policy.Namespace, t.spec.Application)
+	see := fmt.Sprintf("For details, see tripodctl backups %s/%s", t.Policy.Namespace, t.spec.Application)
 	switch last := t.status.LastGood; {
 	case last == nil:
-		t.condition(v1alpha1.ConditionFresh, "NoGoodBackup", "no readable backup outside the application's data center has passed its test restore: "+see)
+		t.condition(v1alpha1.ConditionFresh, "NoGoodBackup",
+			"the application has no verified off-site backup. No readable backup outside its data center has passed a test restore. "+see)
 	case t.Now.Sub(last.Time) > t.spec.MaxAge():
 		t.condition(v1alpha1.ConditionFresh, "TooOld",
-			fmt.Sprintf("the newest verified backup that is stored outside the application's data center was taken at %s, more than %v ago: %s",
+			fmt.Sprintf("the newest verified backup outside the application's data center is too old. "+
+				"It was taken at %s, and the policy allows an age of %v. %s",
 				last.UTC().Format(time.RFC3339), t.spec.MaxAge(), see))
 	default:
-		t.condition(v1alpha1.ConditionFresh, "", "the newest verified backup outside the application's center was taken at "+last.UTC().Format(time.RFC3339))
+		t.condition(v1alpha1.ConditionFresh, "",
+			"the newest verified backup outside the application's data center was taken at "+last.UTC().Format(time.RFC3339))
 	}
 }
 
@@ -127,13 +130,14 @@ func (t turn) misstored() (reason, message string) {
 		case store.Message != "":
 			return "StoreUnavailable", fmt.Sprintf("backup store %s is not receiving backups: %s", name, store.Message)
 		case store.Center == "":
-			return "CenterUnknown", fmt.Sprintf("the label %s of store %s differs between clusters: set the same value in all of them", LabelCenter, name)
+			return "CenterUnknown", fmt.Sprintf("the clusters disagree about the data center (label %s) of backup store %s. "+
+				"Set the same value on its BackupStorageLocation in every cluster", LabelCenter, name)
 		case store.Failures > 0 && failed != nil:
 			return "BackupsFail", fmt.Sprintf("backup %s has failed: %s", failed.Name, failed.Message)
 		case int64(store.LockedDays)*24 < int64(longest):
 			return "NotLocked",
-				fmt.Sprintf("backups are kept for %d hours, but the object lock of store %s protects them for %d days (%s): "+
-					"give its bucket a default retention in COMPLIANCE mode of %d days",
+				fmt.Sprintf("backups could be deleted early. They are kept for %d hours, but the object lock of store %s protects them for %d days (%s). "+
+					"Give the bucket a default retention in COMPLIANCE mode of %d days",
 					longest, name, store.LockedDays, cmp.Or(t.Locations[t.Source.Cluster][name].LockNote, "no agent has checked the bucket yet"), (longest+23)/24)
 		}
 		centers[store.Center] = true
@@ -141,9 +145,11 @@ func (t turn) misstored() (reason, message string) {
 	names := strings.Join(slices.Sorted(maps.Keys(centers)), ", ")
 	switch {
 	case len(centers) < 2:
-		return "OneCenter", fmt.Sprintf("all backup stores are in center %s: add a store in another center to spec.stores", names)
+		return "OneCenter", fmt.Sprintf("all backup stores are in data center %s, so losing that site would lose every backup. "+
+			"Add a store in another data center to spec.stores", names)
 	case !slices.ContainsFunc(t.spec.Stores, func(name string) bool { return t.away(t.status.Store(name)) }):
-		return "NoStoreAway", fmt.Sprintf("every backup store is in a center where the application runs (%s): add a store in another center to spec.stores", names)
+		return "NoStoreAway", fmt.Sprintf("no backup is stored off-site, because every backup store is in a data center where the application runs (%s). "+
+			"Add a store in another data center to spec.stores", names)
 	}
 	return "", ""
 }

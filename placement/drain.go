@@ -23,10 +23,10 @@ func (w *work) drain(d *division, t Template) {
 		w.notDrained = fmt.Sprintf("the pods of %s cannot move to another cluster, because they must stay with their volumes", t.Key())
 		return
 	case len(inService) == 0:
-		w.notDrained = "the replicas cannot move, because all of the placement's clusters are under maintenance"
+		w.notDrained = "the pods cannot move to another cluster, because all of the placement's clusters are under maintenance"
 		return
 	case !rest.run():
-		w.notDrained = fmt.Sprintf("the replicas cannot move, because the other clusters lack the capacity for %s", t.Key())
+		w.notDrained = fmt.Sprintf("the pods cannot leave the cluster under maintenance, because the other clusters lack the capacity for %s", t.Key())
 		return
 	}
 	added := rest.shares

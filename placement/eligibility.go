@@ -32,7 +32,7 @@ func selectorReasons(sel v1alpha1.ClusterSelector, c Cluster) ([]string, error) 
 	if sel.LabelSelector != nil {
 		s, err := metav1.LabelSelectorAsSelector(sel.LabelSelector)
 		if err != nil {
-			return nil, fmt.Errorf("read the cluster label selector: %w", err)
+			return nil, fmt.Errorf("cannot read the cluster label selector: %w", err)
 		}
 		if !s.Matches(labels.Set(c.Labels)) {
 			reasons = append(reasons, fmt.Sprintf("the cluster's labels do not match the selector %q", s.String()))
@@ -57,27 +57,28 @@ func rejections(p *v1alpha1.Placement, c Cluster, holds bool) ([]string, error) 
 	}
 	for _, t := range c.Taints {
 		if t.Effect == v1alpha1.TaintEvacuate || !holds {
-			reasons = append(reasons, fmt.Sprintf("the cluster's taint %s has effect %s", t.Key, t.Effect))
+			reasons = append(reasons, fmt.Sprintf("the cluster is excluded, because its taint %s has effect %s", t.Key, t.Effect))
 		}
 	}
 	if !holds && !c.Accepted {
-		reasons = append(reasons, "the cluster is not accepted: set spec.admission of the Cluster to Accepted")
+		reasons = append(reasons, "the cluster is not accepted into the hub yet. Set spec.admission of the Cluster to Accepted")
 	}
 	switch {
 	case !holds && c.Lease != LeaseHeld:
-		reasons = append(reasons, "the cluster holds no lease: its agent is disconnected")
+		reasons = append(reasons, "the cluster cannot receive new workloads, because its agent is disconnected from the hub")
 	case holds && c.Lease == LeaseOver && p.Spec.WhenLost == v1alpha1.WhenLostMove:
-		reasons = append(reasons, "the cluster is lost: its lease has expired, and the placement's spec.whenLost is Move")
+		reasons = append(reasons,
+			"the cluster is lost (its agent stopped responding), so its workloads move to other clusters, as the placement's spec.whenLost requests")
 	}
 	if !divides(p) {
 		return reasons, nil
 	}
 	if byFreeCapacity(p) {
 		if !holds && c.Free == nil {
-			reasons = append(reasons, "the cluster's free capacity is not known yet")
+			reasons = append(reasons, "the cluster cannot receive new workloads, because its free capacity is not known yet")
 		}
 	} else if weight(p, c.Name) == 0 {
-		reasons = append(reasons, "the cluster's weight is 0, so it receives no replicas")
+		reasons = append(reasons, "the cluster's weight in the Placement is 0, so it receives no replicas")
 	}
 	return reasons, nil
 }

@@ -25,7 +25,7 @@ func Matches(p *v1alpha1.Placement, obj *unstructured.Unstructured) (bool, error
 		}
 		selector, err := metav1.LabelSelectorAsSelector(s.LabelSelector)
 		if err != nil {
-			return false, fmt.Errorf("read the label selector for %s: %w", s.Kind, err)
+			return false, fmt.Errorf("cannot read the label selector for %s: %w", s.Kind, err)
 		}
 		if selector.Matches(labels.Set(obj.GetLabels())) {
 			return true, nil
@@ -44,15 +44,15 @@ func Withheld(p *v1alpha1.Placement, s v1alpha1.ResourceSelector, obj *unstructu
 	case !wide && obj.GetNamespace() != p.Namespace:
 		return "is in another namespace"
 	case has[v1alpha1.LabelHistory] != "" || wide && hubsOwn(obj) || labelled && v1alpha1.ReservedRights(obj.GetName()):
-		return "belongs to Kubernetes or to Tripod, and is never placed"
+		return "belongs to Kubernetes or to Tripod, and is never distributed to clusters"
 	case wide && has[v1alpha1.LabelAggregateToAgent] != "":
-		return "would grant the agent permissions, which can only be done in the cluster"
+		return "is not distributed, because it would extend the agent's own permissions; apply it directly in the cluster"
 	case labelled && s.LabelSelector != nil:
 		return "grants cluster-wide permissions, so this placement must select it by name, not by label"
 	case labelled && !meant:
 		return unlabelled
 	case wide && !labelled && !p.MayPlaceClusterWide(kind):
-		return "is cluster-scoped, and the placement's author did not have the RBAC verb \"place\" for it"
+		return "is not distributed, because it is cluster-scoped and the placement's author did not have the RBAC verb \"place\" for it"
 	case kind.Group == v1alpha1.GroupRights && (wide || p.Judged()) && !meant && s.LabelSelector != nil &&
 		s.LabelSelector.MatchLabels[v1alpha1.LabelRelease] == "":
 		return unlabelled

@@ -25,13 +25,14 @@ func Schedule(s Snapshot) Decision {
 	}
 	if len(w.eligible) == 0 {
 		return w.stand(ReasonNoCluster, fmt.Sprintf(
-			"placement %s/%s: none of %d clusters is eligible: status.rejected gives the reason for each; existing workloads are not changed",
+			"placement %s/%s cannot be scheduled, because none of %d clusters is eligible. See status.rejected for each cluster's reason. "+
+				"Existing workloads are not changed",
 			s.Placement.Namespace, s.Placement.Name, len(w.clusters)))
 	}
 	bs := bounds(s.Placement)
 	chosen, broken := choose(bs, w.eligible, w.prefer)
 	if broken != nil {
-		return w.stand(ReasonSpreadUnsatisfiable, fmt.Sprintf("placement %s/%s: %s",
+		return w.stand(ReasonSpreadUnsatisfiable, fmt.Sprintf("placement %s/%s cannot be scheduled, because %s",
 			s.Placement.Namespace, s.Placement.Name, broken.explain(w.eligible)))
 	}
 	w.rejectUnchosen(bs, chosen)
@@ -82,7 +83,8 @@ func newWork(s Snapshot) *work {
 func (w *work) nothingSelected() Decision {
 	return Decision{
 		Reason: ReasonNothingSelected,
-		Message: fmt.Sprintf("placement %s/%s selects nothing: no object in namespace %s on the hub matches %s; create one there, or correct spec.resources",
+		Message: fmt.Sprintf("placement %s/%s selects nothing, because no object in namespace %s on the hub matches %s. "+
+			"Create such an object on the hub, or correct spec.resources",
 			w.placement.Namespace, w.placement.Name, w.placement.Namespace, describeSelectors(w.placement.Spec.Resources)),
 	}
 }
@@ -109,8 +111,8 @@ func (w *work) filter() error {
 			continue
 		}
 		if slices.Contains(w.previous.Left, c.Name) {
-			reasons = append(reasons, "the cluster still has the workloads from before it was lost: to delete them, "+
-				"give the Cluster a taint with effect Evacuate")
+			reasons = append(reasons, "the cluster is not used again yet, because it still has the old workloads from before its outage. "+
+				"To delete them, give the Cluster a taint with effect Evacuate")
 		}
 		w.rejected = append(w.rejected, v1alpha1.RejectedCluster{Cluster: c.Name, Reasons: reasons})
 	}
@@ -167,7 +169,8 @@ func (w *work) rejectUnchosen(bs []bound, chosen []Cluster) {
 			used[i][b.domain(c)] = true
 		}
 		if b.max > 0 && len(used[i]) >= b.max {
-			full[i] = fmt.Sprintf("the constraint %q allows at most %d failure domains, and %d are already used", b.why, b.max, len(used[i]))
+			full[i] = fmt.Sprintf("the cluster is not used, because the constraint %q allows at most %d failure domains, and %d are already used",
+				b.why, b.max, len(used[i]))
 		}
 	}
 	w.rejected = slices.Grow(w.rejected, len(w.eligible)-len(chosen))
@@ -259,8 +262,8 @@ func (w *work) shortage(d *division, t Template) string {
 	for i, c := range d.clusters {
 		parts = append(parts, fmt.Sprintf("%s %d", c.Name, d.limit[i]))
 	}
-	return fmt.Sprintf("placement %s/%s: there is not enough free capacity for %s with %d replicas (spec.replicas.survive is %d); "+
-		"the most replicas that fit in each cluster are: %s; add capacity, lower replicas or requests, or select more clusters",
+	return fmt.Sprintf("placement %s/%s lacks the free capacity for %s with %d replicas (sized to survive %d data center failures). "+
+		"The replicas that fit in each cluster are: %s. Add capacity, lower replicas or requests, or select more clusters",
 		w.placement.Namespace, w.placement.Name, t.Key(), d.declared, d.survive, strings.Join(parts, ", "))
 }
 

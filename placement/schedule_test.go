@@ -125,7 +125,7 @@ func TestSchedule(t *testing.T) {
 			},
 			result{
 				Shares: map[string]int32{"n1": 6, "n2": 2}, Reason: placement.ReasonScheduled,
-				Rejected: map[string][]string{"s1": {"the cluster's weight is 0, so it receives no replicas"}},
+				Rejected: map[string][]string{"s1": {"the cluster's weight in the Placement is 0, so it receives no replicas"}},
 			},
 		},
 		"survive 1 over two centers runs all of them in each": {
@@ -198,8 +198,9 @@ func TestSchedule(t *testing.T) {
 			result{
 				Shares: map[string]int32{"n1": 1, "n2": 1}, Reason: placement.ReasonScheduled,
 				Rejected: map[string][]string{"s1": {
-					"the cluster's data center south-1 is not selected by spec.clusters.centers", "the cluster's taint repair has effect NoPlacement",
-					"the cluster is not accepted: set spec.admission of the Cluster to Accepted", "the cluster holds no lease: its agent is disconnected",
+					"the cluster's data center south-1 is not selected by spec.clusters.centers", "the cluster is excluded, because its taint repair has effect NoPlacement",
+					"the cluster is not accepted into the hub yet. Set spec.admission of the Cluster to Accepted",
+					"the cluster cannot receive new workloads, because its agent is disconnected from the hub",
 				}},
 			},
 		},
@@ -224,7 +225,9 @@ func TestSchedule(t *testing.T) {
 			},
 			result{
 				Shares: map[string]int32{"n2": 3, "s1": 3}, Reason: placement.ReasonScheduled, Left: []string{"n1"},
-				Rejected: map[string][]string{"n1": {"the cluster is lost: its lease has expired, and the placement's spec.whenLost is Move"}},
+				Rejected: map[string][]string{"n1": {
+					"the cluster is lost (its agent stopped responding), so its workloads move to other clusters, as the placement's spec.whenLost requests",
+				}},
 			},
 		},
 		"a tainted cluster keeps what it holds unless it is evacuated": {
@@ -243,7 +246,7 @@ func TestSchedule(t *testing.T) {
 			},
 			result{
 				Shares: map[string]int32{"n1": 2, "s1": 2}, Reason: placement.ReasonScheduled,
-				Rejected: map[string][]string{"n2": {"the cluster's taint fire has effect Evacuate"}},
+				Rejected: map[string][]string{"n2": {"the cluster is excluded, because its taint fire has effect Evacuate"}},
 			},
 		},
 		"nothing selected": {

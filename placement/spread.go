@@ -42,7 +42,7 @@ func bounds(p *v1alpha1.Placement) []bound {
 		out = append(out, bound{over: s.Over, min: int(s.Min), max: int(s.Max), why: "spread over " + string(s.Over)})
 	}
 	if n := int(p.Spec.Replicas.Survive); n > 0 {
-		out = append(out, bound{over: v1alpha1.SpreadOverCenter, min: n + 1, why: fmt.Sprintf("survive %d", n)})
+		out = append(out, bound{over: v1alpha1.SpreadOverCenter, min: n + 1, why: fmt.Sprintf("spec.replicas.survive: %d", n)})
 	}
 	slices.SortStableFunc(out, func(a, b bound) int { return cmp.Compare(rank[a.over], rank[b.over]) })
 	return out
@@ -142,7 +142,7 @@ func (b bound) explain(eligible []Cluster) string {
 	}
 	slices.Sort(names)
 	kind := strings.ToLower(string(b.over)) + "s"
-	return fmt.Sprintf("the constraint %q needs at least %d %s, but the eligible clusters cover only %d (%s): "+
-		"see status.rejected for why the other clusters are not eligible, or lower the minimum",
+	return fmt.Sprintf("the constraint %q needs at least %d %s, but the eligible clusters cover only %d (%s). "+
+		"See status.rejected for the other clusters, or relax the constraint",
 		b.why, b.min, kind, len(names), strings.Join(names, ", "))
 }

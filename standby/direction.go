@@ -37,8 +37,8 @@ func Direct(w World) (v1alpha1.StandbyStatus, *Hold) {
 	if newest.epoch >= next.Epoch && newest.active != next.Active {
 		next.Clusters = nil // what was found before must not hold up the remedy
 		return next, &Hold{"Overtaken", fmt.Sprintf(
-			"object %s records that the application was last active in cluster %s (epoch %d), so the objects in cluster %s may be outdated. "+
-				"To use the cluster that has the newer objects: tripodctl switchover %s/%s --to %[2]s",
+			"copying to standby clusters is paused. Object %s shows that the application last ran in cluster %s (primary generation %d), "+
+				"so the objects in cluster %s may be outdated. To use the newer objects: tripodctl switchover %s/%s --to %[2]s",
 			where, newest.active, newest.epoch, next.Active, w.App.Namespace, w.App.Name)}
 	}
 	next.Epoch = max(next.Epoch, newest.epoch)
@@ -55,22 +55,26 @@ func primaryOf(w World) (string, *Hold) {
 	for _, name := range w.App.DatasetNames() {
 		i := slices.IndexFunc(w.Datasets, func(d *v1alpha1.Dataset) bool { return d.Name == name })
 		if i < 0 {
-			return "", &Hold{"NoPrimary", fmt.Sprintf("dataset %s does not exist yet", name)}
+			return "", &Hold{"NoPrimary", fmt.Sprintf("objects are not copied to standby clusters, because dataset %s does not exist yet", name)}
 		}
 		switch status := w.Datasets[i].Status; {
 		case status.Run != "" && status.Phase != v1alpha1.DatasetSteady && status.Phase != v1alpha1.DatasetClosing:
-			return "", &Hold{"Moving", fmt.Sprintf("the primary of dataset %s is moving to cluster %s: see tripodctl run %s", name, status.Primary, status.Run)}
+			return "", &Hold{"Moving", fmt.Sprintf("copying to standby clusters is paused while the primary of dataset %s is moving to cluster %s. "+
+				"See tripodctl run %s", name, status.Primary, status.Run)}
 		case status.Phase != v1alpha1.DatasetSteady && status.Phase != v1alpha1.DatasetClosing:
-			return "", &Hold{"NoPrimary", fmt.Sprintf("dataset %s has no primary yet: see its conditions", name)}
+			return "", &Hold{"NoPrimary", fmt.Sprintf("objects are not copied to standby clusters, because dataset %s has no primary yet. "+
+				"Check the Dataset's conditions", name)}
 		case primary != "" && status.Primary != primary:
-			return "", &Hold{"Divided", fmt.Sprintf("the datasets have their primaries in cluster %s and in cluster %s: move them to one cluster",
+			return "", &Hold{"Divided", fmt.Sprintf("copying to standby clusters is paused, "+
+				"because the datasets have their primaries in cluster %s and in cluster %s. Move the primaries to one cluster",
 				primary, status.Primary)}
 		default:
 			primary = status.Primary
 		}
 	}
 	if !slices.Contains(w.App.Spec.Standby.ClusterNames(), primary) {
-		return "", &Hold{"Invalid", fmt.Sprintf("the application is active in cluster %s: add that cluster to spec.standby.clusters", primary)}
+		return "", &Hold{"Invalid", fmt.Sprintf("objects are not copied to standby clusters, because the application is active in cluster %s, "+
+			"which spec.standby.clusters does not list. Add that cluster to the list", primary)}
 	}
 	return primary, nil
 }

@@ -54,7 +54,7 @@ func TestStandbyObjectsOnAReplicatedVolume(t *testing.T) {
 			closed(f)
 			f.put("a", "StatefulSet other", "spec: {volumeClaimTemplates: [{metadata: {name: data}}]}")
 			f.settle()
-			f.says(checkData, "Warning the volume data of object statefulsets.apps/other is not replicated")
+			f.says(checkData, "Warning the volume data of statefulsets.apps/other is not replicated")
 		},
 	})
 }

@@ -104,7 +104,11 @@ func (p planner) write(act Act, key Key, wanted, managedAs *unstructured.Unstruc
 	}
 	p.Writes, p.busy[key] = append(p.Writes, w), true
 	if why := p.Sites[p.cluster].Refused[key]; why != "" {
-		p.findings.add(checkObjects, fmt.Sprintf("the hub cannot %s %s: %s", act, key, why))
+		verb := string(act)
+		if act == Bury {
+			verb = "delete"
+		}
+		p.findings.add(checkObjects, fmt.Sprintf("the hub cannot %s %s: %s", verb, key, why))
 	}
 }
 
@@ -185,7 +189,7 @@ func (p planner) stop() {
 		if wanted := Content(live); halt.Stop(wanted, Holder) {
 			p.mark.put(wanted)
 			p.write(Stop, key, wanted, live)
-			p.findings.add(checkObjects, fmt.Sprintf("workload %s is not stopped yet in this standby cluster", key))
+			p.findings.add(checkObjects, fmt.Sprintf("workload %s is not stopped yet, although workloads must not run in a standby cluster", key))
 		}
 	}
 }
@@ -207,8 +211,8 @@ func (p planner) follow() {
 	for _, key := range p.picked.keys() {
 		if p.source[key] == nil && p.yielded[key] == "" && !p.busy[key] && p.ours(key, p.all[key]) && !provided(p.Sites[p.status.Active].Objects[key]) {
 			p.findings.add(checkLeftovers,
-				fmt.Sprintf("object %s is in this standby cluster, but is not part of the application in the active cluster %s. "+
-					"A failover would add it to the application: delete it here unless that is intended", key, p.status.Active))
+				fmt.Sprintf("object %s exists in this standby cluster, but is not part of the application in the active cluster %s. "+
+					"If the application fails over, the object becomes part of it. Delete the object here unless that is intended", key, p.status.Active))
 		}
 	}
 }
@@ -219,8 +223,8 @@ func (p planner) copy(key Key, wanted *unstructured.Unstructured) {
 		return
 	}
 	if release := releaseRecorded(source); release != "" && p.hasOwnRecords(release) {
-		p.findings.add(checkLeftovers, fmt.Sprintf("the cluster has a Helm release %s of its own, so the release history from the active cluster is "+
-			"not copied", release))
+		p.findings.add(checkLeftovers, fmt.Sprintf("this standby cluster has a Helm release %s of its own, "+
+			"so the release history from the active cluster is not copied", release))
 		return
 	}
 	if facts := p.facts(key); ownership.Decide(ownership.Place, facts).Act == ownership.Refuse {
@@ -253,10 +257,10 @@ func (p planner) refuse(key Key, facts *ownership.Facts) {
 	label := fmt.Sprintf("`kubectl -n %s label %s", p.App.Namespace, key)
 	remedy := fmt.Sprintf("To keep the existing object, run %s %s=true` in that cluster", label, v1alpha1.LabelLocal)
 	if !facts.Reserved {
-		remedy += fmt.Sprintf("; to have it replaced: %s %s=true`", label, v1alpha1.LabelAdopt)
+		remedy += fmt.Sprintf(". To replace it, run %s %s=true`", label, v1alpha1.LabelAdopt)
 	}
 	if other := markOf(p.all[key]).app; p.isRival(other) {
 		p.rivals[key] = other
 	}
-	p.findings.add(checkObjects, fmt.Sprintf("object %s is not copied, because it already exists in the standby cluster: %s. %s", key, facts.Holder, remedy))
+	p.findings.add(checkObjects, fmt.Sprintf("object %s is not copied, because it already exists in the standby cluster (%s). %s", key, facts.Holder, remedy))
 }

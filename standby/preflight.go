@@ -29,11 +29,13 @@ var (
 func (p planner) inspect(key Key, o *unstructured.Unstructured) {
 	site := p.Sites[p.cluster]
 	if slices.Contains(site.Unserved, key.Resource) {
-		p.findings.add(checkKinds, fmt.Sprintf("this cluster does not serve the resource %s (API version %s): install its CustomResourceDefinition",
+		p.findings.add(checkKinds, fmt.Sprintf("some of the application's objects cannot be copied, "+
+			"because this cluster does not serve the resource %s (API version %s). Install its CustomResourceDefinition",
 			key.Resource, o.GetAPIVersion()))
 	}
 	if key.Resource == claims || key.Resource == statefulSets && !p.replicated(o) {
-		p.findings.add(checkData, fmt.Sprintf("the volume data of object %s is not replicated to standby clusters: protect it with a Dataset or a backup", key))
+		p.findings.add(checkData, fmt.Sprintf("the volume data of %s is not replicated to standby clusters, so it would be missing after a failover. "+
+			"Protect the data with a Dataset or a backup", key))
 	}
 	walk(o.Object["spec"], func(parent map[string]any, field string) {
 		name, _ := parent[field].(string)
@@ -42,7 +44,8 @@ func (p planner) inspect(key Key, o *unstructured.Unstructured) {
 		}
 		if field == "image" && site.Cluster != nil && site.Cluster.Status.Kubernetes != nil && slices.Contains(site.Cluster.Status.Kubernetes.MissingImages, name) {
 			p.findings.add(checkImages,
-				fmt.Sprintf("pods cannot pull image %s, which workload %s uses: push it, or set this cluster's registry in spec.standby.clusters", name, key))
+				fmt.Sprintf("pods cannot pull image %s, which workload %s uses. Push the image, or set this cluster's registry in spec.standby.clusters",
+					name, key))
 		}
 		for _, needed := range references(parent, field) {
 			p.need(key, needed)
@@ -68,13 +71,14 @@ func (p planner) needClass(key, class Key) {
 	if p.all[class] != nil {
 		return
 	}
-	remedy, known := "create it", p.Sites[p.status.Active].Objects[class] != nil
+	remedy, known := "Create the class", p.Sites[p.status.Active].Objects[class] != nil
 	if class.Resource == Classes["storageClassName"].GroupResource().String() {
-		remedy, known = fmt.Sprintf("create it, or map it in spec.storageClasses of Cluster %s and delete the copied object so that it is re-created",
+		remedy, known = fmt.Sprintf("Create the class. Alternatively, map it to another class in spec.storageClasses of Cluster %s, "+
+			"and delete the copied object so that it is re-created",
 			p.cluster), true
 	}
 	if known {
-		p.findings.add(checkClasses, fmt.Sprintf("the class %s, which object %s refers to, does not exist in this cluster: %s", class, key, remedy))
+		p.findings.add(checkClasses, fmt.Sprintf("%s, which %s refers to, does not exist in this cluster. %s", class, key, remedy))
 	}
 }
 
@@ -82,7 +86,8 @@ func (p planner) needClass(key, class Key) {
 func (p planner) need(key, needed Key) {
 	if p.all[needed] == nil && p.source[needed] == nil && p.Sites[p.status.Active].Objects[needed] != nil && !slices.Contains(madeByClusters, needed) {
 		p.findings.add(checkReferences, fmt.Sprintf(
-			"object %s, which %s needs, is missing from this cluster and is not copied: create it here, or give it the application's labels in cluster %s",
+			"object %s, which %s needs, is missing from this standby cluster. "+
+				"Create the object here, or give it the application's labels in cluster %s so that the hub copies it",
 			needed, key, p.status.Active))
 	}
 }

@@ -110,8 +110,8 @@ func runningOf(w World, active string, work *Work) metav1.Condition {
 		return metav1.Condition{Type: kind, Status: metav1.ConditionUnknown, Reason: "SourceUnseen", Message: "in cluster " + active + ": " + problem}
 	case work.objects == 0:
 		return condition(kind, false, "NothingSelected",
-			fmt.Sprintf("namespace %s in cluster %s has no object that matches the application's selector: deploy the application there, "+
-				"or correct spec.standby.selector", w.App.Namespace, active))
+			fmt.Sprintf("there is nothing to copy to standby clusters, because namespace %s in cluster %s has no object that matches the application's "+
+				"selector. Deploy the application there, or correct spec.standby.selector", w.App.Namespace, active))
 	case problem != "":
 		return condition(kind, false, "Starting", "in cluster "+active+": "+problem)
 	}
@@ -129,7 +129,7 @@ func conflictOf(works map[string]*Work) metav1.Condition {
 		return condition(v1alpha1.ConditionConflict, false, "Alone", "no other application selects any of this application's objects")
 	}
 	return condition(v1alpha1.ConditionConflict, true, "SelectedTwice",
-		found.say(checkObjects)+": an object can belong to only one application, so narrow one of the selectors")
+		found.say(checkObjects)+". An object can belong to only one application, so narrow spec.standby.selector in one of the Applications")
 }
 
 func condition(kind string, is bool, reason, message string) metav1.Condition {

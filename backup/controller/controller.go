@@ -82,7 +82,7 @@ func (c *Controller) Run(ctx context.Context) error {
 func (c *Controller) lead(ctx context.Context, hub client.Client) error {
 	feed, err := c.cfg.Feed(&v1alpha1.BackupPolicy{})
 	if err != nil {
-		return fmt.Errorf("watch the backup policies: %w", err)
+		return fmt.Errorf("cannot watch the backup policies: %w", err)
 	}
 	t := &term{Config: c.cfg, hub: hub, clusters: newClusters(c.cfg), sweeps: make(chan struct{}, 1),
 		queue: workloop.New[toolscache.ObjectName]("backups", backoff.Exponential{Initial: idleEvery, Max: idleEvery})}

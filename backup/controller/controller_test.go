@@ -21,7 +21,7 @@ func TestAStoreInTroubleGetsNoGoodBackupWithAFaultAtEveryStep(t *testing.T) {
 		"the backup is cut short":     {cutShort, "cut short"},
 		"the backup lacks its volume": {skipsVolume, "lacks the data of PersistentVolumeClaim data"},
 		"the restore lacks its claim": {skipsClaim, "only 0 of 1 volumes"},
-		"the check fails":             {rubbish, "its check has failed"},
+		"the check fails":             {rubbish, "the Job that checks the restored data has failed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -17,10 +17,12 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	age      = describe("tripod_backup_age_seconds", "Age of the newest good backup outside the application's center; +Inf without one.")
-	maxAge   = describe("tripod_backup_max_age_seconds", "Maximum backup age that the policy allows.")
-	stored   = describe("tripod_backup_stored", "1 while the policy's stores are in different centers, available and locked.")
-	failures = describe("tripod_backup_store_failures", "Backups to a store that have failed since the last good one.", "store")
+	age = describe("tripod_backup_age_seconds",
+		"Age of the newest verified backup outside the application's data center, or +Inf if there is no such backup.")
+	maxAge = describe("tripod_backup_max_age_seconds", "Maximum backup age that the policy allows.")
+	stored = describe("tripod_backup_stored",
+		"1 if the BackupPolicy's stores are in different data centers, are available and have object lock enabled, otherwise 0.")
+	failures = describe("tripod_backup_store_failures", "Number of backups to a store that have failed since the store's last verified backup.", "store")
 	retained = describe("tripod_backup_retained",
 		"Expired backups that are kept because a restore needs them, or because no newer backup is verified.", "store")
 	backups = describe("tripod_backups", "Number of backups listed in the BackupPolicy's status, by phase.", "phase")

@@ -103,7 +103,7 @@ func (p *pass) drive(ctx context.Context, b v1alpha1.Backup) backup.Report {
 
 // unasked is the report of a cluster that could not be asked.
 func unasked(cluster string, err error) backup.Report {
-	report := backup.Report{Message: fmt.Sprintf("cluster %s: %v", cluster, err)}
+	report := backup.Report{Message: fmt.Sprintf("a request to cluster %s failed: %v", cluster, err)}
 	if apierrors.IsForbidden(err) {
 		report.Message += ". The cluster's agent needs the permissions of its \"backups\" feature: see `tripodctl agent-manifest --help`"
 	}
@@ -167,7 +167,7 @@ func (p *pass) commit(ctx context.Context, next v1alpha1.BackupPolicyStatus) err
 	if err := p.hub.Status().Update(ctx, &p.policy); apierrors.IsConflict(err) {
 		return nil // the change that came in between brings another pass
 	} else if err != nil {
-		return fmt.Errorf("write the status: %w", err)
+		return fmt.Errorf("cannot write the status: %w", err)
 	}
 	p.reportRetention(ctx, before.Backups, next.Backups)
 	for _, was := range before.Backups {
@@ -198,6 +198,6 @@ func (p *pass) tell(ctx context.Context, kind, reason, message string) {
 		Count: 1, FirstTimestamp: now, LastTimestamp: now, Source: corev1.EventSource{Component: "tripod-backup"},
 	})
 	if err != nil {
-		p.Log.Debug("event dropped", "about", p.policy.Name, "error", err)
+		p.Log.Debug("cannot record a Kubernetes Event for a backup policy", "about", p.policy.Name, "error", err)
 	}
 }

@@ -101,7 +101,7 @@ func (r *retentionRound) run(ctx context.Context) {
 		}
 	}
 	if first != nil && !errors.Is(ctx.Err(), context.Canceled) {
-		r.Log.Warn("backup retention is not enforced in a cluster", "cluster", r.cluster, "error", first)
+		r.Log.Warn("cannot update the expiry of Velero backups in a cluster", "cluster", r.cluster, "error", first)
 	}
 }
 
@@ -133,8 +133,8 @@ func (r *retentionRound) apply(ctx context.Context, cluster velero.Cluster, reco
 	err = cluster.SetRetention(ctx, record, want)
 	if err != nil && !apierrors.IsConflict(err) && owner != nil && record.Released && !want.Expendable {
 		r.faults[owner.UID] = cmp.Or(r.faults[owner.UID], fmt.Sprintf(
-			"Velero in cluster %s will delete backup %s at %s even if no newer backup is verified, because the hub could not extend its expiry. To allow that, "+
-				"apply the agent's current manifest there, with the \"backups\" feature enabled (%v)",
+			"Velero in cluster %s will delete backup %s at %s even if no newer backup is verified, because the hub could not extend its expiry. "+
+				"Apply the agent's current manifest there, with the \"backups\" feature enabled (%v)",
 			r.cluster, record.Name, record.ExpiresAt.UTC().Format(time.RFC3339), err))
 	}
 	return err
@@ -148,7 +148,7 @@ func (t *term) restores(ctx context.Context, namespace string) (backup.Restores,
 		t.hub.List(ctx, &runs, client.MatchingFields{v1alpha1.FieldRunNamespace: namespace}),
 		t.hub.List(ctx, &datasets, client.InNamespace(namespace)))
 	if err != nil {
-		return backup.Restores{}, fmt.Errorf("list the runs and datasets of namespace %s: %w", namespace, err)
+		return backup.Restores{}, fmt.Errorf("cannot list the runs and datasets of namespace %s: %w", namespace, err)
 	}
 	return backup.Restores{Runs: runs.Items, Datasets: datasets.Items}, nil
 }

@@ -39,7 +39,7 @@ func (t *term) sweepAlways(ctx context.Context, policies toolscache.Store) {
 		}
 		err := t.sweep(ctx)
 		if due = err != nil; due {
-			t.Log.Debug("cannot remove all namespaces of finished backup checks", "error", err)
+			t.Log.Debug("cannot delete all temporary namespaces of finished test restores", "error", err)
 		}
 	}
 }

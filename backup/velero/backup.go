@@ -21,10 +21,10 @@ import (
 func (c Cluster) Take(ctx context.Context, policy *v1alpha1.BackupPolicy, b v1alpha1.Backup) (backup.Report, error) {
 	found, err := Ensure(ctx, c, backupOf(policy, b))
 	if err != nil {
-		return backup.Report{}, fmt.Errorf("request the backup from Velero: %w", err)
+		return backup.Report{}, fmt.Errorf("cannot request the backup from Velero: %w", err)
 	}
 	if found.Labels[LabelNamespace] != policy.Namespace {
-		return failed("Velero already has a backup with this name, which no BackupPolicy of this namespace created"), nil
+		return failed("the backup's name is already used by a Velero backup that no BackupPolicy of this namespace created"), nil
 	}
 	switch st := found.Status; st.Phase {
 	case velerov1.BackupPhaseCompleted:
@@ -34,11 +34,12 @@ func (c Cluster) Take(ctx context.Context, policy *v1alpha1.BackupPolicy, b v1al
 		if st.HookStatus != nil && st.HookStatus.HooksFailed > 0 {
 			causes = append(causes, "the command of a backup hook has failed")
 		}
-		return failed("Velero's backup is %s%s. In cluster %s: velero backup describe %s --details", st.Phase, because(causes), b.Cluster, b.Name), nil
+		return failed("Velero's backup is in phase %s%s. For details, run in cluster %s: velero backup describe %s --details",
+			st.Phase, because(causes), b.Cluster, b.Name), nil
 	case velerov1.BackupPhaseWaitingForPluginOperations:
 		return pending("Velero has taken the volume snapshots and is uploading their data"), nil
 	default:
-		return pending("Velero's backup is %s", phaseText(st.Phase)), nil
+		return pending("waiting for Velero to finish the backup (status: %s)", phaseText(st.Phase)), nil
 	}
 }
 
@@ -74,7 +75,7 @@ func backupOf(policy *v1alpha1.BackupPolicy, b v1alpha1.Backup) *velerov1.Backup
 func (c Cluster) whole(ctx context.Context, policy *v1alpha1.BackupPolicy, b *velerov1.Backup) (backup.Report, error) {
 	var claims corev1.PersistentVolumeClaimList
 	if err := c.List(ctx, &claims, client.InNamespace(policy.Namespace)); err != nil {
-		return backup.Report{}, fmt.Errorf("list the claims: %w", err)
+		return backup.Report{}, fmt.Errorf("cannot list the PersistentVolumeClaims: %w", err)
 	}
 	uploads, err := c.uploads(ctx, b.Name)
 	if err != nil {
@@ -84,18 +85,18 @@ func (c Cluster) whole(ctx context.Context, policy *v1alpha1.BackupPolicy, b *ve
 		expected := claim.Status.Phase == corev1.ClaimBound && claim.DeletionTimestamp == nil &&
 			claim.CreationTimestamp.Before(&b.CreationTimestamp) && claim.Labels[velerov1.ExcludeFromBackupLabel] != "true"
 		if expected && !slices.ContainsFunc(uploads, func(u velerov2.DataUpload) bool { return u.Spec.SourcePVC == claim.Name }) {
-			return failed("the backup lacks the data of PersistentVolumeClaim %s: its volume needs a CSI driver that supports snapshots, "+
-				"and Velero needs the feature EnableCSI; to exclude the volume, label the claim %s=true",
+			return failed("the backup lacks the data of PersistentVolumeClaim %s. "+
+				"Use a CSI driver that supports snapshots and turn on Velero's EnableCSI feature, or exclude the claim with the label %s=true",
 				claim.Name, velerov1.ExcludeFromBackupLabel), nil
 		}
 	}
 	for _, h := range policy.Spec.Hooks {
 		var pods corev1.PodList
 		if err := c.List(ctx, &pods, client.InNamespace(policy.Namespace), client.MatchingLabels(h.Pods), client.Limit(1)); err != nil {
-			return backup.Report{}, fmt.Errorf("list the pods of hook %s: %w", h.Name, err)
+			return backup.Report{}, fmt.Errorf("cannot list the pods of hook %s: %w", h.Name, err)
 		}
 		if ran := b.Status.HookStatus; len(pods.Items) == 0 || ran == nil || ran.HooksAttempted == 0 {
-			return failed("backup hook %s has found no pod with the labels %v", h.Name, h.Pods), nil
+			return failed("backup hook %s has found no pod with the labels %v to run its command in", h.Name, h.Pods), nil
 		}
 	}
 	return backup.Report{Outcome: backup.Succeeded}, nil
@@ -104,7 +105,7 @@ func (c Cluster) whole(ctx context.Context, policy *v1alpha1.BackupPolicy, b *ve
 func (c Cluster) uploads(ctx context.Context, name string) ([]velerov2.DataUpload, error) {
 	var list velerov2.DataUploadList
 	if err := c.List(ctx, &list, client.InNamespace(Namespace), client.MatchingLabels{velerov1.BackupNameLabel: name}); err != nil {
-		return nil, fmt.Errorf("list the uploads of the backup: %w", err)
+		return nil, fmt.Errorf("cannot list the uploads of the backup: %w", err)
 	}
 	return list.Items, nil
 }
@@ -114,7 +115,7 @@ func (c Cluster) uploadFaults(ctx context.Context, name string) (faults []string
 	uploads, _ := c.uploads(ctx, name)
 	for _, u := range uploads {
 		if u.Status.Phase != velerov2.DataUploadPhaseCompleted && u.Status.Message != "" {
-			faults = append(faults, fmt.Sprintf("claim %s: %s", u.Spec.SourcePVC, u.Status.Message))
+			faults = append(faults, fmt.Sprintf("PersistentVolumeClaim %s: %s", u.Spec.SourcePVC, u.Status.Message))
 		}
 	}
 	return faults

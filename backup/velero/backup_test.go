@@ -25,7 +25,7 @@ func TestCompletedIsBelievedOnlyWithEveryVolumeAndHook(t *testing.T) {
 		"": func(facts) {},
 		"lacks the data of PersistentVolumeClaim": func(f facts) { f.upload.Spec.SourcePVC = "another" },
 		"hook flush has found no pod":             func(f facts) { f.policy.Spec.Hooks = []v1alpha1.BackupHook{{Name: "flush"}} },
-		"already has a backup with this name":     func(f facts) { f.taken.Labels[LabelNamespace] = "pay" },
+		"already used by a Velero backup":         func(f facts) { f.taken.Labels[LabelNamespace] = "pay" },
 		"claim data: no space left": func(f facts) {
 			f.taken.Status.Phase, f.upload.Status.Message = velerov1.BackupPhasePartiallyFailed, "RequestID: 17, HostID: a, no space left"
 		},

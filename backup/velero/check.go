@@ -59,11 +59,11 @@ func (c Cluster) Check(ctx context.Context, check Check) (backup.Report, error) 
 	// none before there is a pod. The pod cannot start before its claims are filled.
 	var claims corev1.PersistentVolumeClaimList
 	if err := c.List(ctx, &claims, client.InNamespace(apart.Name)); err != nil {
-		return backup.Report{}, fmt.Errorf("list the restored claims: %w", err)
+		return backup.Report{}, fmt.Errorf("cannot list the restored PersistentVolumeClaims: %w", err)
 	}
 	job, err := Ensure(ctx, c, jobOf(check, apart.Name, claims.Items))
 	if err != nil {
-		return backup.Report{}, fmt.Errorf("create the Job that checks the restored backup: %w", err)
+		return backup.Report{}, fmt.Errorf("cannot create the Job that checks the restored backup: %w", err)
 	}
 	if restore.Outcome == backup.Pending {
 		return restore, nil
@@ -81,14 +81,14 @@ func (c Cluster) isolate(ctx context.Context, name string, restricted bool, mark
 		&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels.Merge(marks, labels.Set{psa.EnforceLevelLabel: string(level)})}})
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("create namespace %s: %w", name, err)
+		return nil, fmt.Errorf("cannot create namespace %s: %w", name, err)
 	case !marks.AsSelector().Matches(labels.Set(apart.Labels)) || apart.Labels[v1alpha1.LabelHubNamespace] != "":
 		return nil, fmt.Errorf("the backup cannot be restored into namespace %s, which already exists and was not created for this restore", name)
 	}
 	_, err = Ensure(ctx, c, &networkingv1.NetworkPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: name, Name: "apart"},
 		Spec: networkingv1.NetworkPolicySpec{PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeIngress, networkingv1.PolicyTypeEgress}}})
 	if err != nil {
-		return nil, fmt.Errorf("isolate namespace %s with a network policy: %w", name, err)
+		return nil, fmt.Errorf("cannot isolate namespace %s with a network policy: %w", name, err)
 	}
 	return apart, nil
 }
@@ -132,10 +132,10 @@ func (c Cluster) verdict(ctx context.Context, job *batchv1.Job) backup.Report {
 		case end.Type == batchv1.JobComplete:
 			return backup.Report{Outcome: backup.Succeeded}
 		case end.Type == batchv1.JobFailed:
-			return failed("the backup was test-restored, but its check has failed%s", because(c.lastWords(ctx, job)))
+			return failed("the backup was test-restored, but the Job that checks the restored data has failed%s", because(c.lastWords(ctx, job)))
 		}
 	}
-	return pending("the backup is restored, and its check Job has not finished yet%s", because(c.lastWords(ctx, job)))
+	return pending("the backup was test-restored, and the Job that checks the restored data has not finished yet%s", because(c.lastWords(ctx, job)))
 }
 
 // lastWords say why the program of a check has failed, or cannot start.
@@ -158,7 +158,7 @@ func (c Cluster) lastWords(ctx context.Context, job *batchv1.Job) (words []strin
 func (c Cluster) Checks(ctx context.Context) (names []string, _ error) {
 	var list corev1.NamespaceList
 	if err := c.List(ctx, &list, client.HasLabels{labelCheck}); err != nil {
-		return nil, fmt.Errorf("list the namespaces of checks: %w", err)
+		return nil, fmt.Errorf("cannot list the temporary namespaces of test restores: %w", err)
 	}
 	for _, n := range list.Items {
 		if strings.HasPrefix(n.Name, checkPrefix) && n.Labels[v1alpha1.LabelHubNamespace] == "" && n.DeletionTimestamp == nil {

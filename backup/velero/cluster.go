@@ -50,7 +50,7 @@ func Connect(config *rest.Config) (Cluster, error) {
 	kinds := runtime.NewSchemeBuilder(velerov1.AddToScheme, velerov2.AddToScheme, corev1.AddToScheme, appsv1.AddToScheme,
 		batchv1.AddToScheme, networkingv1.AddToScheme)
 	if err := kinds.AddToScheme(scheme); err != nil {
-		return Cluster{}, fmt.Errorf("register the kinds of backups: %w", err)
+		return Cluster{}, fmt.Errorf("cannot register Velero's API kinds: %w", err)
 	}
 	mapper := meta.NewDefaultRESTMapper(nil)
 	for kind := range scheme.AllKnownTypes() {
@@ -83,7 +83,7 @@ func Ensure[T any, P interface {
 func (c Cluster) Locations(ctx context.Context) (map[string]backup.Location, error) {
 	var list velerov1.BackupStorageLocationList
 	if err := c.List(ctx, &list, client.InNamespace(Namespace)); client.IgnoreNotFound(err) != nil {
-		return nil, fmt.Errorf("list Velero's storage locations: %w", err)
+		return nil, fmt.Errorf("cannot list Velero's storage locations: %w", err)
 	}
 	all := map[string]backup.Location{}
 	for _, item := range list.Items {

@@ -83,7 +83,7 @@ func (l bucketLock) String() string {
 	case l.Enabled != "Enabled":
 		return "the store's bucket has no object lock"
 	case l.Mode == "":
-		return "the store's bucket has no default retention"
+		return "the store's bucket has no default retention period for object lock"
 	}
 	return fmt.Sprintf("the store's bucket has a default retention in %s mode", l.Mode)
 }
@@ -104,13 +104,13 @@ func (c Cluster) askLock(ctx context.Context, l *velerov1.BackupStorageLocation)
 	}
 	answer, err := transport.RoundTrip(request) // follows no redirect
 	if err != nil {
-		return lock, fmt.Errorf("request the object lock configuration of store %s: %w", l.Name, err)
+		return lock, fmt.Errorf("cannot request the object lock configuration of store %s: %w", l.Name, err)
 	}
 	defer answer.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(answer.Body, 1<<16))
 	switch {
 	case err != nil:
-		return lock, fmt.Errorf("read the object lock configuration of store %s: %w", l.Name, err)
+		return lock, fmt.Errorf("cannot read the object lock configuration of store %s: %w", l.Name, err)
 	case answer.StatusCode == http.StatusOK:
 		return lock, xml.Unmarshal(body, &lock)
 	case strings.Contains(string(body), "ObjectLockConfigurationNotFound"):
@@ -125,7 +125,7 @@ func lockRequest(ctx context.Context, l *velerov1.BackupStorageLocation, keys aw
 	region := cmp.Or(l.Spec.Config["region"], "us-east-1")
 	address, err := url.Parse(cmp.Or(l.Spec.Config["s3Url"], "https://s3."+region+".amazonaws.com"))
 	if err != nil {
-		return nil, fmt.Errorf("read the s3Url of store %s: %w", l.Name, err)
+		return nil, fmt.Errorf("cannot read the s3Url of store %s: %w", l.Name, err)
 	}
 	if inPath, _ := strconv.ParseBool(l.Spec.Config["s3ForcePathStyle"]); inPath {
 		address = address.JoinPath(l.Spec.ObjectStorage.Bucket)
@@ -192,7 +192,7 @@ func (c Cluster) transport(ctx context.Context, l *velerov1.BackupStorageLocatio
 func (c Cluster) secret(ctx context.Context, ref *corev1.SecretKeySelector) ([]byte, error) {
 	var secret corev1.Secret
 	if err := c.Get(ctx, client.ObjectKey{Namespace: Namespace, Name: ref.Name}, &secret); client.IgnoreNotFound(err) != nil {
-		return nil, fmt.Errorf("read Secret %s/%s: %w", Namespace, ref.Name, err)
+		return nil, fmt.Errorf("cannot read Secret %s/%s: %w", Namespace, ref.Name, err)
 	}
 	return secret.Data[ref.Key], nil
 }

@@ -43,13 +43,13 @@ func (c Cluster) Readable(ctx context.Context, name, namespace string) (*velerov
 	b := &velerov1.Backup{}
 	switch err := c.Get(ctx, client.ObjectKey{Namespace: Namespace, Name: name}, b); {
 	case apierrors.IsNotFound(err):
-		return nil, pending("Velero has not found backup %s in its store yet; it checks the store once a minute", name), nil
+		return nil, pending("Velero has not found backup %s in the backup store yet. Velero checks the store once a minute", name), nil
 	case err != nil:
-		return nil, backup.Report{}, fmt.Errorf("read backup %s: %w", name, err)
+		return nil, backup.Report{}, fmt.Errorf("cannot read backup %s: %w", name, err)
 	case b.Labels[LabelNamespace] != namespace:
 		return nil, failed("backup %s cannot be restored, because it is not a backup of namespace %s", name, namespace), nil
 	case b.Status.Phase != velerov1.BackupPhaseCompleted:
-		return nil, failed("backup %s cannot be restored, because it is not Completed in Velero: it is %s", name, phaseText(b.Status.Phase)), nil
+		return nil, failed("backup %s cannot be restored, because Velero has not completed it (status: %s)", name, phaseText(b.Status.Phase)), nil
 	}
 	locations, err := c.Locations(ctx)
 	if fault := locations[b.Spec.StorageLocation].Fault; err != nil || fault != "" {
@@ -66,20 +66,20 @@ func (c Cluster) Restore(ctx context.Context, o Order) (report backup.Report, cl
 		report, err = c.begin(ctx, o)
 		return report, false, err
 	} else if err != nil {
-		return report, false, fmt.Errorf("read restore %s: %w", o.Name, err)
+		return report, false, fmt.Errorf("cannot read restore %s: %w", o.Name, err)
 	}
 	switch st := r.Status; {
 	case r.Spec.BackupName != o.Backup || r.DeletionTimestamp != nil:
-		return failed("Velero already has a different restore with the name %s", o.Name), false, nil
+		return failed("the restore cannot start, because Velero already has a different restore with the name %s", o.Name), false, nil
 	case st.Phase == velerov1.RestorePhaseCompleted:
 		return restored(r), true, nil
 	case Ended(r):
 		causes := slices.Concat([]string{st.FailureReason}, st.ValidationErrors, c.downloadFaults(ctx, o.Name))
-		return failed("Velero's restore %s is %s%s", o.Name, st.Phase, because(causes)), false, nil
+		return failed("Velero's restore %s is in phase %s%s", o.Name, st.Phase, because(causes)), false, nil
 	case st.Phase == velerov1.RestorePhaseWaitingForPluginOperations:
 		return pending("Velero is downloading the volumes' data"), true, nil
 	default:
-		return pending("Velero's restore is %s", phaseText(st.Phase)), false, nil
+		return pending("waiting for Velero to finish the restore (status: %s)", phaseText(st.Phase)), false, nil
 	}
 }
 
@@ -116,12 +116,12 @@ func (c Cluster) begin(ctx context.Context, o Order) (backup.Report, error) {
 			settings.OwnerReferences = []metav1.OwnerReference{{APIVersion: velerov1.SchemeGroupVersion.String(), Kind: "Backup", Name: b.Name, UID: b.UID}}
 		}
 		if _, err := Ensure(ctx, c, settings); err != nil {
-			return backup.Report{}, fmt.Errorf("write the changes that restore %s makes: %w", o.Name, err)
+			return backup.Report{}, fmt.Errorf("cannot write the resource modifiers for Velero restore %s: %w", o.Name, err)
 		}
 		r.Spec.ResourceModifier = &corev1.TypedLocalObjectReference{Kind: "ConfigMap", Name: settings.Name}
 	}
 	if err := c.Create(ctx, r); client.IgnoreAlreadyExists(err) != nil {
-		return backup.Report{}, fmt.Errorf("request restore %s from Velero: %w", o.Name, err)
+		return backup.Report{}, fmt.Errorf("cannot request restore %s from Velero: %w", o.Name, err)
 	}
 	return pending("the restore was requested from Velero"), nil
 }
@@ -175,7 +175,7 @@ func (c Cluster) downloadFaults(ctx context.Context, name string) (faults []stri
 	_ = c.List(ctx, &list, client.InNamespace(Namespace), client.MatchingLabels{velerov1.RestoreNameLabel: name})
 	for _, d := range list.Items {
 		if d.Status.Phase != velerov2.DataDownloadPhaseCompleted && d.Status.Message != "" {
-			faults = append(faults, fmt.Sprintf("claim %s: %s", d.Spec.TargetVolume.PVC, d.Status.Message))
+			faults = append(faults, fmt.Sprintf("PersistentVolumeClaim %s: %s", d.Spec.TargetVolume.PVC, d.Status.Message))
 		}
 	}
 	return faults

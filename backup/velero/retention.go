@@ -41,7 +41,7 @@ type Record struct {
 func (c Cluster) Records(ctx context.Context) ([]Record, error) {
 	var list velerov1.BackupList
 	if err := c.List(ctx, &list, client.InNamespace(Namespace), client.HasLabels{LabelNamespace}); client.IgnoreNotFound(err) != nil {
-		return nil, fmt.Errorf("list Velero's backups: %w", err)
+		return nil, fmt.Errorf("cannot list Velero's backups: %w", err)
 	}
 	var records []Record
 	for i := range list.Items {
@@ -86,7 +86,7 @@ func (c Cluster) SetRetention(ctx context.Context, r Record, want backup.Stored)
 	}
 	// Velero's Backup has no status subresource, so one patch changes the annotations and the status.
 	if err := c.Patch(ctx, b, client.MergeFromWithOptions(r.object, client.MergeFromWithOptimisticLock{})); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("set the expiration of backup %s: %w", r.Name, err)
+		return fmt.Errorf("cannot set the expiration of backup %s: %w", r.Name, err)
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ type Catalog struct {
 // New returns a Catalog that is filled by Run.
 func New(config Config) (*Catalog, error) {
 	if config.RESTConfig == nil {
-		return nil, errors.New("internal error: catalog: RESTConfig is missing; it must point to this hub member's API server")
+		return nil, errors.New("internal error: the hub's cache of Placements was started without a connection to the API server (RESTConfig). Report this bug")
 	}
 	if config.Retry == 0 {
 		config.Retry = 2 * time.Second
@@ -74,11 +74,11 @@ func New(config Config) (*Catalog, error) {
 	}
 	api, err := dynamic.NewForConfig(config.RESTConfig)
 	if err != nil {
-		return nil, fmt.Errorf("make a client of the hub's API: %w", err)
+		return nil, fmt.Errorf("cannot create a client of the hub's API: %w", err)
 	}
 	disco, err := discovery.NewDiscoveryClientForConfig(config.RESTConfig)
 	if err != nil {
-		return nil, fmt.Errorf("make a discovery client of the hub's API: %w", err)
+		return nil, fmt.Errorf("cannot create a discovery client of the hub's API: %w", err)
 	}
 	c := &Catalog{
 		config: config, client: api, disco: disco, wake: make(chan struct{}, 1),
@@ -107,7 +107,7 @@ func (c *Catalog) informer(resource schema.GroupVersionResource, example client.
 		}
 		out := example.DeepCopyObject()
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, out); err != nil {
-			return nil, fmt.Errorf("read %s %s/%s: %w", resource.Resource, u.GetNamespace(), u.GetName(), err)
+			return nil, fmt.Errorf("cannot read %s %s/%s: %w", resource.Resource, u.GetNamespace(), u.GetName(), err)
 		}
 		return out, nil
 	})
@@ -142,7 +142,7 @@ func (c *Catalog) WaitSynced(ctx context.Context) error {
 		return !slices.ContainsFunc(c.own, func(i cache.SharedIndexInformer) bool { return !i.HasSynced() })
 	}
 	if !synced() && !cache.WaitForCacheSync(ctx.Done(), synced) {
-		return fmt.Errorf("wait for the caches of Placements, Clusters and Tombstones to sync: %w", ctx.Err())
+		return fmt.Errorf("the hub's caches of Placements, Clusters and Tombstones did not finish syncing: %w", ctx.Err())
 	}
 	return nil
 }

@@ -109,7 +109,7 @@ func (c *Catalog) Exists(ctx context.Context, ref v1alpha1.TemplateReference) (*
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s %s/%s: %w", ref.Kind, ref.Namespace, ref.Name, err)
+		return nil, fmt.Errorf("cannot read %s %s/%s: %w", ref.Kind, ref.Namespace, ref.Name, err)
 	}
 	return obj, nil
 }
@@ -165,7 +165,7 @@ func (c *Catalog) serveKinds(ctx context.Context) {
 func (c *Catalog) serveKind(ctx context.Context, running *sync.WaitGroup, gvk schema.GroupVersionKind) {
 	resource, state, err := c.discover(gvk)
 	if err != nil {
-		c.config.Log.Warn("could not ask the hub for a kind", "kind", gvk.String(), "error", err)
+		c.config.Log.Warn("API discovery failed for a kind that a Placement selects", "kind", gvk.String(), "error", err)
 		return
 	}
 	k := &kind{state: state, resource: resource}
@@ -224,7 +224,7 @@ func (c *Catalog) discover(gvk schema.GroupVersionKind) (placement.Resource, Kin
 		return placement.Resource{}, KindUnknown, nil
 	}
 	if err != nil {
-		return placement.Resource{}, KindPending, fmt.Errorf("discover %s: %w", gvk.GroupVersion(), err)
+		return placement.Resource{}, KindPending, fmt.Errorf("cannot discover %s: %w", gvk.GroupVersion(), err)
 	}
 	for _, r := range resources.APIResources {
 		if r.Kind != gvk.Kind || strings.Contains(r.Name, "/") {

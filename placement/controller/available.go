@@ -36,7 +36,8 @@ func (n *namespace) describeAvailability(b *placementState, p *v1alpha1.Placemen
 	}
 	switch slices.Sort(down); {
 	case len(p.Status.Decisions) == 0:
-		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "NothingPlaced", "nothing is placed in any cluster: see condition Scheduled")
+		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "NothingPlaced",
+			"the Placement has not deployed objects to any cluster. The condition \"Scheduled\" gives the reason")
 	case len(lost) == len(p.Status.Decisions):
 		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "ClustersLost", "the hub has lost contact with all of the "+
 			"placement's clusters: "+strings.Join(lost, ", "))

@@ -47,11 +47,11 @@ type Config struct {
 func (c Config) Validate() error {
 	switch {
 	case c.RESTConfig == nil:
-		return errors.New("internal error: placement controller: RESTConfig is missing; it must point to this hub member's API server")
+		return errors.New("internal error: the placement controller was started without a connection to the API server (RESTConfig). Report this bug")
 	case c.Catalog == nil:
-		return errors.New("internal error: placement controller: Catalog is missing")
+		return errors.New("internal error: the placement controller was started without its object cache (Catalog). Report this bug")
 	case c.Reports == nil:
-		return errors.New("internal error: placement controller: Reports is missing")
+		return errors.New("internal error: the placement controller was started without a source of cluster status reports (Reports). Report this bug")
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func New(config Config) (*Controller, error) {
 	restConfig.QPS = -1 // the workers bound the load
 	c, err := kinds.NewClient(restConfig)
 	if err != nil {
-		return nil, fmt.Errorf("make a client of the hub's API: %w", err)
+		return nil, fmt.Errorf("cannot create a client of the hub's API: %w", err)
 	}
 	if config.WriteStatus == nil {
 		config.WriteStatus = func(ctx context.Context, object client.Object) error { return c.Status().Update(ctx, object) }
@@ -125,7 +125,7 @@ func (c *Controller) create(ctx context.Context, object client.Object) error {
 	}
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: object.GetNamespace()}}
 	if err := c.client.Create(ctx, namespace); client.IgnoreAlreadyExists(err) != nil {
-		return fmt.Errorf("create namespace %s: %w", namespace.Name, err)
+		return fmt.Errorf("cannot create namespace %s: %w", namespace.Name, err)
 	}
 	return c.client.Create(ctx, object)
 }

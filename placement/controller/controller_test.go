@@ -130,7 +130,7 @@ func TestNothingIsBuriedForLossOrIgnorance(t *testing.T) {
 			s.Resources[0] = v1alpha1.ResourceSelector{APIVersion: "example.test/v1", Kind: "Queue", Name: "q"}
 		})
 		c := h.scheduled("ledger", "KindUnknown")
-		if !strings.Contains(c.Message, "install its CRD in the hub") {
+		if !strings.Contains(c.Message, "Install its CRD in the hub") {
 			t.Errorf("no remedy in %q", c.Message)
 		}
 		h.shares("ledger", "n1=2 n2=2")
@@ -339,6 +339,6 @@ func TestABadOverrideIsReportedAndHindersOnlyItsObject(t *testing.T) {
 	h.within("the failure is in the status", func() (bool, any) {
 		s := h.placement("ledger").Status
 		return len(s.Clusters) == 1 && len(s.Clusters[0].Failures) == 1 &&
-			strings.Contains(s.Clusters[0].Failures[0], "overrides[0].patches[0] of Deployment pay/api for cluster n1"), s.Clusters
+			strings.Contains(s.Clusters[0].Failures[0], "overrides[0].patches[0] of Deployment pay/api fails for cluster n1"), s.Clusters
 	})
 }

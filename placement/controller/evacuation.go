@@ -31,7 +31,7 @@ func (n *namespace) requiredClusters(ctx context.Context, b *placementState, pre
 	}
 	var datasets v1alpha1.DatasetList
 	if err := n.client.List(ctx, &datasets, client.InNamespace(n.name)); err != nil {
-		return nil, fmt.Errorf("list the datasets before placement %s is evacuated: %w", b.key(), err)
+		return nil, fmt.Errorf("cannot list the datasets before placement %s is evacuated: %w", b.key(), err)
 	}
 	for _, d := range datasets.Items {
 		for _, cluster := range evacuated {

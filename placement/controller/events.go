@@ -20,7 +20,8 @@ func (t *term) recordEvent(p *v1alpha1.Placement, kind, reason, message string) 
 
 func (t *term) recordLeftBehindEvent(p *v1alpha1.Placement, left []v1alpha1.LeftObject) {
 	if len(left) > 0 {
-		t.config.Log.Info("left objects behind", "placement", p.Namespace+"/"+p.Name, "objects", len(left), "message", leftMessage(left))
+		t.config.Log.Info("objects that a Placement no longer manages were kept in their clusters",
+			"placement", p.Namespace+"/"+p.Name, "objects", len(left), "message", leftMessage(left))
 		t.recordEvent(p, corev1.EventTypeNormal, v1alpha1.ConditionLeftBehind, leftMessage(left))
 	}
 }
@@ -33,7 +34,7 @@ func (t *term) recordChangeEvents(b *placementState, p *v1alpha1.Placement) {
 		return
 	}
 	if names := p.Status.ClusterNames; names != before.ClusterNames && names != "" {
-		t.recordEvent(p, corev1.EventTypeNormal, v1alpha1.ConditionScheduled, "the selected objects are placed in "+names)
+		t.recordEvent(p, corev1.EventTypeNormal, v1alpha1.ConditionScheduled, "the selected objects are scheduled to these clusters: "+names)
 	}
 	for _, c := range p.Status.Conditions {
 		bad := c.Type == v1alpha1.ConditionScheduled && c.Status == metav1.ConditionFalse ||

@@ -54,10 +54,10 @@ func (c *Controller) Explain(namespace, name string) *explanation.Placement {
 
 func placementReason(p *v1alpha1.Placement, share v1alpha1.PlacementDecision) string {
 	if !meta.IsStatusConditionTrue(p.Status.Conditions, v1alpha1.ConditionScheduled) {
-		return "the placement cannot be rescheduled, so an earlier scheduling decision still applies: see condition Scheduled"
+		return "the placement cannot be rescheduled, so an earlier scheduling decision still applies. The condition \"Scheduled\" gives the reason"
 	}
 	selector, _ := json.Marshal(p.Spec.Clusters) // it was read from JSON
-	reasons := []string{fmt.Sprintf("spec.clusters %s selects this cluster", selector)}
+	reasons := []string{fmt.Sprintf("this cluster matches the Placement's spec.clusters, which is %s", selector)}
 	for _, s := range p.Spec.Spread {
 		reasons = append(reasons, "the cluster satisfies the spec.spread constraint over "+string(s.Over))
 	}
@@ -75,7 +75,8 @@ func (c *Controller) explainObject(p *v1alpha1.Placement, entry v1alpha1.PlacedT
 	e := explanation.Object{TemplateReference: entry.TemplateReference, Cluster: share.Cluster}
 	template, object := c.catalog.Template(entry.TemplateReference), c.catalog.Cluster(share.Cluster)
 	if !matches(p, template) || object == nil {
-		e.Missing = "the object is no longer selected, and stays unchanged until the placement is scheduled again: see condition Scheduled"
+		e.Missing = "the Placement no longer selects this object, but leaves it unchanged until scheduling succeeds again. " +
+			"See the Placement's condition \"Scheduled\""
 		return e
 	}
 	o, cluster := c.reports.of(share.Cluster, catalog.IDOf(entry.TemplateReference)).GetObject(), placement.ClusterFrom(object)
@@ -88,7 +89,7 @@ func (c *Controller) explainObject(p *v1alpha1.Placement, entry v1alpha1.PlacedT
 		e.Missing = "the cluster's agent has not reported this object's status yet"
 	}
 	if cluster.Lease != placement.LeaseHeld {
-		e.Missing = "the cluster is disconnected, so this is its last reported status: `tripodctl clusters` shows when it was last connected"
+		e.Missing = "the cluster is disconnected, so this is its last reported status. `tripodctl clusters` shows when it was last connected"
 	}
 	return e
 }
@@ -127,7 +128,7 @@ func (c *Controller) unmatched(p *v1alpha1.Placement) (withheld, absent []string
 		switch template := c.catalog.Template(ref); {
 		case s.Name == "":
 		case template == nil:
-			absent = append(absent, fmt.Sprintf("the hub has no %s named %s", s.Kind, s.Name))
+			absent = append(absent, fmt.Sprintf("the hub has no %s named %s, although spec.resources selects it", s.Kind, s.Name))
 		case placement.Withheld(p, s, template) != "":
 			withheld = append(withheld, fmt.Sprintf("%s %s %s", s.Kind, s.Name, placement.Withheld(p, s, template)))
 		}

@@ -100,7 +100,7 @@ func leftMessage(left []v1alpha1.LeftObject) string {
 	if more := len(left) - maximum; more > 0 {
 		parts = append(parts, fmt.Sprintf("%d more objects remain: `tripodctl left-behind` lists them", more))
 	}
-	return "these objects are no longer placed, but were not deleted: " + strings.Join(parts, "; ")
+	return "the Placement no longer manages these objects, but did not delete them: " + strings.Join(parts, "; ")
 }
 
 // kubectl returns the start of a kubectl command for one cluster.

@@ -290,7 +290,8 @@ func TestNamesThatAreTakenAreTold(t *testing.T) {
 	h.within("the placement names it", func() (bool, any) {
 		c := meta.FindStatusCondition(h.placement("ledger").Status.Conditions, v1alpha1.ConditionNamesTaken)
 		return c != nil &&
-			c.Message == "objects with the same names already exist and are not managed by Tripod, so Tripod neither changes nor deletes them: ConfigMap theirs in cluster n1 (kubectl-create wrote it; adopting it changes data.k). "+
+			c.Message == "some objects were not applied, because objects with the same names already exist and are not managed by Tripod: "+
+				"ConfigMap theirs in cluster n1 (kubectl-create wrote it; adopting it changes data.k). "+
 				"To let this placement adopt them: kubectl --context n1 -n pay label configmap/theirs tripod.dev/adopt=true", c
 	})
 	h.report("n1")

@@ -20,8 +20,8 @@ func (n *namespace) describeMaintenance(b *placementState, p *v1alpha1.Placement
 	case i < 0 || p.Spec.Replicas.Strategy != v1alpha1.StrategyDivide:
 		n.unset(p, v1alpha1.ConditionMaintenance)
 	case !b.next.Scheduled():
-		n.set(p, v1alpha1.ConditionMaintenance, metav1.ConditionFalse, string(n.fleet[i].Maintenance), "the placement cannot be rescheduled: "+
-			"see the condition Scheduled")
+		n.set(p, v1alpha1.ConditionMaintenance, metav1.ConditionFalse, string(n.fleet[i].Maintenance),
+			"the placement cannot be rescheduled for the cluster maintenance. The condition \"Scheduled\" gives the reason")
 	case b.next.NotDrained != "":
 		n.set(p, v1alpha1.ConditionMaintenance, metav1.ConditionFalse, string(n.fleet[i].Maintenance), b.next.NotDrained)
 	default:

@@ -103,7 +103,7 @@ func (n *namespace) scheduleRetry(ctx context.Context, err error) {
 		n.failed = true
 	default:
 		n.failed = true
-		n.config.Log.Warn("could not carry out a placement step", "namespace", n.name, "error", err)
+		n.config.Log.Warn("cannot reconcile the Placements of a namespace", "namespace", n.name, "error", err)
 	}
 }
 

@@ -38,8 +38,8 @@ func (c *Controller) describeTaken(b *placementState, p *v1alpha1.Placement) {
 		return
 	}
 	slices.Sort(commands)
-	message := "objects with the same names already exist and are not managed by Tripod, " +
-		"so Tripod neither changes nor deletes them: " + strings.Join(objects[:min(len(objects), maximum)], "; ")
+	message := "some objects were not applied, because objects with the same names already exist and are not " +
+		"managed by Tripod: " + strings.Join(objects[:min(len(objects), maximum)], "; ")
 	if more := len(objects) - maximum; more > 0 {
 		message += fmt.Sprintf("; and %d more", more)
 	}

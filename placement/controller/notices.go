@@ -67,8 +67,8 @@ func (b *placementState) blockedDrains(p *v1alpha1.Placement) (notices []string)
 		for _, share := range p.Status.Decisions {
 			if here := b.podsOf(d.budget, share); here > 0 && here <= d.budget.minAvailable && d.budget.minAvailable < all {
 				notices = append(notices,
-					fmt.Sprintf("PodDisruptionBudget %s has minAvailable %d, and cluster %s runs %d of the %d pods, so a node drain cannot finish there: "+
-						"use maxUnavailable or a percentage, which work per cluster", id.Name, d.budget.minAvailable, share.Cluster, here, all))
+					fmt.Sprintf("node drains cannot finish, because PodDisruptionBudget %s has minAvailable %d, and cluster %s runs %d of the %d pods. "+
+						"Use maxUnavailable or a percentage, which work per cluster", id.Name, d.budget.minAvailable, share.Cluster, here, all))
 			}
 		}
 	}

@@ -64,7 +64,7 @@ func (n *namespace) prune(ctx context.Context, b *placementState) (left []v1alph
 		}
 	}
 	if len(postponed) > 0 && len(losers) > 0 { // the next decision would not know those clusters
-		return nil, nil, fmt.Errorf("read the objects that placement %s selects: %w", b.key(), errStaleCache)
+		return nil, nil, fmt.Errorf("cannot read the objects that placement %s selects: %w", b.key(), errStaleCache)
 	}
 	return left, postponed, n.createTombstones(ctx, b, tombstones)
 }
@@ -94,7 +94,7 @@ func (n *namespace) confirm(ctx context.Context, b *placementState, deletions []
 func (n *namespace) confirmCluster(ctx context.Context, name string) error {
 	live := &v1alpha1.Cluster{}
 	if err := n.client.Get(ctx, types.NamespacedName{Name: name}, live); err != nil {
-		return fmt.Errorf("read cluster %s: %w", name, err)
+		return fmt.Errorf("cannot read cluster %s: %w", name, err)
 	}
 	if !sameButCapacity(n.cluster(name), placement.ClusterFrom(live)) {
 		return fmt.Errorf("cluster %s: %w", name, errStaleCache)
@@ -171,9 +171,9 @@ func (n *namespace) createTombstones(ctx context.Context, b *placementState, tom
 			err = n.client.Get(ctx, client.ObjectKeyFromObject(t), t)
 		}
 		if err != nil {
-			return fmt.Errorf("record that %s must be deleted in cluster %s: %w", placement.TemplateKey(t.Spec.Object), t.Spec.Clusters[0], err)
+			return fmt.Errorf("cannot record that %s must be deleted in cluster %s: %w", placement.TemplateKey(t.Spec.Object), t.Spec.Clusters[0], err)
 		}
-		n.config.Log.Info("ordered a burial", "placement", b.key(), "cluster", t.Spec.Clusters[0],
+		n.config.Log.Info("requested the deletion of an object from a cluster", "placement", b.key(), "cluster", t.Spec.Clusters[0],
 			"kind", t.Spec.Object.Kind, "name", t.Spec.Object.Name, "reason", t.Spec.Reason)
 		return nil
 	})

@@ -98,15 +98,16 @@ func (n *namespace) blockerOf(b *placementState) *blocker {
 		case b.deleting():
 		case v1alpha1.NeverPlaced(gvk.GroupKind()) || state == catalog.KindNotPlaceable:
 			return &blocker{reasonKindNotPlaceable, fmt.Sprintf(
-				"placement %s selects the kind %s, which belongs to the hub and cannot be sent to clusters: remove it from spec.resources", b.key(), gvk.Kind)}
+				"placement %s selects the kind %s, which belongs to the hub and cannot be sent to clusters. Remove the kind from spec.resources",
+				b.key(), gvk.Kind)}
 		case state == catalog.KindUnknown:
 			return &blocker{reasonKindUnknown, fmt.Sprintf(
-				"placement %s selects the kind %s %s, which the hub does not serve: install its CRD in the hub or correct spec.resources; "+
-					"existing workloads are not changed",
+				"placement %s selects the kind %s %s, which the hub does not serve. Install its CRD in the hub or correct spec.resources. "+
+					"Existing workloads are not changed",
 				b.key(), gvk.GroupVersion(), gvk.Kind)}
 		case i < len(b.p.Spec.Resources) && n.catalog.ClusterWide(gvk) && !b.p.MayPlaceClusterWide(gvk.GroupKind()) && !b.p.PlacesLabelledRights(gvk.GroupKind()):
 			return &blocker{reasonKindNotPlaceable,
-				fmt.Sprintf("placement %s selects the kind %s, which is cluster-scoped. "+
+				fmt.Sprintf("placement %s selects the kind %s, which is cluster-scoped and needs extra authorization. "+
 					"A user with the RBAC verb \"place\" on that kind can allow this with `kubectl -n %s annotate placement %s %s=ask --overwrite`",
 					b.key(), gvk.Kind, n.name, b.p.Name, v1alpha1.AnnotationClusterWide)}
 		}
@@ -114,7 +115,7 @@ func (n *namespace) blockerOf(b *placementState) *blocker {
 	for _, s := range b.p.Spec.Resources {
 		if _, err := metav1.LabelSelectorAsSelector(s.LabelSelector); err != nil && !b.deleting() {
 			return &blocker{placement.ReasonInvalid, fmt.Sprintf(
-				"placement %s: read the label selector for %s: %v: correct spec.resources", b.key(), s.Kind, err)}
+				"placement %s has an invalid label selector for %s (%v). Correct spec.resources", b.key(), s.Kind, err)}
 		}
 	}
 	return nil

@@ -131,7 +131,7 @@ func (t *term) readSlices(ctx context.Context, p *v1alpha1.Placement) (stored []
 			return stored, nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read slice %s of placement %s/%s: %w", slice.Name, p.Namespace, p.Name, err)
+			return nil, fmt.Errorf("cannot read PlacementSlice %s of placement %s/%s: %w", slice.Name, p.Namespace, p.Name, err)
 		}
 		t.observe(catalog.Revision(slice))
 		stored = append(stored, slice)
@@ -144,7 +144,7 @@ func (t *term) writeSlices(ctx context.Context, p *v1alpha1.Placement, ps *pages
 	for last := len(ps.list) - 1; last > 0 && len(ps.list[last].entries) == 0; last-- {
 		err := t.client.Delete(ctx, sliceOf(p, last), client.Preconditions{ResourceVersion: &ps.list[last].version})
 		if client.IgnoreNotFound(err) != nil {
-			return fmt.Errorf("delete slice %d of placement %s/%s: %w", last, p.Namespace, p.Name, err)
+			return fmt.Errorf("cannot delete PlacementSlice %d of placement %s/%s: %w", last, p.Namespace, p.Name, err)
 		}
 		ps.list = ps.list[:last]
 	}
@@ -164,7 +164,7 @@ func (t *term) writeSlices(ctx context.Context, p *v1alpha1.Placement, ps *pages
 			err = t.client.Update(ctx, slice)
 		}
 		if err != nil {
-			return fmt.Errorf("commit slice %d of placement %s/%s: %w", number, p.Namespace, p.Name, err)
+			return fmt.Errorf("cannot write PlacementSlice %d of placement %s/%s: %w", number, p.Namespace, p.Name, err)
 		}
 		on.version, on.changed = slice.ResourceVersion, false
 	}

@@ -70,7 +70,7 @@ func (n *namespace) load(ctx context.Context, b *placementState) error {
 		p := b.p.DeepCopy()
 		controllerutil.AddFinalizer(p, v1alpha1.FinalizerPlaced)
 		if err := n.patchFinalizers(ctx, b.p, p); err != nil {
-			return fmt.Errorf("add the finalizer to placement %s: %w", b.key(), err)
+			return fmt.Errorf("cannot add the finalizer to placement %s: %w", b.key(), err)
 		}
 		b.p = p
 	}
@@ -102,7 +102,7 @@ func (n *namespace) patchFinalizers(ctx context.Context, before, after *v1alpha1
 func (n *namespace) confirmPlacement(ctx context.Context, b *placementState) error {
 	live := &v1alpha1.Placement{}
 	if err := n.client.Get(ctx, client.ObjectKeyFromObject(b.p), live); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("read placement %s: %w", b.key(), err)
+		return fmt.Errorf("cannot read placement %s: %w", b.key(), err)
 	}
 	if live.ResourceVersion != b.p.ResourceVersion {
 		return fmt.Errorf("placement %s: %w", b.key(), errStaleCache)
@@ -117,7 +117,7 @@ func (n *namespace) release(ctx context.Context, b *placementState) error {
 		return nil
 	}
 	if err := n.patchFinalizers(ctx, b.p, p.DeepCopy()); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("remove the finalizer of placement %s: %w", b.key(), err)
+		return fmt.Errorf("cannot remove the finalizer of placement %s: %w", b.key(), err)
 	}
 	b.p = p
 	return nil

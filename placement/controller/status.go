@@ -64,7 +64,7 @@ func (n *namespace) writeStatus(ctx context.Context, b *placementState, p *v1alp
 	n.describeAvailability(b, p)
 	if !equality.Semantic.DeepEqual(&b.p.Status, &p.Status) {
 		if err := n.config.WriteStatus(ctx, p); err != nil {
-			return fmt.Errorf("commit the status of placement %s: %w", b.key(), err)
+			return fmt.Errorf("cannot write the status of placement %s: %w", b.key(), err)
 		}
 		n.observe(catalog.Revision(p))
 		n.recordChangeEvents(b, p)
@@ -84,7 +84,8 @@ func (c *Controller) describeConflicts(b *placementState, p *v1alpha1.Placement)
 		return
 	}
 	c.set(p, v1alpha1.ConditionConflict, metav1.ConditionTrue, "TemplateConflict",
-		"an older placement already manages "+strings.Join(conflicts, ", ")+": select each object in one placement only")
+		"this placement skips some objects, "+
+			"because an older placement already manages "+strings.Join(conflicts, ", ")+". Select each object in one placement only")
 }
 
 // clusterStatus converts the counts to their API form. Without a report it keeps the last committed
@@ -114,7 +115,7 @@ func statusIn(s *v1alpha1.PlacementStatus, cluster string) v1alpha1.PlacementClu
 
 func describeFailure(o *agentv1.AppliedObject) string {
 	if o.GetHolder() != "" {
-		return fmt.Sprintf("%s %s already exists and is not managed by Tripod, see condition %s",
+		return fmt.Sprintf("%s %s already exists and is not managed by Tripod (see condition %s)",
 			o.GetKey().GetKind(), o.GetKey().GetName(), v1alpha1.ConditionNamesTaken)
 	}
 	return fmt.Sprintf("%s %s: %s", o.GetKey().GetKind(), o.GetKey().GetName(), cmp.Or(o.GetMessage(), "the object is not healthy"))
@@ -123,8 +124,10 @@ func describeFailure(o *agentv1.AppliedObject) string {
 // summarize sets conditions Applied and Healthy from the counts.
 func (c *Controller) summarize(p *v1alpha1.Placement, want int32) {
 	if want == 0 || len(p.Status.Decisions) == 0 {
-		c.set(p, v1alpha1.ConditionApplied, metav1.ConditionFalse, "NothingPlaced", "nothing is placed in any cluster: see condition Scheduled")
-		c.set(p, v1alpha1.ConditionHealthy, metav1.ConditionFalse, "NothingPlaced", "nothing is placed in any cluster: see condition Scheduled")
+		c.set(p, v1alpha1.ConditionApplied, metav1.ConditionFalse, "NothingPlaced",
+			"the Placement has not deployed objects to any cluster. The condition \"Scheduled\" gives the reason")
+		c.set(p, v1alpha1.ConditionHealthy, metav1.ConditionFalse, "NothingPlaced",
+			"the Placement has not deployed objects to any cluster. The condition \"Scheduled\" gives the reason")
 		return
 	}
 	var silent, unapplied, unhealthy []string

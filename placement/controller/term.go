@@ -136,7 +136,7 @@ func (t *term) raiseFloor(ctx context.Context, name string, revision int64) erro
 	revision = max(revision, t.nextRevision())
 	patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"status":{"buriedRevision":%d}}`, revision))
 	if err := t.client.Status().Patch(ctx, cluster.DeepCopy(), patch); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("record the deletions of cluster %s: %w", name, err)
+		return fmt.Errorf("cannot record the deletions of cluster %s: %w", name, err)
 	}
 	t.floors[cluster.UID] = revision
 	return nil

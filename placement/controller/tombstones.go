@@ -167,7 +167,7 @@ func (t *term) advance(ctx context.Context, p progress) (err error) {
 		err = t.config.WriteStatus(ctx, noted)
 	}
 	if client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("record the completed deletions of Tombstone %s: %w", p.Name, err)
+		return fmt.Errorf("cannot record the completed deletions of Tombstone %s: %w", p.Name, err)
 	}
 	return nil
 }

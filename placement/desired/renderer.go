@@ -25,7 +25,8 @@ type Config struct {
 // Validate says what is missing.
 func (c Config) Validate() error {
 	if c.Catalog == nil || c.Incarnation == nil {
-		return errors.New("internal error: renderer: Catalog and Incarnation must be set")
+		return errors.New("internal error: the component that renders manifests for clusters was started without a required setting (Catalog or " +
+			"Incarnation). Report this bug")
 	}
 	return nil
 }

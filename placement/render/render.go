@@ -103,7 +103,8 @@ func overrideFilledIn(template *unstructured.Unstructured, target Target) (*unst
 func placeable(template *unstructured.Unstructured) error {
 	if template.GetKind() == "Secret" && template.GetAPIVersion() == "v1" {
 		if kind, _, _ := unstructured.NestedString(template.Object, "type"); kind == "kubernetes.io/service-account-token" {
-			return fmt.Errorf("%s: a service account token is valid in one cluster only: remove it from the selection; each cluster creates its own", describe(template))
+			return fmt.Errorf("%s cannot be distributed, because a service account token is valid in one cluster only. "+
+				"Remove the Secret from the Placement's selection; each cluster creates its own", describe(template))
 		}
 	}
 	return nil
@@ -113,7 +114,7 @@ func override(obj *unstructured.Unstructured, target Target) (*unstructured.Unst
 	for i, o := range target.Overrides {
 		selected, err := placement.Selects(o.Clusters, target.Cluster)
 		if err != nil {
-			return nil, fmt.Errorf("placement %s: overrides[%d].clusters: %w", target.Placement, i, err)
+			return nil, fmt.Errorf("placement %s has an invalid selector in overrides[%d].clusters: %w", target.Placement, i, err)
 		}
 		if !selected {
 			continue
@@ -124,17 +125,17 @@ func override(obj *unstructured.Unstructured, target Target) (*unstructured.Unst
 			}
 			if obj.GroupVersionKind().Group == v1alpha1.GroupRights {
 				return nil, fmt.Errorf(
-					"placement %s: overrides[%d].patches[%d] is for %s: an override cannot change an RBAC object, so remove the patch",
+					"in placement %s, overrides[%d].patches[%d] targets %s, but an override cannot change an RBAC object. Remove the patch",
 					target.Placement, i, j, describe(obj))
 			}
 			patched, err := apply(obj, patch.JSONPatch)
 			if err != nil {
-				return nil, fmt.Errorf("placement %s: overrides[%d].patches[%d] of %s for cluster %s: %w: correct its jsonPatch",
+				return nil, fmt.Errorf("in placement %s, overrides[%d].patches[%d] of %s fails for cluster %s (%w). Correct its jsonPatch",
 					target.Placement, i, j, describe(obj), target.Cluster.Name, err)
 			}
 			if !sameIdentity(obj, patched) {
-				return nil, fmt.Errorf("placement %s: overrides[%d].patches[%d] changes the identity of %s: an override must not change apiVersion, kind, "+
-					"name or namespace",
+				return nil, fmt.Errorf("in placement %s, overrides[%d].patches[%d] changes the identity of %s. "+
+					"An override must not change apiVersion, kind, name or namespace",
 					target.Placement, i, j, describe(obj))
 			}
 			obj = patched
@@ -146,23 +147,23 @@ func override(obj *unstructured.Unstructured, target Target) (*unstructured.Unst
 func apply(obj *unstructured.Unstructured, operations []v1alpha1.JSONPatchOperation) (*unstructured.Unstructured, error) {
 	raw, err := json.Marshal(operations)
 	if err != nil {
-		return nil, fmt.Errorf("encode the patch: %w", err)
+		return nil, fmt.Errorf("cannot encode the patch: %w", err)
 	}
 	patch, err := jsonpatch.DecodePatch(raw)
 	if err != nil {
-		return nil, fmt.Errorf("read the patch: %w", err)
+		return nil, fmt.Errorf("cannot read the patch: %w", err)
 	}
 	document, err := obj.MarshalJSON()
 	if err != nil {
-		return nil, fmt.Errorf("encode the template: %w", err)
+		return nil, fmt.Errorf("cannot encode the template: %w", err)
 	}
 	changed, err := patch.Apply(document)
 	if err != nil {
-		return nil, fmt.Errorf("apply the patch: %w", err)
+		return nil, fmt.Errorf("cannot apply the patch: %w", err)
 	}
 	out := &unstructured.Unstructured{}
 	if err := out.UnmarshalJSON(changed); err != nil {
-		return nil, fmt.Errorf("read the patched object: %w", err)
+		return nil, fmt.Errorf("cannot read the patched object: %w", err)
 	}
 	return out, nil
 }

@@ -104,7 +104,7 @@ func TestRefusals(t *testing.T) {
 		"a patch of a path that is not there names the override": {
 			func(_ *unstructured.Unstructured, r *render.Target) {
 				r.Overrides[0].Patches[0].JSONPatch[0].Path = "/spec/none/0"
-			}, "placement pay/ledger: overrides[0].patches[0] of Deployment pay/api for cluster n1",
+			}, "placement pay/ledger, overrides[0].patches[0] of Deployment pay/api fails for cluster n1",
 		},
 		"a patch that renames the object": {
 			func(_ *unstructured.Unstructured, r *render.Target) {

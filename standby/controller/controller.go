@@ -60,10 +60,11 @@ type Controller struct {
 // New starts nothing.
 func New(config Config) (*Controller, error) {
 	c := &Controller{config: config, writes: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "tripod_standby_writes_total", Help: "Writes of standby application objects, by operation and by whether the cluster accepted them.",
+		Name: "tripod_standby_writes_total", Help: "Number of writes that the hub made to keep applications' standby copies in sync, by cluster, " +
+			"operation and result.",
 	}, []string{"cluster", "act", "result"})}
 	if err := config.Registerer.Register(c.writes); err != nil {
-		return nil, fmt.Errorf("register the metrics of standby applications: %w", err)
+		return nil, fmt.Errorf("cannot register the metrics of standby applications: %w", err)
 	}
 	return c, nil
 }
@@ -89,7 +90,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	t.applications, noApplications = t.inform(&v1alpha1.Application{})
 	t.datasets, noDatasets = t.inform(&v1alpha1.Dataset{})
 	if err := errors.Join(noApplications, noDatasets); err != nil {
-		return fmt.Errorf("watch applications and datasets: %w", err)
+		return fmt.Errorf("cannot watch applications and datasets: %w", err)
 	}
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -102,7 +103,7 @@ func (c *Controller) Run(ctx context.Context) error {
 		t.assign(ctx, namespace, &running) // Its goroutines outlive this call.
 		err := t.tidy(ctx, namespace)
 		if err != nil && ctx.Err() == nil {
-			c.config.Log.Debug("cannot clean up after a standby application", "namespace", namespace, "error", err)
+			c.config.Log.Debug("cannot clean up the standby copies of an application's objects", "namespace", namespace, "error", err)
 		}
 		return err
 	})

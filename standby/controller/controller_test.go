@@ -105,7 +105,7 @@ func (r *rig) deletionBetweenLeaders(t *testing.T) {
 	r.lead(t)
 	m.has("b", "v1 ConfigMap deleted", gone)
 	m.has("b", "v1 ConfigMap again", "made: anew")
-	m.has("a", application, ready, "configmaps/unlabelled is in this standby cluster, but is not part of the application", "!tombstones")
+	m.has("a", application, ready, "configmaps/unlabelled exists in this standby cluster, but is not part of the application", "!tombstones")
 	m.has("b", "v1 ConfigMap unlabelled", "made: first")
 }
 

@@ -124,7 +124,7 @@ func (f *feed) close() {
 func (f *feed) batchOf(event watch.Event) (batch syncer.Batch, version string, _ error) {
 	o, ok := event.Object.(*unstructured.Unstructured)
 	if !ok {
-		return batch, "", fmt.Errorf("internal error: the watch returned an object of the unexpected type %T", event.Object)
+		return batch, "", fmt.Errorf("internal error: a watch on a cluster returned an object of the unexpected type %T. Report this bug", event.Object)
 	}
 	object, err := encode(o)
 	past := object.Version == f.listed || before(object.Version, f.listed)

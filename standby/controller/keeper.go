@@ -85,7 +85,7 @@ func (k *keeper) run(ctx context.Context, earlier *keeper) {
 		k.restless, k.surroundings = false, k.describeSurroundings()
 		if err := k.pass(ctx); err != nil && ctx.Err() == nil {
 			k.restless = true
-			k.log.Debug("retrying the reconciliation of a standby application", "error", err)
+			k.log.Debug("retrying the sync of an application's objects to its standby clusters", "error", err)
 		}
 	}
 }
@@ -222,7 +222,7 @@ func (k *keeper) turn(ctx context.Context, next v1alpha1.StandbyStatus) error {
 	for _, name := range k.app.DatasetNames() {
 		var d v1alpha1.Dataset
 		if err := k.term.config.Hub.Get(ctx, client.ObjectKey{Namespace: k.app.Namespace, Name: name}, &d); err != nil {
-			return fmt.Errorf("read dataset %s: %w", name, err)
+			return fmt.Errorf("cannot read dataset %s: %w", name, err)
 		}
 		if d.Status.Primary != next.Active || d.Status.Phase != v1alpha1.DatasetSteady && d.Status.Phase != v1alpha1.DatasetClosing {
 			return errOutdated
@@ -232,7 +232,7 @@ func (k *keeper) turn(ctx context.Context, next v1alpha1.StandbyStatus) error {
 	if err := k.commit(ctx, next, turning.Conditions()); err != nil {
 		return err
 	}
-	k.log.Info("copying objects from a different source cluster", "cluster", next.Active, "epoch", next.Epoch)
+	k.log.Info("an application's objects are now copied to standby clusters from a new active cluster", "cluster", next.Active, "epoch", next.Epoch)
 	return nil
 }
 
@@ -265,7 +265,7 @@ func (k *keeper) commit(ctx context.Context, status v1alpha1.StandbyStatus, cond
 	}
 	next.Status.Standby = &status
 	if err := k.term.config.WriteStatus(ctx, next); err != nil {
-		return fmt.Errorf("write the status: %w", err)
+		return fmt.Errorf("cannot write the status: %w", err)
 	}
 	k.app, k.committed = next, time.Now()
 	k.wake()

@@ -265,7 +265,7 @@ func (s *site) enter(ctx context.Context, api dynamic.Interface) (string, error)
 	case v1alpha1.ReservedNamespace(s.namespace):
 		return "", refusal(fmt.Sprintf("namespace %s is a privileged system namespace and is never copied to standby clusters", s.namespace))
 	case inHub == nil || s.config.Catalog.Cluster(s.cluster) == nil:
-		return "", refusal("the hub has no such cluster: join the cluster to the hub, or correct spec.standby.clusters")
+		return "", refusal("this cluster is not registered with the hub. Join the cluster to the hub, or correct spec.standby.clusters")
 	}
 	there, err := api.Resource(namespaces).Get(ctx, s.namespace, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {

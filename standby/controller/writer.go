@@ -173,7 +173,7 @@ func (w *writer) note(write standby.Write, version string, err error) {
 	case err != nil:
 		a.refused, result = reasonOf(err, write.Key.Resource == "secrets"), "failed"
 	case write.Act == standby.Bury || write.Act != standby.Copy && halt.Workload(write.Live):
-		w.log.Info("a standby application's object was changed", "act", write.Act, "object", write.Key.String())
+		w.log.Info("the hub started, stopped or deleted an object of an application that has standby clusters", "act", write.Act, "object", write.Key.String())
 	}
 	w.counted.WithLabelValues(w.site.cluster, string(write.Act), result).Inc()
 	w.mu.Lock()
@@ -192,7 +192,7 @@ func reasonOf(err error, secret bool) string {
 	case !errors.As(err, &answer):
 		return "the cluster's API server does not answer"
 	case apierrors.IsForbidden(err) && strings.Contains(answer.Status().Message, " cannot "):
-		return "the agent lacks permission: enable the agent's feature standby or, for a custom resource, " +
+		return "the agent lacks permission. Enable the agent's \"standby\" feature or, for a custom resource, " +
 			"create a ClusterRole with the label tripod.dev/aggregate-to-agent"
 	case !secret:
 		return answer.Status().Message
@@ -200,7 +200,7 @@ func reasonOf(err error, secret bool) string {
 	reason := fmt.Sprintf("the API server returned %d %s", answer.Status().Code, answer.Status().Reason)
 	if details := answer.Status().Details; details != nil {
 		for _, cause := range details.Causes {
-			reason += ", at " + cause.Field
+			reason += ", for the field " + cause.Field
 		}
 	}
 	return reason
