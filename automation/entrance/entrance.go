@@ -61,12 +61,13 @@ type opening struct {
 }
 
 var errNoLeader = service.Failure(codes.Unavailable, hubv1.ReasonNoLeader,
-	"this hub member cannot reach a hub leader: `tripodctl hub status` shows which members are unreachable")
+	"the request cannot be served, because this hub member cannot reach a hub leader. Run `tripodctl hub status` to see which members are unreachable")
 
 // New makes an Entrance.
 func New(ctx context.Context, cfg Config) (e *Entrance, err error) {
 	e = &Entrance{cfg: cfg, health: health.NewServer(), quotas: quotas{of: map[string]*quota{}},
-		calls: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "tripod_api_calls_total", Help: "Completed calls to the Fleet and Recovery services."},
+		calls: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "tripod_api_calls_total", Help: "Number of completed calls to the hub's automation " +
+			"API, by method and status code."},
 			[]string{"method", "code"})}
 	if e.services, err = service.Connect(&rest.Config{Host: "http://hub", Transport: relay{&e.api}}); err != nil {
 		return nil, err

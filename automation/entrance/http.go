@@ -102,7 +102,7 @@ func (strictQuery) Parse(request proto.Message, values url.Values, bound *utilit
 				found = fieldNamed(message, name)
 			}
 			if found == nil {
-				return fmt.Errorf("there is no parameter %q: %sopenapi.json lists the valid query parameters", parameter, prefix)
+				return fmt.Errorf("there is no parameter %q for this API method. The valid query parameters are listed at %sopenapi.json", parameter, prefix)
 			}
 			for i := 0; found.Enum() != nil && i < len(values[parameter]); i++ {
 				var err error

@@ -64,7 +64,7 @@ func normalize(field protoreflect.FieldDescriptor, name string, value json.RawMe
 	isText := json.Unmarshal(value, &text) == nil
 	switch {
 	case field == nil:
-		return nil, fmt.Errorf("there is no field %q: %sopenapi.json lists the valid fields", name, prefix)
+		return nil, fmt.Errorf("the request is invalid, because there is no field %q. The valid fields are listed at %sopenapi.json", name, prefix)
 	case field.Enum() != nil && isText && text != "":
 		canonical, err := enumValue(field, text)
 		return json.RawMessage(`"` + canonical + `"`), err

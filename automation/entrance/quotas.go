@@ -41,11 +41,12 @@ func (q *quotas) take(person string, watch bool) (release func(), _ error) {
 	switch {
 	case !own.calls.Allow():
 		return nil, service.Failure(codes.ResourceExhausted, hubv1.ReasonRateLimited,
-			"user %s makes more than %d calls a second: wait, or use a watch instead of polling", person, callsPerSecond)
+			"the request was rate limited, because user %s makes more than %d calls a second. Wait, or use a watch instead of polling", person, callsPerSecond)
 	case !watch:
 		return func() {}, nil
 	case own.watches >= mostWatches:
-		return nil, service.Failure(codes.ResourceExhausted, hubv1.ReasonTooManyWatches, "user %s has %d watches open on this hub member: close some of them",
+		return nil, service.Failure(codes.ResourceExhausted, hubv1.ReasonTooManyWatches,
+			"the hub refused another watch, because user %s has %d watches open on this hub member, which is the limit. Close some of them",
 			person, mostWatches)
 	}
 	own.watches++

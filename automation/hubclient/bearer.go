@@ -19,7 +19,7 @@ func (b bearer) GetRequestMetadata(ctx context.Context, _ ...string) (map[string
 	catch := caught(func(r *http.Request) { header = r.Header.Get("Authorization") })
 	through, err := rest.HTTPWrappersForConfig(b.config, catch)
 	if err != nil {
-		return nil, fmt.Errorf("read the kubeconfig's login: %w", err)
+		return nil, fmt.Errorf("cannot load the credentials in the kubeconfig: %w", err)
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://hub/", nil)
 	if err != nil {
@@ -30,7 +30,7 @@ func (b bearer) GetRequestMetadata(ctx context.Context, _ ...string) (map[string
 		_ = response.Body.Close() // there is none
 	}
 	if err != nil && !errors.Is(err, errCaught) {
-		return nil, fmt.Errorf("log in: %w", err)
+		return nil, fmt.Errorf("cannot log in to the hub: %w", err)
 	}
 	if header == "" {
 		return nil, nil

@@ -50,14 +50,14 @@ func Dial(file string) (*Client, error) {
 	rules.ExplicitPath = file
 	raw, err := rules.Load()
 	if err != nil {
-		return nil, fmt.Errorf("read the kubeconfig: %w", err)
+		return nil, fmt.Errorf("cannot read the kubeconfig: %w", err)
 	}
 	if raw.Contexts["hub"] != nil {
 		raw.CurrentContext = "hub"
 	}
 	config, err := clientcmd.NewDefaultClientConfig(*raw, nil).ClientConfig()
 	if err != nil {
-		return nil, fmt.Errorf("find the hub in the kubeconfig: %w", err)
+		return nil, fmt.Errorf("cannot find the hub in the kubeconfig: %w", err)
 	}
 	members := endpoint.Parse(cmp.Or(os.Getenv("TRIPOD_HUB"), membersOf(raw.Clusters[raw.Contexts[raw.CurrentContext].Cluster])), endpoint.APIPort)
 	conn, err := Connect(config, members)
@@ -84,7 +84,7 @@ func membersOf(cluster *clientcmdapi.Cluster) string {
 func Credentials(config *rest.Config) ([]grpc.DialOption, error) {
 	secured, err := rest.TLSConfigFor(config)
 	if err != nil {
-		return nil, fmt.Errorf("read the credentials: %w", err)
+		return nil, fmt.Errorf("cannot read the credentials: %w", err)
 	}
 	if secured == nil {
 		return nil, errors.New("the kubeconfig has no certificate authority: the hub requires TLS")
@@ -103,7 +103,7 @@ func Connect(config *rest.Config, members []string) (*grpc.ClientConn, error) {
 	for _, m := range members {
 		host, _, err := net.SplitHostPort(m)
 		if err != nil {
-			return nil, fmt.Errorf("parse the hub member address %q: %w", m, err)
+			return nil, fmt.Errorf("cannot parse the hub member address %q: %w", m, err)
 		}
 		state.Addresses = append(state.Addresses, resolver.Address{Addr: net.JoinHostPort(host, endpoint.RPCPort)})
 	}

@@ -87,7 +87,7 @@ func readArchive(ctx context.Context, api client.Client, run *v1alpha1.RecoveryR
 		}
 		var now v1alpha1.RecoveryRun
 		if err := api.Get(ctx, client.ObjectKeyFromObject(run), &now); err != nil {
-			return nil, "", fmt.Errorf("get run %s: %w", run.Name, err)
+			return nil, "", fmt.Errorf("cannot get run %s: %w", run.Name, err)
 		}
 		if now.Status.Evidence == run.Status.Evidence {
 			return run, archived, nil
@@ -102,7 +102,7 @@ func readParts(ctx context.Context, api client.Client, run *v1alpha1.RecoveryRun
 		var part corev1.ConfigMap
 		err := api.Get(ctx, client.ObjectKey{Namespace: evidence.Namespace, Name: evidence.ConfigMap(run.Name, number)}, &part)
 		if client.IgnoreNotFound(err) != nil {
-			return "", fmt.Errorf("get the archived evidence of %s: %w", run.Name, err)
+			return "", fmt.Errorf("cannot get the archived records of run %s: %w", run.Name, err)
 		}
 		text := part.Data[evidence.ConfigMapKey]
 		if err != nil || !evidence.OfRun(part.Annotations, string(run.UID)) { // none yet, or an older run's
@@ -119,15 +119,16 @@ func readParts(ctx context.Context, api client.Client, run *v1alpha1.RecoveryRun
 func evidenceKey(ctx context.Context, api client.Client) (crypto.PublicKey, error) {
 	var published corev1.ConfigMap
 	if err := api.Get(ctx, client.ObjectKey{Namespace: evidence.Namespace, Name: evidence.KeyConfigMap}, &published); err != nil {
-		return nil, fmt.Errorf("get the hub's evidence key: %w", err)
+		return nil, fmt.Errorf("cannot get the public key that verifies the hub's run reports: %w", err)
 	}
 	block, _ := pem.Decode([]byte(published.Data[evidence.KeyConfigMapKey]))
 	if block == nil {
-		return nil, fmt.Errorf("the ConfigMap %s/%s holds no PEM public key under %s", evidence.Namespace, evidence.KeyConfigMap, evidence.KeyConfigMapKey)
+		return nil, fmt.Errorf("the signature of the run's report cannot be verified, because ConfigMap %s/%s holds no PEM public key under %s",
+			evidence.Namespace, evidence.KeyConfigMap, evidence.KeyConfigMapKey)
 	}
 	key, err := x509.ParsePKIXPublicKey(block.Bytes)
 	if err != nil {
-		return nil, fmt.Errorf("read the hub's evidence key: %w", err)
+		return nil, fmt.Errorf("cannot parse the public key that verifies the hub's run reports: %w", err)
 	}
 	return key, nil
 }

@@ -49,7 +49,7 @@ func (c Config) application(ctx context.Context, field, name string) (*v1alpha1.
 	}
 	app := &v1alpha1.Application{}
 	if err := c.Objects.Get(ctx, key, app); err != nil {
-		return nil, fmt.Errorf("get application %s: %w; `tripodctl apps` lists them", key, err)
+		return nil, fmt.Errorf("cannot get application %s: %w; `tripodctl apps` lists them", key, err)
 	}
 	return app, nil
 }
@@ -63,7 +63,7 @@ func (c Config) datasetsOf(ctx context.Context, app *v1alpha1.Application) ([]*v
 		case err == nil:
 			datasets = append(datasets, d)
 		case !apierrors.IsNotFound(err):
-			return nil, fmt.Errorf("get dataset %s of application %s/%s: %w", name, app.Namespace, app.Name, err)
+			return nil, fmt.Errorf("cannot get dataset %s of application %s/%s: %w", name, app.Namespace, app.Name, err)
 		}
 	}
 	return datasets, nil

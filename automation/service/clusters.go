@@ -74,7 +74,7 @@ func within(all []v1alpha1.Cluster, p v1alpha1.Place) []v1alpha1.Cluster {
 }
 
 func noClusterIn(field string, p v1alpha1.Place) error {
-	return invalid(field, "no cluster is in %s: check the name of the center or region with `tripodctl clusters`", p.Name())
+	return invalid(field, "no cluster is in %s. Check the name of the data center or region with `tripodctl clusters`", p.Name())
 }
 
 func showCluster(c *v1alpha1.Cluster, view hubv1.View) *hubv1.Cluster {

@@ -52,7 +52,7 @@ func (a *audit) ListCompliance(ctx context.Context, asked *hubv1.ListComplianceR
 func (h *history) read(ctx context.Context, hub client.Reader, namespace string) error {
 	var policies v1alpha1.BackupPolicyList
 	if err := hub.List(ctx, &policies, client.InNamespace(namespace)); err != nil {
-		return fmt.Errorf("list backup policies: %w", err)
+		return fmt.Errorf("cannot list backup policies: %w", err)
 	}
 	h.addBackups(policies.Items)
 	var options []client.ListOption
@@ -61,7 +61,7 @@ func (h *history) read(ctx context.Context, hub client.Reader, namespace string)
 	}
 	var runs v1alpha1.RecoveryRunList
 	if err := hub.List(ctx, &runs, options...); err != nil {
-		return fmt.Errorf("list runs: %w", err)
+		return fmt.Errorf("cannot list runs: %w", err)
 	}
 	h.addRuns(runs.Items)
 	return nil

@@ -78,7 +78,7 @@ func (c Config) get(ctx context.Context, collection, field, text string, into cl
 		return err
 	}
 	if err := c.Objects.Get(ctx, client.ObjectKey{Name: name}, into); err != nil {
-		return fmt.Errorf("get the %s %s: %w; `tripodctl %s` lists them", strings.TrimSuffix(collection, "s"), name, err, collection)
+		return fmt.Errorf("cannot get the %s %s: %w; `tripodctl %s` lists them", strings.TrimSuffix(collection, "s"), name, err, collection)
 	}
 	return nil
 }

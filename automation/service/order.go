@@ -56,7 +56,7 @@ func (o *order) repeat(ctx context.Context) error {
 		return err
 	}
 	if run.Status.Phase != v1alpha1.RunAborted {
-		return Failure(codes.FailedPrecondition, "", "the run %s is not aborted, and only an aborted run can be repeated%s", run.Name, run.Signpost())
+		return Failure(codes.FailedPrecondition, "", "run %s cannot be repeated, because only an aborted run can be repeated%s", run.Name, run.Signpost())
 	}
 	*o.spec = run.Spec
 	o.spec.Requester, o.spec.Impersonator, o.spec.Parent, o.spec.ParentUID = "", "", "", ""
@@ -70,7 +70,7 @@ func (o *order) repeat(ctx context.Context) error {
 func (o *order) ofPlace(ctx context.Context) error {
 	var list v1alpha1.ClusterList
 	if err := o.Objects.List(ctx, &list); err != nil {
-		return fmt.Errorf("list clusters: %w", err)
+		return fmt.Errorf("cannot list clusters: %w", err)
 	}
 	if from := o.spec.From; from.Name() != "" && len(within(list.Items, from)) == 0 {
 		return noClusterIn(fieldOf(from), from)
@@ -85,7 +85,7 @@ func (o *order) ofPlace(ctx context.Context) error {
 			return nil
 		}
 	}
-	return invalid("to", "the target %s is not a known cluster, center or region: `tripodctl clusters` lists them", to)
+	return invalid("to", "the target %s is not a known cluster, data center or region: `tripodctl clusters` lists them", to)
 }
 
 // fieldOf is the field of the request that names a place.
@@ -111,15 +111,16 @@ func (o *order) ofApplication(ctx context.Context) error {
 		return err
 	case len(app.DatasetNames()) == 0:
 		return Failure(codes.FailedPrecondition, "",
-			"application %s has no dataset, so there is no primary to move: its traffic is routed to the healthy clusters automatically", name)
+			"application %s has no dataset, so there is no primary to move. The application's traffic is routed to the healthy clusters automatically", name)
 	case len(datasets) == 0 || datasets[0].Status.Primary == "":
-		return Failure(codes.FailedPrecondition, "", "dataset %s of application %s does not exist, or has no primary yet: see its conditions",
+		return Failure(codes.FailedPrecondition, "",
+			"the run was not started, because dataset %s of application %s does not exist, or has no primary yet. Check the Dataset's conditions",
 			app.DatasetNames()[0], name)
 	}
-	from, to, already := datasets[0].Status.Primary, o.asked.GetTo(), "application %s is active in cluster %s already"
+	from, to, already := datasets[0].Status.Primary, o.asked.GetTo(), "there is nothing to move, because application %s is active in cluster %s already"
 	for _, d := range datasets {
 		if to != "" && d.Status.Primary == from && !slices.Contains(membersOf(d), to) {
-			return invalid("to", "the target cluster %s has no replica of dataset %s of application %s: the dataset's replicas are in clusters %s",
+			return invalid("to", "the target cluster %s has no replica of dataset %s of application %s. Choose one of the clusters that have a replica: %s",
 				to, d.Name, name, strings.Join(membersOf(d), ", "))
 		}
 	}
@@ -129,7 +130,7 @@ func (o *order) ofApplication(ctx context.Context) error {
 	if o.spec.Action == v1alpha1.ActionFailback {
 		d := datasets[max(0, slices.IndexFunc(datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Primary != "" && d.Status.Primary != d.Home() }))]
 		from, to, already = d.Status.Primary, d.Home(),
-			"every dataset of application %s already has its primary in its home cluster (the first dataset's is %s): there is nothing to fail back"
+			"there is nothing to fail back, because every dataset of application %s already has its primary in its home (preferred) cluster, such as %s"
 	}
 	o.spec.From.Cluster, o.spec.To.Cluster = from, to
 	if from == to && o.spec.Action != v1alpha1.ActionDrill {

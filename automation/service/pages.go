@@ -24,7 +24,7 @@ const (
 // page asks for fewer items until the answer is small enough.
 func page[Answer proto.Message](size int32, read func(limit int64) (Answer, error)) (answer Answer, err error) {
 	if size < 0 {
-		return answer, invalid("page_size", "page_size is %d: give 1 to %d, or leave it out", size, largestPage)
+		return answer, invalid("page_size", "page_size is %d, which is out of range. Specify 1 to %d, or omit the field", size, largestPage)
 	}
 	for limit := int64(min(cmp.Or(size, defaultPage), largestPage)); ; limit = max(1, limit/4) {
 		if answer, err = read(limit); err != nil || limit == 1 || proto.Size(answer) <= pageBytes {
@@ -50,7 +50,7 @@ func (c Config) list(ctx context.Context, asked listRequest, limit int64, into c
 func labelled(text string) (client.MatchingLabelsSelector, error) {
 	selector, err := labels.Parse(text)
 	if err != nil {
-		err = invalid("label_selector", "label_selector: %v", err)
+		err = invalid("label_selector", "label_selector is invalid: %v", err)
 	}
 	return client.MatchingLabelsSelector{Selector: selector}, err
 }

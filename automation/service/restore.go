@@ -20,19 +20,20 @@ func (o *order) ofRestore(ctx context.Context, app *v1alpha1.Application, datase
 	}
 	var policies v1alpha1.BackupPolicyList
 	if err := o.Objects.List(ctx, &policies, client.InNamespace(app.Namespace)); err != nil {
-		return fmt.Errorf("list the backup policies: %w", err)
+		return fmt.Errorf("cannot list the backup policies: %w", err)
 	}
 	for _, p := range policies.Items {
 		i := slices.IndexFunc(p.Status.Backups, func(b v1alpha1.Backup) bool { return b.Name == name })
 		switch {
 		case i < 0 || p.Spec.Application != app.Name:
 		case p.Status.Backups[i].Phase != v1alpha1.BackupGood:
-			return Failure(codes.FailedPrecondition, "", "backup %s is %s, and only a verified backup (phase Good) can be restored: see %s",
+			return Failure(codes.FailedPrecondition, "",
+				"backup %s is in phase %q, and only a verified backup (phase \"Good\") can be restored. Choose another backup from %s",
 				name, p.Status.Backups[i].Phase, see)
 		default:
 			o.spec.From = o.spec.To
 			return nil
 		}
 	}
-	return invalid("backup", "the application has no backup %s: %s lists them", name, see)
+	return invalid("backup", "the application has no backup %s. To list its backups, run %s", name, see)
 }

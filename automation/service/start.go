@@ -46,9 +46,9 @@ func (r *recovery) StartRun(ctx context.Context, asked *hubv1.StartRunRequest) (
 	case apierrors.IsAlreadyExists(err):
 		return r.started(ctx, run)
 	case err != nil && run.Spec.Slots != nil:
-		return nil, ofWrite(fmt.Errorf("request the move of slots: %w", err))
+		return nil, ofWrite(fmt.Errorf("cannot request the move of key slots between cells (shards): %w", err))
 	case err != nil:
-		return nil, ofWrite(fmt.Errorf("request the %s: %w", strings.ToLower(string(run.Spec.Action)), err))
+		return nil, ofWrite(fmt.Errorf("cannot request the %s: %w", strings.ToLower(string(run.Spec.Action)), err))
 	}
 	shown := showRun(run, hubv1.View_BASIC)
 	if asked.GetValidateOnly() { // no such run exists
@@ -64,7 +64,8 @@ func (c Config) started(ctx context.Context, wanted *v1alpha1.RecoveryRun) (*hub
 		return nil, err
 	}
 	if run.Annotations[annotationRequest] != wanted.Annotations[annotationRequest] {
-		return nil, &failure{error: fmt.Errorf("the idempotency key already started run %s with a different request: use a new key for each request", run.Name),
+		return nil, &failure{error: fmt.Errorf("no new run was started, because the idempotency key already started run %s with a different request. "+
+			"Use a new key for each request", run.Name),
 			code: codes.AlreadyExists, reason: hubv1.ReasonKeyReused, run: run.Name}
 	}
 	return showRun(run, hubv1.View_BASIC), nil
@@ -130,36 +131,38 @@ func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) 
 	limitErr, place := validatePauseLimit(asked), spec.From.Name() != ""
 	switch {
 	case asked.GetBreakGlass() && strings.TrimSpace(asked.GetReason()) == "":
-		return invalid("reason", "a break-glass request, which bypasses mandatory plans, needs a reason")
+		return invalid("reason",
+			"an emergency (break-glass) request bypasses mandatory recovery plans, so it needs a reason. Add --reason, or set the \"reason\" field")
 	case asked.GetRepeat() != "" && spec != (v1alpha1.RecoveryRunSpec{}):
 		return invalid("repeat", "the \"repeat\" field resubmits an earlier run's request, so it cannot be combined with a new request: omit the other fields")
 	case asked.GetRepeat() != "":
 	case spec.Action == "":
 		return invalid("action", "the request has no action: specify SWITCHOVER, FAILOVER, FAILBACK, DRILL, RESTORE, MAINTENANCE or MOVE_SLOTS")
 	case spec.Action != v1alpha1.ActionMaintenance && spec.From.Cluster != "":
-		return invalid("from_cluster", "from_cluster is valid only for the action MAINTENANCE: specify an application, a center or a region instead")
+		return invalid("from_cluster", "from_cluster is valid only for the action MAINTENANCE. Specify an application, a data center or a region instead")
 	case spec.Action == v1alpha1.ActionMaintenance && ((spec.From.Center == "") == (spec.From.Cluster == "") || spec.From.Region+asked.GetTo() != ""):
-		return invalid("from_center", "a maintenance request must specify either a center or a cluster, and must not specify a region or a target")
+		return invalid("from_center", "a maintenance request must specify either a data center or a cluster, and must not specify a region or a target")
 	case (asked.GetAction() == hubv1.Run_RESTORE) != (spec.Backup != ""), spec.Backup != "" && (spec.ForPlan() || asked.GetTo() == "" || spec.InsteadOf != ""):
 		return invalid("backup", "a restore requires an application, a backup (--from) and a target cluster (--to); other actions do not accept a backup")
 	case limitErr != nil:
 		return limitErr
 	case spec.From.Center != "" && spec.From.Region != "":
-		return invalid("from_region", "both a center and a region were given: specify only the one to move applications out of")
+		return invalid("from_region", "both a data center and a region were given. Specify only the one to move applications out of")
 	case place && !spec.ForPlan():
-		return invalid("application", "both an application and a center or region were given: specify only one of them")
+		return invalid("application", "both an application and a data center or region were given. Specify only one of them")
 	case !place && spec.ForPlan() && (spec.Plan == "" || spec.Action == v1alpha1.ActionFailover || spec.Action == v1alpha1.ActionSwitchover):
-		return invalid("application", "the request does not say what to move: name one application, or the center or region to move applications out of; "+
-			"a drill or a failback may name only a plan")
+		return invalid("application", "the request does not say what to move. Name one application, "+
+			"or the data center or region to move applications out of. For a drill or a failback, naming a plan is enough")
 	case spec.Action == v1alpha1.ActionFailback && asked.GetTo() != "":
-		return invalid("to", "a failback always returns to the home cluster: omit the target, or request a switchover")
+		return invalid("to",
+			"a failback takes no target, because it always returns the application to its home (preferred) cluster. Omit the target, or request a switchover")
 	}
 	return nil
 }
 
 func validatePauseLimit(request *hubv1.StartRunRequest) error {
 	if limit := request.GetPauseLimit().AsDuration(); request.GetPauseLimit() != nil && (limit < time.Second || limit > time.Hour || limit%time.Second != 0) {
-		return invalid("pause_limit", "the pause limit %s is invalid: specify whole seconds from 1s to 1h", limit)
+		return invalid("pause_limit", "the pause limit %s (how long writes may be blocked) is invalid. Specify whole seconds from 1s to 1h", limit)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ type Params struct {
 // Render returns the manifest as YAML documents for `kubectl apply -f -`.
 func Render(p Params) ([]byte, error) {
 	if len(p.Hub) == 0 {
-		return nil, errors.New("agent manifest: no hub member is specified: give the address of every hub member")
+		return nil, errors.New("cannot generate the agent's manifest, because no hub member is specified. Give the address of every hub member")
 	}
 	var heading []byte
 	if p.Token != "" {
@@ -89,7 +89,7 @@ func Role(feature string) (*rbacv1.ClusterRole, *rbacv1.ClusterRoleBinding, erro
 	for document := range bytes.SplitSeq(text, []byte("\n---\n")) {
 		var meta metav1.PartialObjectMetadata
 		if err := yaml.Unmarshal(document, &meta); err != nil {
-			return nil, nil, fmt.Errorf("read the agent's manifest: %w", err)
+			return nil, nil, fmt.Errorf("cannot read the agent's manifest: %w", err)
 		}
 		var into any
 		switch {
@@ -101,7 +101,7 @@ func Role(feature string) (*rbacv1.ClusterRole, *rbacv1.ClusterRoleBinding, erro
 			into = binding
 		}
 		if err := yaml.UnmarshalStrict(document, into); err != nil {
-			return nil, nil, fmt.Errorf("read the agent's %s for %s: %w", meta.Kind, feature, err)
+			return nil, nil, fmt.Errorf("cannot read the agent's %s for %s: %w", meta.Kind, feature, err)
 		}
 	}
 	if role.Name == "" || binding.Name == "" {

@@ -186,7 +186,7 @@ func TestBadParamsAreRefused(t *testing.T) {
 	}{
 		"a token of another cluster": {Params{Cluster: "north-2", Hub: []string{"a"}, Token: token}, `for cluster "north-1", but this cluster is "north-2"`},
 		"mode Direct without the gateway": {Params{Cluster: "north-1", Hub: []string{"a"}, Token: token,
-			Values: Values{"direct": true}, Without: []string{"gateway"}}, "enable that feature"},
+			Values: Values{"direct": true}, Without: []string{"gateway"}}, "Enable that feature"},
 		"half a token":                        {Params{Cluster: "north-1", Hub: []string{"a"}, Token: "north-1.abcdef"}, "malformed"},
 		"a feature that is none":              {Params{Cluster: "north-1", Hub: []string{"a"}, Token: token, Without: []string{"x"}}, `no feature "x"`},
 		"no hub":                              {Params{Cluster: "north-1", Token: token}, "no hub member"},

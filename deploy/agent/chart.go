@@ -60,7 +60,7 @@ func RenderChart(version string, values Values) ([]byte, error) {
 	for _, name := range []string{"namespace.yaml", "rights.yaml", "agent.yaml"} {
 		var out bytes.Buffer
 		if err := chart.ExecuteTemplate(&out, name, input); err != nil {
-			return nil, fmt.Errorf("fill the agent's manifest: %w", err)
+			return nil, fmt.Errorf("cannot render the agent's manifest: %w", err)
 		}
 		parts = append(parts, out.Bytes())
 	}

@@ -107,7 +107,7 @@ func (v Values) typed() (typedValues, error) {
 		}
 		unknown, err := strictjson.UnmarshalStrict(text, &typed)
 		if err = errors.Join(append(unknown, err)...); err != nil {
-			errs = append(errs, fmt.Errorf("value %s: %w; `tripodctl agent-manifest --help` shows every value with an example", name, err))
+			errs = append(errs, fmt.Errorf("value %s is invalid: %w. `tripodctl agent-manifest --help` shows every value with an example", name, err))
 		}
 	}
 	return typed, errors.Join(errs...)
@@ -126,24 +126,25 @@ func (v Values) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if t.Replicas < 1 {
-		bad("replicas is %d: use 2, so that the agent survives the loss of one pod", t.Replicas)
+		bad("replicas is %d, but the agent needs at least one pod. Use 2, so that the agent survives the loss of a pod", t.Replicas)
 	}
 	if all["logLevel"] == nil {
 		bad("logLevel is empty: use debug, info, warn or error")
 	}
 	if t.Image == "" && (t.Registry == "" || strings.Contains(t.Registry+"/", "//")) {
-		bad("registry is %q: give HOST/PATH, as in registry.example.test/tripod", t.Registry)
+		bad("registry is %q, which is not an image registry path. Give HOST/PATH, as in registry.example.test/tripod", t.Registry)
 	}
 	if t.Direct && slices.Contains(t.Without, "gateway") {
-		bad("mode Direct requires the gateway feature, which is left out: enable that feature, or do not use mode Direct")
+		bad("the access mode Direct, in which the hub connects directly to the cluster's API server, requires the agent's \"gateway\" feature. " +
+			"Enable that feature, or do not use mode Direct")
 	}
 	for _, feature := range t.Without {
 		if !slices.Contains(Features, feature) {
-			bad("there is no feature %q to leave out: the features are %s", feature, strings.Join(Features, ", "))
+			bad("the agent has no feature %q to leave out. The features are %s", feature, strings.Join(Features, ", "))
 		}
 	}
 	if !slices.Contains([]string{"", "privileged", "baseline", "restricted"}, t.PodSecurity) {
-		bad("podSecurity is %q: use restricted, baseline or privileged", t.PodSecurity)
+		bad("podSecurity is %q, which is not a Pod Security level. Use restricted, baseline or privileged", t.PodSecurity)
 	}
 	for name, limit := range t.Resources.Limits {
 		if request := t.Resources.Requests[name]; request.Cmp(limit) > 0 {

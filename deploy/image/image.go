@@ -43,19 +43,19 @@ func Of(compression int, program File, more ...File) (v1.Image, error) {
 		program,
 	}, more...))
 	if err != nil {
-		return nil, fmt.Errorf("write layer: %w", err)
+		return nil, fmt.Errorf("cannot write layer: %w", err)
 	}
 	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(content)), nil },
 		tarball.WithCompressionLevel(compression), tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
 	if err != nil {
-		return nil, fmt.Errorf("compress layer: %w", err)
+		return nil, fmt.Errorf("cannot compress layer: %w", err)
 	}
 	base, err := mutate.ConfigFile(mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON), &v1.ConfigFile{
 		Architecture: architecture, OS: "linux", RootFS: v1.RootFS{Type: "layers"},
 		Config: v1.Config{Entrypoint: []string{"/" + program.Path}, Env: []string{"PATH=/"}, WorkingDir: "/", User: users[program.Path]},
 	})
 	if err != nil {
-		return nil, fmt.Errorf("configure image: %w", err)
+		return nil, fmt.Errorf("cannot configure image: %w", err)
 	}
 	return mutate.AppendLayers(base, layer)
 }

@@ -103,17 +103,17 @@ func Render(p Params) ([]byte, error) {
 	}
 	names, err := fs.Glob(manifests, "*.yaml")
 	if err != nil {
-		return nil, fmt.Errorf("list the manifests: %w", err)
+		return nil, fmt.Errorf("cannot list the manifests: %w", err)
 	}
 	var out bytes.Buffer
 	for _, name := range names {
 		t, err := template.ParseFS(manifests, name)
 		if err != nil {
-			return nil, fmt.Errorf("parse %s: %w", name, err)
+			return nil, fmt.Errorf("cannot parse %s: %w", name, err)
 		}
 		out.WriteString("---\n")
 		if err := t.Execute(&out, p); err != nil {
-			return nil, fmt.Errorf("render %s: %w", name, err)
+			return nil, fmt.Errorf("cannot render %s: %w", name, err)
 		}
 	}
 	return out.Bytes(), nil

@@ -75,7 +75,8 @@ func (l *Listener) Whole(said *agentv1.Heartbeat) (*agentv1.Heartbeat, error) {
 	all := said.GetDatasets()
 	switch {
 	case len(same) > mostObservations:
-		return nil, fmt.Errorf("internal error: the heartbeat refers to %d observations, more than the limit of %d", len(same), mostObservations)
+		return nil, fmt.Errorf("internal error: an agent's heartbeat is malformed. It lists %d dataset status reports, and the limit is %d. Report this bug",
+			len(same), mostObservations)
 	case len(same) > 0:
 		all = make([]*agentv1.DatasetObservation, 0, len(same))
 		news := said.GetDatasets()
@@ -86,19 +87,23 @@ func (l *Listener) Whole(said *agentv1.Heartbeat) (*agentv1.Heartbeat, error) {
 			case n == 0 && len(news) > 0:
 				all, news = append(all, news[0]), news[1:]
 			default:
-				return nil, fmt.Errorf("internal error: the heartbeat refers to observation %d of the previous heartbeat, which had %d, and contains %d new observations",
+				return nil, fmt.Errorf("internal error: an agent's heartbeat is malformed. "+
+					"It refers to status report %d of the previous heartbeat, which had %d, and contains %d new reports. Report this bug",
 					n, len(l.heard), len(said.GetDatasets()))
 			}
 		}
 		if len(news) > 0 {
-			return nil, fmt.Errorf("internal error: the heartbeat contains %d observations that its index does not refer to", len(news))
+			return nil, fmt.Errorf("internal error: an agent's heartbeat is malformed. "+
+				"It contains %d dataset status reports that are missing from its index. Report this bug", len(news))
 		}
 	}
 	if n := len(said.GetAgesMillis()); n > 0 && n != len(all) {
-		return nil, fmt.Errorf("internal error: the heartbeat has %d ages for %d observations", n, len(all))
+		return nil, fmt.Errorf("internal error: an agent's heartbeat is malformed. It has %d timestamps for %d dataset status reports. Report this bug",
+			n, len(all))
 	}
 	if len(same) > 0 && len(said.GetAgesMillis()) == 0 {
-		return nil, errors.New("internal error: the heartbeat has no ages for the observations that it reuses from the previous heartbeat")
+		return nil, errors.New("internal error: an agent's heartbeat is malformed. " +
+			"It repeats earlier dataset status reports without saying how old they are. Report this bug")
 	}
 	l.heard = all
 	said.Datasets, said.Same = all, nil
