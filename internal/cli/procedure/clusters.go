@@ -46,8 +46,8 @@ func Exec(ctx context.Context, hub *rest.Config, cluster string, pod client.Obje
 	var out, complaint bytes.Buffer
 	switch err := stream.StreamWithContext(ctx, remotecommand.StreamOptions{Stdout: &out, Stderr: &complaint}); {
 	case apierrors.IsForbidden(err):
-		return nil, fmt.Errorf("this command runs %s in pod %s of cluster %s, so you need pods/exec there, "+
-			"and a rule of any TerminalPolicy must allow it (docs/terminal.md): %w", command[0], pod, cluster, err)
+		return nil, fmt.Errorf("cannot run %s in pod %s of cluster %s: %w. You need pods/exec permission there. If a TerminalPolicy applies, "+
+			"it must also allow the command (docs/terminal.md)", command[0], pod, cluster, err)
 	case err != nil:
 		return nil, fmt.Errorf("the command failed in pod %s of cluster %s: %w: %s", pod, cluster, err, bytes.TrimSpace(complaint.Bytes()))
 	}

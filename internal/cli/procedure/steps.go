@@ -64,7 +64,7 @@ func (s *Steps) Run(ctx context.Context, out io.Writer, limit time.Duration) err
 		err := step.do(bounded)
 		cancel()
 		if err != nil {
-			return fmt.Errorf("step %d failed: %w; run the same command again to resume from this step", i+1, err)
+			return fmt.Errorf("step %d failed: %w. Run the same command again to resume from this step", i+1, err)
 		}
 	}
 	s.printNotes(out)
@@ -103,7 +103,7 @@ func Await(ctx context.Context, what string, met func() (bool, error)) error {
 		return done && last == nil, nil
 	})
 	if err != nil {
-		return fmt.Errorf("wait until %s: %w", what, errors.Join(last, err))
+		return fmt.Errorf("gave up waiting until %s: %w", what, errors.Join(last, err))
 	}
 	return nil
 }

@@ -48,9 +48,10 @@ func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 			r.Set.Namespace, r.Set.Name, _ = strings.Cut(args[0], "/")
 			switch {
 			case r.Set.Namespace == "" || r.Set.Name == "":
-				return fmt.Errorf("%q is not NAMESPACE/STATEFULSET: `kubectl --context fleet get statefulsets -A` lists them", args[0])
+				return fmt.Errorf("the argument %q does not have the form NAMESPACE/STATEFULSET. "+
+					"Run `kubectl --context fleet get statefulsets -A` to list them", args[0])
 			case output != "" && (output != "yaml" || confirmed):
-				return fmt.Errorf("-o accepts only yaml, and cannot be combined with --yes: omit -o %s, or --yes", output)
+				return fmt.Errorf("-o %s cannot be used here, because -o accepts only yaml, and cannot be combined with --yes", output)
 			}
 			if cmd.Flags().Changed("timeout") && !cmd.Flags().Changed("restart-timeout") {
 				r.RestartTimeout = limit

@@ -38,7 +38,8 @@ would stop a database. If it is interrupted, run it again.`,
 			atHub(func(ctx context.Context, hub *removal.Hub, args []string) (*removal.Steps, error) {
 				namespace, name, _ := strings.Cut(args[0], "/")
 				if namespace == "" || name == "" {
-					return nil, fmt.Errorf("%q is not NAMESPACE/DATASET: `kubectl --context hub get dset -A` lists the datasets", args[0])
+					return nil, fmt.Errorf("the argument %q does not have the form NAMESPACE/DATASET. "+
+						"Run `kubectl --context hub get dset -A` to list the datasets", args[0])
 				}
 				return hub.Protection(ctx, client.ObjectKey{Namespace: namespace, Name: name})
 			})),

@@ -47,7 +47,7 @@ func Agent(ctx context.Context, config *rest.Config, namespace string) (*Steps, 
 	if discovery.IsGroupDiscoveryFailedError(err) {
 		s.Note("Some API groups are unavailable, so Tripod's objects in them are not removed: %v", err)
 	} else if err != nil {
-		return nil, fmt.Errorf("discover the cluster's API resources: %w", err)
+		return nil, fmt.Errorf("cannot discover the cluster's API resources: %w", err)
 	}
 	a := &agent{api: api, kinds: scannable(resources), namespace: namespace}
 	return s, a.prepare(ctx, s)
@@ -55,7 +55,8 @@ func Agent(ctx context.Context, config *rest.Config, namespace string) (*Steps, 
 
 func (a *agent) prepare(ctx context.Context, s *Steps) error {
 	if slices.Contains(a.kinds, v1alpha1.GroupVersion.WithKind("Dataset")) {
-		return errors.New("this context points to the hub: use a --kubeconfig and --context that connect directly to the cluster")
+		return errors.New("the agent cannot be uninstalled, because this context points to the hub. " +
+			"Use a --kubeconfig and --context that connect directly to the cluster")
 	}
 	if err := a.stopFormerCopies(ctx, s); err != nil {
 		return err
@@ -105,9 +106,9 @@ func (a *agent) stopFormerCopies(ctx context.Context, s *Steps) error {
 		secret := volume.Secret.SecretName
 		err := a.api.Get(ctx, client.ObjectKey{Namespace: set.Namespace, Name: secret}, &corev1.Secret{})
 		if err == nil {
-			err = fmt.Errorf("StatefulSet %s/%s runs a database that needs the agent. "+
-				"First run `tripodctl remove protection %[1]s/%[3]s`, or `tripodctl remove cluster`. "+
-				"If the cluster was disconnected when it was removed, run: kubectl -n %[1]s scale statefulset %[2]s --replicas=0",
+			err = fmt.Errorf("the agent cannot be removed, because StatefulSet %s/%s runs a database that needs the agent. "+
+				"First run `tripodctl remove protection %[1]s/%[3]s`, or `tripodctl remove cluster`. If the cluster was removed while disconnected, run: "+
+				"kubectl -n %[1]s scale statefulset %[2]s --replicas=0",
 				set.Namespace, set.Name, strings.TrimPrefix(secret, v1alpha1.GuardSecretPrefix))
 		}
 		if !apierrors.IsNotFound(err) {
@@ -121,7 +122,7 @@ func (a *agent) stopFormerCopies(ctx context.Context, s *Steps) error {
 				set.Spec.Replicas = new(int32(0))
 				return nil
 			})
-		}, "scale StatefulSet %s/%s, a former replica of a dataset, to 0; its volume is kept", set.Namespace, set.Name)
+		}, "scale StatefulSet %s/%s to 0, because its database replica no longer belongs to a dataset; its volume is kept", set.Namespace, set.Name)
 	}
 	return errors.Join(refusals...)
 }
@@ -134,14 +135,15 @@ func (a *agent) stop(ctx context.Context, s *Steps) error {
 	}
 	for _, d := range agents.Items {
 		if d.Namespace != a.namespace {
-			return fmt.Errorf("an agent runs in namespace %s: use --namespace %[1]s. If that agent belongs to another hub and must keep running, "+
-				"do not use this command, which removes its permissions; delete only namespace %s instead", d.Namespace, a.namespace)
+			return fmt.Errorf("an agent runs in a different namespace, %s. To remove that agent, use --namespace %[1]s. "+
+				"If that agent must keep serving another hub, delete only namespace %s instead, because this command would remove its permissions",
+				d.Namespace, a.namespace)
 		}
 		bounded, cancel := context.WithTimeout(ctx, unreadyWithin)
 		err := procedure.AwaitObject(bounded, a.api, &d, "the agent has no session", func() bool { return d.Status.ReadyReplicas == 0 })
 		cancel()
 		if err != nil {
-			return errors.New("the agent is connected to its hub, so the cluster is still in a fleet. First run: tripodctl remove cluster CLUSTER")
+			return errors.New("the agent cannot be uninstalled while it is connected to its hub. First run: tripodctl remove cluster CLUSTER")
 		}
 		a.release = client.ObjectKey{Namespace: d.Annotations["meta.helm.sh/release-namespace"], Name: d.Annotations["meta.helm.sh/release-name"]}
 		s.AddFirst("stop the agent", func(ctx context.Context) error {

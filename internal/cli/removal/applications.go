@@ -87,5 +87,5 @@ func (h *Hub) leaveStandby(s *Steps, app *v1alpha1.Application, cluster string) 
 			}
 			return nil
 		})
-	}, "stop copying the workloads of Application %s/%s to cluster %s; their stopped copies stay there", app.Namespace, app.Name, cluster)
+	}, "stop copying the workloads of Application %s/%s to standby cluster %s; the existing stopped copies are not deleted", app.Namespace, app.Name, cluster)
 }

@@ -18,11 +18,11 @@ func (h *Hub) refuseCell(ctx context.Context, dataset client.ObjectKey) error {
 	var spaces v1alpha1.KeySpaceList
 	// An older hub has no KeySpaces.
 	if err := h.api.List(ctx, &spaces, client.InNamespace(dataset.Namespace)); client.IgnoreNotFound(err) != nil && !meta.IsNoMatchError(err) {
-		return fmt.Errorf("check whether dataset %s belongs to a cell: %w", dataset, err)
+		return fmt.Errorf("cannot check whether dataset %s belongs to a cell (shard) of a KeySpace: %w", dataset, err)
 	}
 	var apps v1alpha1.ApplicationList
 	if err := h.api.List(ctx, &apps, client.InNamespace(dataset.Namespace)); err != nil {
-		return fmt.Errorf("check whether dataset %s belongs to a cell: %w", dataset, err)
+		return fmt.Errorf("cannot check whether dataset %s belongs to a cell (shard) of a KeySpace: %w", dataset, err)
 	}
 	for _, app := range apps.Items {
 		for i := range spaces.Items {
@@ -30,10 +30,11 @@ func (h *Hub) refuseCell(ctx context.Context, dataset client.ObjectKey) error {
 			switch name := client.ObjectKeyFromObject(k); {
 			case k.Cell(app.Name) == nil || !slices.Contains(app.DatasetNames(), dataset.Name):
 			case len(keyspaces.Map(k).OwnedBy(app.Name)) > 0:
-				return fmt.Errorf("dataset %s belongs to cell %s, which owns slots of KeySpace %s: first run `tripodctl cells drain %[3]s %[2]s`, "+
-					"or delete the KeySpace if all its cells are leaving Tripod", dataset, app.Name, name)
+				return fmt.Errorf("dataset %s cannot be removed, because it belongs to cell (shard) %s, which still stores data of KeySpace %s. "+
+					"First run `tripodctl cells drain %[3]s %[2]s`, or delete the KeySpace if all its cells are leaving Tripod", dataset, app.Name, name)
 			default:
-				return fmt.Errorf("dataset %s belongs to cell %s of KeySpace %s: first remove the cell from the KeySpace's spec.cells", dataset, app.Name, name)
+				return fmt.Errorf("dataset %s cannot be removed, because it belongs to cell (shard) %s of KeySpace %s. "+
+					"First remove the cell from the KeySpace's spec.cells", dataset, app.Name, name)
 			}
 		}
 	}

@@ -22,7 +22,7 @@ const removeAgent = "tripodctl remove agent --kubeconfig FILE --context CONTEXT"
 func (h *Hub) Cluster(ctx context.Context, name string) (*Steps, error) {
 	var cluster v1alpha1.Cluster
 	if err := h.api.Get(ctx, client.ObjectKey{Name: name}, &cluster); err != nil {
-		return nil, fmt.Errorf("%w: `tripodctl clusters` lists the clusters", err)
+		return nil, fmt.Errorf("%w. Run `tripodctl clusters` to list the clusters", err)
 	}
 	var datasets v1alpha1.DatasetList
 	var services v1alpha1.GlobalServiceList
@@ -36,7 +36,7 @@ func (h *Hub) Cluster(ctx context.Context, name string) (*Steps, error) {
 		if d.Member(name) != nil || slices.Contains(d.Status.FormerMembers, name) {
 			refusals = append(refusals, needsCopy(&d, name))
 			s.Add(func(ctx context.Context) error { return h.dropCopy(ctx, &d, &cluster) },
-				"remove the replica in %s from Dataset %s/%s; its volume is kept", name, d.Namespace, d.Name)
+				"remove the replica in cluster %s from Dataset %s/%s; its volume is kept", name, d.Namespace, d.Name)
 		}
 	}
 	for _, g := range services.Items {
@@ -57,7 +57,8 @@ func (h *Hub) Fleet(ctx context.Context) (*Steps, error) {
 	var clusters v1alpha1.ClusterList
 	refusals := []error{h.api.List(ctx, &datasets), h.api.List(ctx, &services), h.api.List(ctx, &clusters)}
 	for _, d := range datasets.Items {
-		refusals = append(refusals, fmt.Errorf("dataset %s/%s would stop without the hub. First run: tripodctl remove protection %[1]s/%[2]s", d.Namespace, d.Name))
+		refusals = append(refusals, fmt.Errorf("the hub cannot be removed, because the database of dataset %s/%s would stop without the hub. First run: "+
+			"tripodctl remove protection %[1]s/%[2]s", d.Namespace, d.Name))
 	}
 	s := &Steps{}
 	for _, cluster := range clusters.Items {
@@ -70,7 +71,7 @@ func (h *Hub) Fleet(ctx context.Context) (*Steps, error) {
 				continue
 			}
 		}
-		s.Note("The name %s stops resolving when the hub members stop: point it to %v in your own DNS.", g.Spec.Host, g.Status.Answers)
+		s.Note("The DNS name %s will stop resolving when the hub is shut down. Point the name to %v in your own DNS.", g.Spec.Host, g.Status.Answers)
 	}
 	s.Note("Next, uninstall the agent of each cluster: %s\nFinally, stop tripod-hub on each hub server, and run: tripod-hub erase --config FILE", removeAgent)
 	return s, errors.Join(refusals...)
@@ -84,12 +85,14 @@ func needsCopy(d *v1alpha1.Dataset, cluster string) error {
 	case d.Status.Run != "":
 		return steady(d)
 	case d.Status.Primary == cluster || len(d.Spec.Members) == 1:
-		return fmt.Errorf("cluster %s has the primary of dataset %s/%s. First move it with `tripodctl switchover` (`tripodctl failover` if the cluster is lost), "+
+		return fmt.Errorf("cluster %s cannot be removed, because it has the primary of dataset %s/%s. "+
+			"First move the primary with `tripodctl switchover` (`tripodctl failover` if the cluster is lost), "+
 			"or keep it there with `tripodctl remove protection %[2]s/%[3]s`", cluster, d.Namespace, d.Name)
 	case d.Spec.Protection == v1alpha1.ZeroLoss && (m.Link != v1alpha1.LinkAsynchronous || slices.Contains(d.Status.SyncSet, cluster)) &&
 		!slices.ContainsFunc(d.Status.LastingSyncSet(), otherStandby):
-		return fmt.Errorf("cluster %s has the last synchronous standby of dataset %s/%s, which requires ZeroLoss. First give another replica `link: Synchronous`, "+
-			"or choose another spec.protection: kubectl --context hub -n %[2]s edit dset %[3]s", cluster, d.Namespace, d.Name)
+		return fmt.Errorf("cluster %s cannot be removed, because it has the last synchronous standby of dataset %s/%s, whose spec.protection is ZeroLoss. "+
+			"First give another replica `link: Synchronous`, or change spec.protection: kubectl --context hub -n %[2]s edit dset %[3]s",
+			cluster, d.Namespace, d.Name)
 	}
 	return nil
 }
@@ -97,9 +100,10 @@ func needsCopy(d *v1alpha1.Dataset, cluster string) error {
 func steady(d *v1alpha1.Dataset) error {
 	switch {
 	case d.Status.Run != "":
-		return fmt.Errorf("a failover or switchover is moving dataset %s/%s. Wait until it ends: tripodctl run %s -w", d.Namespace, d.Name, d.Status.Run)
+		return fmt.Errorf("the removal cannot start while a failover or switchover is moving dataset %s/%s. Wait until the run ends: tripodctl run %s -w",
+			d.Namespace, d.Name, d.Status.Run)
 	case d.Status.Phase != v1alpha1.DatasetSteady:
-		return fmt.Errorf("dataset %s/%s has no primary: `tripodctl apps` says why", d.Namespace, d.Name)
+		return fmt.Errorf("the removal cannot start, because dataset %s/%s has no primary. Run `tripodctl apps` to see why", d.Namespace, d.Name)
 	}
 	return nil
 }

@@ -61,23 +61,25 @@ func (h *Hub) Protection(ctx context.Context, key client.ObjectKey) (*Steps, err
 		return nil, err
 	}
 	s.Add(db.restartPlain, "restart pod %s as a plain PostgreSQL, without Tripod's roles, replication slots and files; clients must reconnect", db.pod().Name)
-	s.Add(db.dropGuard, "remove the guard, Tripod's supervisor process, from StatefulSet %s, without another restart", db.set.Name)
+	s.Add(db.dropGuard, "remove tripod-guard, which supervised PostgreSQL, from StatefulSet %s, without another restart", db.set.Name)
 	if err := errors.Join(db.removeBudget(ctx, s), db.leaveApplications(ctx, s)); err != nil {
 		return nil, err
 	}
-	s.Add(db.deleteDataset, "delete Dataset %s and the Secrets with its guards' certificates", key)
+	s.Add(db.deleteDataset, "delete Dataset %s and the Secrets with the certificates that Tripod issued for its pods", key)
 	s.Note("The standbys' volumes contain outdated data. Delete them when you no longer need them.")
 	if takeover.TookOver(&db.set) {
-		s.Note("The database returns to its original directory, command and configuration files. The Dataset's parameters no longer apply; ALTER SYSTEM settings do.")
+		s.Note("The database returns to its original directory, command and configuration files. The Dataset's parameters no longer apply, " +
+			"but settings made with ALTER SYSTEM still apply.")
 	}
-	s.Note("If you sync these objects from Git, pause syncing and copy the changes there. A manifest that still has the guard cannot start the database.")
+	s.Note("If you sync the database's manifests from Git, pause syncing and copy the changes there. " +
+		"A manifest that still runs tripod-guard cannot start the database.")
 	return s, nil
 }
 
 func (db *database) read(ctx context.Context, key client.ObjectKey) (err error) {
 	d := &db.dataset
 	if err := db.hub.api.Get(ctx, key, d); err != nil {
-		return fmt.Errorf("%w: `kubectl --context hub get dset -A` lists the datasets", err)
+		return fmt.Errorf("%w. Run `kubectl --context hub get dset -A` to list the datasets", err)
 	}
 	if err := steady(d); err != nil {
 		return err
@@ -92,7 +94,7 @@ func (db *database) read(ctx context.Context, key client.ObjectKey) (err error) 
 	}
 	key.Name = v1alpha1.StatefulSetOf(d.Name, d.Member(db.primary).Parameters)
 	if err := db.there.Get(ctx, key, &db.set); err != nil {
-		return fmt.Errorf("read the primary's StatefulSet in %s: %w", db.primary, err)
+		return fmt.Errorf("cannot read the primary's StatefulSet in cluster %s: %w", db.primary, err)
 	}
 	if by := db.set.Annotations[v1alpha1.AnnotationPlacement]; by != "" && db.set.Labels[v1alpha1.LabelManagedBy] != "" {
 		var p v1alpha1.Placement
@@ -109,7 +111,8 @@ func (db *database) askGuard(ctx context.Context) error {
 	pod := db.pod()
 	if guardWith("run", db.set.Spec.Template.Spec.Containers) == nil {
 		if guardVolume(&db.set.Spec.Template.Spec) != nil || len(db.dataset.Spec.Members) > 1 {
-			return fmt.Errorf("StatefulSet %s has no container with the command `tripod-guard run`: use that command directly, without a shell wrapper", db.set.Name)
+			return fmt.Errorf("protection cannot be removed, because StatefulSet %s has no container with the command `tripod-guard run`. "+
+				"Make the container run that command directly, without a shell wrapper", db.set.Name)
 		}
 		return nil // an earlier attempt has come so far
 	}
@@ -118,11 +121,12 @@ func (db *database) askGuard(ctx context.Context) error {
 	}
 	c := guardWith("run", pod.Spec.Containers)
 	if c == nil || pod.Labels[appsv1.StatefulSetRevisionLabel] != db.set.Status.UpdateRevision {
-		return fmt.Errorf("pod %s does not run its StatefulSet's current template yet. Wait until the rollout ends: tripodctl apps", pod.Name)
+		return fmt.Errorf("protection cannot be removed, because pod %s does not run its StatefulSet's current template yet. Wait until the rollout ends, "+
+			"which `tripodctl apps` shows", pod.Name)
 	}
 	out, err := procedure.Exec(ctx, db.hub.config, db.primary, client.ObjectKeyFromObject(pod), c.Name, append(releaseCommand(c, db.epoch), "--check"))
 	if err != nil {
-		return fmt.Errorf("query the guard, which must have the same version as tripodctl: %w", err)
+		return fmt.Errorf("cannot query tripod-guard in the database pod: %w. Check that tripod-guard has the same version as tripodctl", err)
 	}
 	return json.Unmarshal(out, &db.plain)
 }
@@ -248,7 +252,8 @@ func (db *database) removeBudget(ctx context.Context, s *Steps) error {
 		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, db.hub.api, added...) },
 			"delete PodDisruptionBudget %s, which `tripodctl protect` created", key)
 	} else if db.there.Get(ctx, key, &policyv1.PodDisruptionBudget{}) == nil {
-		s.Note("PodDisruptionBudget %s stays, and Tripod no longer moves the pod for a node drain: delete the budget, or it may block drains.", key)
+		s.Note("PodDisruptionBudget %s is kept and may block node drains, because Tripod no longer moves the database pod for a drain. "+
+			"Delete the budget to allow drains.", key)
 	}
 	return err
 }

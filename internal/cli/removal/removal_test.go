@@ -145,7 +145,7 @@ func TestTheAgentGoesAndTheUsersObjectsStay(t *testing.T) {
 			corev1.SchemeGroupVersion.WithKind("Secret"), appsv1.SchemeGroupVersion.WithKind("Deployment"), appsv1.SchemeGroupVersion.WithKind("StatefulSet")}}
 		refused(t, a.prepare(ctx, &Steps{}), "runs a database that needs the agent")
 		refused(t, a.api.Delete(ctx, certificate), "")
-		refused(t, a.prepare(ctx, &Steps{}), "the cluster is still in a fleet")
+		refused(t, a.prepare(ctx, &Steps{}), "while it is connected to its hub")
 		running.Status.ReadyReplicas = 0
 		refused(t, a.api.Status().Update(ctx, running), "")
 

@@ -37,7 +37,8 @@ func dropEndpoints(g *v1alpha1.GlobalService, leaves func(cluster string) bool) 
 func (h *Hub) leaveRoute(s *Steps, g *v1alpha1.GlobalService, cluster string) {
 	leaves := func(name string) bool { return name == cluster }
 	if len(g.EndpointsIn([]string{cluster})) == len(g.Spec.Endpoints) {
-		s.Note("GlobalService %s/%s has endpoints only in cluster %s: delete it, or give it other endpoints.", g.Namespace, g.Name, cluster)
+		s.Note("GlobalService %s/%s has endpoints only in cluster %s, which is being removed. Delete the GlobalService, or give it other endpoints.",
+			g.Namespace, g.Name, cluster)
 		return
 	}
 	if len(g.EndpointsIn([]string{cluster})) == 0 && !slices.Contains(g.Spec.ClientClusters, cluster) {

@@ -52,16 +52,16 @@ func (db *database) releaseServices(ctx context.Context, s *Steps, g *v1alpha1.G
 		return takeover.RemoveServiceDriver(ctx, db.hub.api, route)
 	}, "turn %s into ordinary Services with selectors in cluster %s, and stop routing them between clusters", names, db.primary)
 	if len(others) > 0 {
-		s.Note("In %s, these Services no longer reach the database: the Services that you created get their selectors back, "+
-			"and those that Tripod created are deleted.",
+		s.Note("In %s, the database's Services will no longer reach the database. Services that you created get their selectors back, "+
+			"and Services that Tripod created are deleted.",
 			strings.Join(others, " and "))
 	}
 	for _, cluster := range others {
 		db.hub.tryIn(ctx, cluster, func(ctx context.Context, api client.Client) error {
 			clients, err := takeover.RunningClients(ctx, api, client.ObjectKeyFromObject(&db.set), serviceNames(g))
 			if len(clients) > 0 {
-				s.Note("WARNING: These workloads in cluster %s lose their connection to the database: %s. "+
-					"Switch over to that cluster before you remove protection, or point them to %s.",
+				s.Note("WARNING: These workloads in cluster %s will lose their connection to the database: %s. "+
+					"Switch over to that cluster before you remove protection, or point the workloads to %s.",
 					cluster, strings.Join(clients, ", "), db.dataset.Member(db.primary).Address)
 			}
 			return err
@@ -74,7 +74,7 @@ func (db *database) releaseServices(ctx context.Context, s *Steps, g *v1alpha1.G
 func (db *database) keepServices(ctx context.Context, g *v1alpha1.GlobalService) error {
 	var list corev1.ServiceList
 	if err := db.there.List(ctx, &list, client.InNamespace(g.Namespace)); err != nil {
-		return fmt.Errorf("list the Services in cluster %s: %w", db.primary, err)
+		return fmt.Errorf("cannot list the Services in cluster %s: %w", db.primary, err)
 	}
 	selector, port := backendOf(list.Items, g.EndpointsIn([]string{db.primary}))
 	if len(selector) == 0 {
@@ -93,7 +93,7 @@ func (db *database) keepServices(ctx context.Context, g *v1alpha1.GlobalService)
 			}
 			return nil
 		}); err != nil {
-			return fmt.Errorf("set the selector of Service %s in cluster %s: %w", service.Name, db.primary, err)
+			return fmt.Errorf("cannot set the selector of Service %s in cluster %s: %w", service.Name, db.primary, err)
 		}
 	}
 	return nil

@@ -34,7 +34,7 @@ func (a *agent) scan(ctx context.Context) (found traces, err error) {
 			var page metav1.PartialObjectMetadataList
 			page.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
 			if err := a.api.List(ctx, &page, client.Limit(500), client.Continue(next)); client.IgnoreNotFound(err) != nil {
-				return found, fmt.Errorf("look for Tripod's objects: %w", err)
+				return found, fmt.Errorf("cannot look for Tripod's objects: %w", err)
 			}
 			for _, o := range page.Items {
 				o.SetGroupVersionKind(kind)

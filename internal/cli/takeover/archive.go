@@ -27,21 +27,23 @@ const archiveAttempts = 3
 // checkPaths reports the settings that name the data directory when the takeover moves it.
 func (s survey) checkPaths(l layout, f *findings) {
 	if l.data == l.guardedData() {
-		f.note("The Unix socket moves to %s: update the sidecars and backup jobs that use it.", l.socketDirectory())
+		f.note("PostgreSQL's Unix socket will move to %s. Update the sidecars and backup jobs that use it.", l.socketDirectory())
 		return
 	}
-	f.note("The data directory moves to %s and the Unix socket to %s: update the sidecars and backup jobs that use them.", l.guardedData(), l.socketDirectory())
+	f.note("PostgreSQL's data directory will move to %s and the Unix socket to %s. Update the sidecars and backup jobs that use them.",
+		l.guardedData(), l.socketDirectory())
 	namesData := regexp.MustCompile(`(^|[\s='":,>])(` + regexp.QuoteMeta(l.data) + `|` + regexp.QuoteMeta(s.Data) + `|\$\{?PGDATA)($|[\s/'";}])`)
 	for _, name := range slices.Sorted(maps.Keys(s.Strings)) {
 		value := s.Strings[name]
 		switch {
 		case !namesData.MatchString(value) || slices.Contains(parameters.Owned(), name) || name == "log_directory":
 		case name == "archive_command" && strings.Contains(value, "pgbackrest"):
-			f.miss("archive_command names the data directory %s, which moves to %s: remove --pg1-path from the command and set it in pgBackRest's configuration "+
-				"file, so that the takeover can override it",
+			f.miss("archive_command would break, because it names the data directory %s, which moves to %s. "+
+				"Remove --pg1-path from the command and set it in pgBackRest's configuration file, so that Tripod can override it",
 				l.data, l.guardedData())
 		default:
-			f.miss("%s names the data directory %s, which moves to %s: use a path relative to the data directory, such as %%p, or one outside of it",
+			f.miss("%s would break, because it names the data directory %s, which moves to %s. Use a path relative to the data directory, such as %%p, "+
+				"or one outside of it",
 				name, l.data, l.guardedData())
 		}
 	}
@@ -50,14 +52,15 @@ func (s survey) checkPaths(l layout, f *findings) {
 // noteArchiving says what happens to WAL archiving.
 func (s survey) noteArchiving(l layout, f *findings) {
 	if l.pgBackRest {
-		f.note("The container gets %s=%s and %s=%s. Give the same values to a pgBackRest that runs elsewhere, such as a sidecar or a repository host.",
+		f.note("The database container gets the environment variables %s=%s and %s=%s. Give the same values to any pgBackRest that runs elsewhere, "+
+			"such as a sidecar or a repository host.",
 			pgBackRestDataVariable, l.guardedData(), pgBackRestSocketVariable, l.socketDirectory())
 	}
 	if s.Archiving {
 		f.note("After a failover the new primary runs the same archive_command, so every cluster must reach the same archive.")
 	}
 	if s.ArchiverFailing {
-		f.note("WAL archiving is failing already (see pg_stat_archiver), so the takeover's final check of archiving will fail too.")
+		f.note("WAL archiving is failing already (see pg_stat_archiver), so this command's final check of archiving will fail too.")
 	}
 }
 
@@ -83,16 +86,15 @@ func (t *Takeover) verifyArchiving(ctx context.Context) error {
 		return err
 	}
 	var now struct{ Archived, Failing bool }
-	err := procedure.Await(ctx, "segment "+start.Segment+" is archived", func() (bool, error) {
+	err := procedure.Await(ctx, "WAL segment "+start.Segment+" is archived", func() (bool, error) {
 		err := ask(fmt.Sprintf(`SELECT json_build_object('archived', NOT EXISTS (SELECT FROM pg_ls_archive_statusdir() WHERE name = '%s.ready'),
 			'failing', failed_count >= %d) FROM pg_stat_archiver`, start.Segment, start.Failures+archiveAttempts), &now)
 		return now.Archived || now.Failing, err
 	})
 	if err != nil || !now.Archived {
-		return fmt.Errorf("the database runs under the guard, but it has not archived WAL segment %s, and WAL will fill its volume. "+
-			"`kubectl --context %s -n %s logs %s` has the archive command's error. "+
-			"The data directory is now %s, the socket directory and HOME are %s, and the command gets no variable that begins with PG, "+
-			"except PGBACKREST_*: fix the command or its configuration",
+		return fmt.Errorf("the database runs under Tripod, but it has not archived WAL segment %s, and WAL will fill its volume. "+
+			"Fix archive_command; `kubectl --context %s -n %s logs %s` shows its error.\nThe data directory is now %s, "+
+			"and the socket directory and HOME are %s. archive_command gets no PG* variables except PGBACKREST_*",
 			start.Segment, t.Cluster, t.Set.Namespace, t.pod().Name, data, t.layout.socketDirectory())
 	}
 	return nil

@@ -25,7 +25,7 @@ func (t *Takeover) askForClusters(ctx context.Context) error {
 	}
 	var fleet v1alpha1.ClusterList
 	if err := t.hub.List(ctx, &fleet); err != nil {
-		return fmt.Errorf("list the clusters that could get a standby: %w; name them with --to", err)
+		return fmt.Errorf("cannot list the clusters that could get a standby: %w. Name them with --to", err)
 	}
 	// A read from a terminal cannot be cancelled. It ends with the process.
 	answer := make(chan []string, 1)
@@ -61,7 +61,7 @@ func (p Terminal) clusters(home string, fleet []v1alpha1.Cluster) []string {
 			return nil
 		}
 		if wrong := unlistedOrTwice(chosen, others); wrong != "" {
-			fmt.Fprintf(p.Out, "%.63q is not in the list, or is named twice.\n", wrong)
+			fmt.Fprintf(p.Out, "%.63q is not in the list of clusters, or is named twice.\n", wrong)
 			continue
 		}
 		fmt.Fprintf(p.Out, "To skip this prompt next time, pass --to %s.\n\n", strings.Join(chosen, ","))

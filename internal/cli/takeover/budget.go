@@ -27,7 +27,7 @@ func (t *Takeover) budgetManifests(ctx context.Context, set *appsv1.StatefulSet)
 	clusters := slices.DeleteFunc(t.all(), func(cluster string) bool {
 		own := t.ownBudget(ctx, cluster, labels.Merge(set.Spec.Template.Labels, podLabel))
 		if own != "" {
-			t.note("Cluster %s keeps its PodDisruptionBudget %s, so a node drain may evict the primary without a switchover. To prevent that, "+
+			t.note("Cluster %s already has the PodDisruptionBudget %s, so a node drain may evict the primary without a switchover. To prevent that, "+
 				"make sure that the budget is named %s and has minAvailable: 1.",
 				cluster, own, t.Set.Name)
 		}

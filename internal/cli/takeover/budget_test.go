@@ -26,7 +26,7 @@ func TestThePodGetsOneDisruptionBudgetInEachCluster(t *testing.T) {
 	if len(added) != 2 || added[0].GetName() != set.Name || !slices.Equal(added[1].(*v1alpha1.Placement).Spec.Clusters.Names, []string{"north-2"}) {
 		t.Fatalf("want a budget with the StatefulSet's name, placed in north-2 alone: %+v", added)
 	}
-	if len(taken.notes) != 1 || !strings.Contains(taken.notes[0], "north-1 keeps its PodDisruptionBudget databases") {
+	if len(taken.notes) != 1 || !strings.Contains(taken.notes[0], "north-1 already has the PodDisruptionBudget databases") {
 		t.Errorf("notes: %q", taken.notes)
 	}
 	noError(t, taken.deleteHubObjects(t.Context()))

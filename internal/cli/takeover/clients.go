@@ -60,11 +60,11 @@ func (t *Takeover) addClientSteps(s *procedure.Steps) {
 	}
 	if len(t.services.entries) > 0 {
 		s.Add(optional(t.RequireServices, "its clients may be unable to write after a failover", t.services.apply),
-			"route these Services in every cluster, and wait until the agents confirm the route:%s", t.services.describe())
+			"route these Services to the database from every cluster, and wait until the agents confirm the route:%s", t.services.describe())
 	}
 	if len(t.workloads.objects) > 0 {
 		s.Add(optional(!t.workloads.automatic(), "the workloads that use it would not be started in another cluster after a failover", t.workloads.apply),
-			"keep stopped copies of %s in %s; a failover or switchover starts the workloads next to the new primary and stops them elsewhere",
+			"keep stopped copies of %s in %s. A failover or switchover starts these workloads in the new primary's cluster and stops them elsewhere",
 			t.workloads.describe(), strings.Join(t.To, " and "))
 	}
 }
@@ -134,7 +134,7 @@ func (c clientScope) label(ctx context.Context, cluster string, o client.Object,
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("label %s in cluster %s: %w", o.GetName(), cluster, err)
+		return fmt.Errorf("cannot label %s in cluster %s: %w", o.GetName(), cluster, err)
 	}
 	return nil
 }

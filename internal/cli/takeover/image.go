@@ -32,7 +32,7 @@ func pinnedImage(pod *corev1.Pod, c *corev1.Container, f *findings) string {
 			return pinned
 		}
 	}
-	f.note("The node reports no registry digest for image %s (its ID is %q), so the image is not pinned. "+
-		"Every cluster must get the same build: specify it with --image NAME@DIGEST.", c.Image, imageID)
+	f.note("The node reports no registry digest for image %s (ID %q), so the image is not pinned and replicas could run different builds. "+
+		"Pin the image with --image NAME@DIGEST.", c.Image, imageID)
 	return c.Image
 }

@@ -42,11 +42,11 @@ func (t *Takeover) inspect(ctx context.Context, c *corev1.Container, data string
 	}
 	output, err := t.script(ctx, t.Cluster, inspectScript, arguments...)
 	if err != nil {
-		return nil, fmt.Errorf("inspect the database's container: %w", err)
+		return nil, fmt.Errorf("cannot inspect the database's container: %w", err)
 	}
 	found := parseInspection(output)
 	if found.first("data") == "" || len(found["mount"]) == 0 || len(found["mountpath"]) != len(c.VolumeMounts) {
-		return nil, fmt.Errorf("cannot tell which volume holds %s: the container must be able to read /proc/self/mountinfo", data)
+		return nil, fmt.Errorf("cannot tell which volume holds the data directory %s. The database container must be able to read /proc/self/mountinfo", data)
 	}
 	return found, nil
 }
@@ -76,7 +76,7 @@ func (i inspection) checkDataDirectory(f *findings) {
 	data := i.first("data")
 	for _, point := range slices.Compact(slices.Sorted(slices.Values(i["mount"]))) {
 		if point != data && within(data, point) {
-			f.miss("%s is mounted inside the data directory, which the guard has to rename: mount it elsewhere", point)
+			f.miss("%s is mounted inside the data directory, which Tripod has to rename. Mount it elsewhere", point)
 		}
 	}
 	for _, link := range i["symlink"] {
@@ -84,16 +84,19 @@ func (i inspection) checkDataDirectory(f *findings) {
 	}
 	for _, file := range []string{"backup_label", "recovery.signal"} {
 		if i.has("file", file) {
-			f.miss("%s would send the next start into recovery: wait for the running backup to end, or remove the stale file", path.Join(data, file))
+			f.miss("the file %s would put PostgreSQL into recovery at its next start. Wait for the running backup to end, or remove the file if it is stale",
+				path.Join(data, file))
 		}
 	}
 	if file := i.first("unreadable"); file != "" {
-		f.miss("the database's user may not read %s, so base backups would fail: change its owner, or move it out of the data directory", path.Join(data, file))
+		f.miss("the database's user may not read %s, so base backups would fail. Change the file's owner, or move it out of the data directory",
+			path.Join(data, file))
 	}
 	if !i.has("program", "postgres") {
-		f.miss("the guard would not find the binary postgres: add its directory to the container's PATH")
+		f.miss("Tripod could not start the database, because the binary postgres is not on the container's PATH. Add its directory to PATH")
 	}
 	if free, err := strconv.Atoi(i.first("free")); err == nil && free < minFreeKiB {
-		f.miss("the volume of %s has only %d MiB of free space, and the restart needs %d MiB: enlarge it", data, free>>10, minFreeKiB>>10)
+		f.miss("the volume of %s has only %d MiB of free space, and restarting the database under Tripod needs %d MiB. Expand the volume",
+			data, free>>10, minFreeKiB>>10)
 	}
 }

@@ -135,7 +135,8 @@ func allWritten(api client.Client, objects []client.Object) (all []*unstructured
 // PrintManifests writes the hub's objects as YAML.
 func (t *Takeover) PrintManifests(out io.Writer) error {
 	if len(t.objects) == 0 {
-		return fmt.Errorf("the hub already has the manifests of %s: use --yes to continue the takeover", t.Set)
+		return fmt.Errorf("there is nothing to print, because the hub already has the manifests of %s from an earlier `tripodctl protect`. "+
+			"Use --yes instead of -o to continue", t.Set)
 	}
 	for _, o := range t.printed {
 		text, err := yaml.Marshal(o.Object)

@@ -82,10 +82,11 @@ func (t *Takeover) copyNeeds(ctx context.Context, set *appsv1.StatefulSet) (copi
 			t.miss("cluster %s has no Secret %s/%s for --tls-secret", t.Cluster, t.Set.Namespace, n.name)
 		case apierrors.IsNotFound(err): // an optional one
 		case err != nil:
-			return nil, fmt.Errorf("read %s %s in %s: %w", n.kind, n.name, t.Cluster, err)
+			return nil, fmt.Errorf("cannot read %s %s in %s: %w", n.kind, n.name, t.Cluster, err)
 		case !slices.ContainsFunc(t.To, lacks):
 		case o.GetLabels()[v1alpha1.LabelManagedBy] != "":
-			t.miss("the database needs %s %s, which a Placement deploys to cluster %s: extend that Placement to the clusters %v", n.kind, n.name, t.Cluster, t.To)
+			t.miss("the standbys would lack %s %s, which a Placement deploys to cluster %s. Extend that Placement to the clusters %v",
+				n.kind, n.name, t.Cluster, t.To)
 		default:
 			meta := ownMeta(o)
 			o.Object["metadata"] = map[string]any{"namespace": meta.Namespace, "name": meta.Name}
@@ -106,25 +107,28 @@ func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1
 	api := t.clusters[cluster]
 	var namespace corev1.Namespace
 	if api.Get(ctx, client.ObjectKey{Name: set.Namespace}, &namespace) == nil && namespace.Labels[v1alpha1.LabelHubNamespace] == "" {
-		t.note("If you apply the manifests yourself, first run: kubectl --context %s label namespace %s %s=true",
+		t.note("If you apply the manifests yourself, first allow the hub to manage the namespace: kubectl --context %s label namespace %s %s=true",
 			cluster, set.Namespace, v1alpha1.LabelHubNamespace)
 	}
 	if namespace.Labels["pod-security.kubernetes.io/enforce"] == "restricted" {
-		t.miss("the guard runs as root, which namespace %s in %s forbids: label it pod-security.kubernetes.io/enforce=baseline", set.Namespace, cluster)
+		t.miss("Tripod's supervisor process (tripod-guard) runs as root, which the Pod Security level of namespace %s in cluster %s forbids. "+
+			"Label the namespace pod-security.kubernetes.io/enforce=baseline", set.Namespace, cluster)
 	}
 	var services corev1.ServiceList
 	_ = api.List(ctx, &services)
 	for _, s := range services.Items {
 		ours := s.Namespace == set.Namespace && s.Name == t.service()
 		if !ours && slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == t.Port }) {
-			t.miss("Service %s/%s in cluster %s already has the node port %d: choose another with --port", s.Namespace, s.Name, cluster, t.Port)
+			t.miss("Service %s/%s in cluster %s already has the node port %d. Choose another port for the database with --port",
+				s.Namespace, s.Name, cluster, t.Port)
 		}
 	}
 	if cluster == t.Cluster {
 		return
 	}
 	if there := new(appsv1.StatefulSet); api.Get(ctx, t.Set, there) == nil && !TookOver(there) {
-		t.miss("cluster %s already has a StatefulSet %s: delete it there, or remove that cluster from --to", cluster, t.Set)
+		t.miss("cluster %s cannot get a standby, because it already has a StatefulSet %s. Delete the StatefulSet there, or remove that cluster from --to",
+			cluster, t.Set)
 	}
 	for _, claim := range set.Spec.VolumeClaimTemplates {
 		if class := claim.Spec.StorageClassName; class != nil && *class != "" &&
@@ -148,13 +152,14 @@ func (t *Takeover) address(ctx context.Context, cluster string) string {
 				continue
 			}
 			if len(nodes.Items) > 1 {
-				t.note("The replica in %s is reachable only through node %s. Set an address that survives the loss of that node with --address %[1]s=IP.",
+				t.note("The replica in cluster %s is reachable only through node %s. "+
+					"Set an address that survives the loss of that node with --address %[1]s=IP.",
 					cluster, node.Name)
 			}
 			return a.Address
 		}
 	}
-	t.miss("specify the address at which the node ports of %s are reachable: --address %[1]s=IP", cluster)
+	t.miss("no address was found at which other clusters can reach the node ports of cluster %s. Pass --address %[1]s=IP", cluster)
 	return ""
 }
 
@@ -167,7 +172,7 @@ func (t *Takeover) guardImage(ctx context.Context) string {
 			return image[:i] + "/guard:" + image[i+len("/agent:"):]
 		}
 	}
-	t.miss("the image of tripod-guard cannot be derived from the agent's image: set it with --guard-image")
+	t.miss("the image of tripod-guard, which will supervise PostgreSQL, cannot be derived from the agent's image. Set it with --guard-image")
 	return ""
 }
 
@@ -177,7 +182,8 @@ func (t *Takeover) checkStatefulSet(set *appsv1.StatefulSet) {
 		t.miss("the StatefulSet must have exactly one pod, %s-0, because each cluster runs one replica", set.Name)
 	}
 	if pod := set.Spec.Template.Spec; pod.HostPID || pod.ShareProcessNamespace != nil && *pod.ShareProcessNamespace {
-		t.miss("the guard must be PID 1 of its container: remove hostPID and shareProcessNamespace")
+		t.miss("Tripod's supervisor process (tripod-guard) must be PID 1 of its container. Remove hostPID and shareProcessNamespace from the pod template")
 	}
-	t.note("If Helm, Argo CD or Flux manages this StatefulSet in cluster %s, stop it from syncing the StatefulSet, or it will undo the takeover.", t.Cluster)
+	t.note("If Helm, Argo CD or Flux manages this StatefulSet in cluster %s, stop that tool from syncing the StatefulSet, or it will undo Tripod's changes.",
+		t.Cluster)
 }

@@ -37,7 +37,8 @@ var operatorProcesses = map[string]string{"patroni": "Patroni", "patroni.py": "P
 
 func (t *Takeover) refuseOperator(operator, evidence string) error {
 	return fmt.Errorf(
-		"%s cannot be taken over in place, and nothing was changed: %s manages this database (%s), and would undo the takeover or stop routing clients to it.\n%s",
+		"%s cannot be protected in place, and nothing was changed. %s manages this database (%s), "+
+			"and would undo Tripod's changes or stop routing clients to the database.\n%s",
 		t.Set, operator, evidence, migrationAdvice)
 }
 
@@ -98,8 +99,9 @@ func (t *Takeover) explainMissing(ctx context.Context, err error) error {
 			return t.refuseOperator("CloudNativePG", "pod "+pods.Items[0].Name)
 		}
 		if api.Get(ctx, t.Set, &appsv1.Deployment{}) == nil {
-			return fmt.Errorf("%s in %s is a Deployment, and only a StatefulSet can be taken over in place.\n%s", t.Set, t.Cluster, migrationAdvice)
+			return fmt.Errorf("%s in %s is a Deployment, and only a StatefulSet can be protected in place.\n%s", t.Set, t.Cluster, migrationAdvice)
 		}
 	}
-	return fmt.Errorf("read the StatefulSet in cluster %s: %w: `kubectl --context fleet get statefulsets -A` lists all StatefulSets", t.Cluster, err)
+	return fmt.Errorf("cannot read the StatefulSet in cluster %s: %w. Run `kubectl --context fleet get statefulsets -A` to list all StatefulSets",
+		t.Cluster, err)
 }

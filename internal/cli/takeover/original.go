@@ -29,7 +29,7 @@ func originalOf(guarded *appsv1.StatefulSet) (*appsv1.StatefulSet, error) {
 	if text := guarded.Annotations[annotationOriginal]; text != "" {
 		var original appsv1.StatefulSet
 		if err := json.Unmarshal([]byte(text), &original); err != nil {
-			return nil, fmt.Errorf("read the annotation %s of StatefulSet %s: %w", annotationOriginal, guarded.Name, err)
+			return nil, fmt.Errorf("cannot read the annotation %s of StatefulSet %s: %w", annotationOriginal, guarded.Name, err)
 		}
 		return &original, nil
 	}

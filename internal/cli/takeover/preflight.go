@@ -35,7 +35,7 @@ func (t *Takeover) preflight(ctx context.Context, set *appsv1.StatefulSet) (db d
 		return db, t.refuseOperator(operator, evidence)
 	}
 	if noPod != nil {
-		return db, fmt.Errorf("query the database, which must be running: %w", noPod)
+		return db, fmt.Errorf("cannot query the database: %w. Check that its pod is running", noPod)
 	}
 	if db.survey, db.container, err = t.survey(ctx, set); err != nil {
 		return db, err
@@ -80,8 +80,8 @@ func (t *Takeover) recheck(ctx context.Context) error {
 	}
 	db, err := t.preflight(ctx, original)
 	if err == nil && (db.layout.volume != t.layout.volume || db.layout.data != t.layout.data) {
-		t.miss("the hub's StatefulSet gives the guard --volume=%s --adopt=%s, and the running database needs --volume=%s --adopt=%s: "+
-			"run this command with --rollback, and start again",
+		t.miss("the database's paths differ from those that an earlier `tripodctl protect` stored in the hub's StatefulSet (stored: "+
+			"--volume=%s --adopt=%s; needed: --volume=%s --adopt=%s). Run this command with --rollback, and start again",
 			t.layout.volume, t.layout.data, db.layout.volume, db.layout.data)
 	}
 	return err
@@ -96,8 +96,8 @@ func (t *Takeover) checkHostPath(ctx context.Context, s storage) {
 	}
 	var nodes corev1.NodeList
 	if t.clusters[t.Cluster].List(ctx, &nodes, client.Limit(2)) == nil && len(nodes.Items) > 1 {
-		t.miss("the database is on a hostPath, and its next pod may be scheduled to a node without the data: "+
-			"give the template a nodeSelector that only its node matches in %s", t.Cluster)
+		t.miss("the database is on a hostPath, and its next pod may be scheduled to a node without the data. "+
+			"Add a nodeSelector to the StatefulSet that matches only the current node in cluster %s", t.Cluster)
 	}
 }
 
@@ -109,7 +109,7 @@ func (t *Takeover) checkAdmission(ctx context.Context, set *appsv1.StatefulSet) 
 	err := t.clusters[t.Cluster].Create(ctx, pod, client.DryRunAll)
 	// A quota counts the running pod, which the new one replaces.
 	if (apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)) && !strings.Contains(err.Error(), "exceeded quota") {
-		t.miss("%s rejects the database's new pod, in which the guard runs as root: %v", t.Cluster, err)
+		t.miss("cluster %s rejects the database's new pod, in which Tripod's supervisor process (tripod-guard) runs as root: %v", t.Cluster, err)
 	}
 }
 
@@ -117,7 +117,7 @@ func (t *Takeover) checkAdmission(ctx context.Context, set *appsv1.StatefulSet) 
 func (t *Takeover) checkStandbyVolumes(ctx context.Context) error {
 	for _, cluster := range t.To {
 		if _, err := t.script(ctx, cluster, standbyScript, t.layout.volume, fmt.Sprint(t.sizeKiB)); err != nil {
-			return fmt.Errorf("check the standby's volume: %w", err)
+			return fmt.Errorf("cannot check the standby's volume: %w", err)
 		}
 	}
 	return nil

@@ -133,7 +133,7 @@ func TestPreflightFindsWhereTheDataReallyIs(t *testing.T) {
 		"WAL on a claim of its own":            {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal /mnt/wal/pg", volume: "/mnt/claim", walMount: "/mnt/wal"},
 		"WAL on an emptyDir": {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal /mnt/claim/scratch/wal",
 			want: "the WAL directory /mnt/claim/scratch/wal is on volume scratch"},
-		"a relative link to WAL":             {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal ../wal", want: "point it at the absolute path /mnt/claim/wal"},
+		"a relative link to WAL":             {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal ../wal", want: "Point the link at the absolute path /mnt/claim/wal"},
 		"a link to WAL inside the directory": {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal $PWD/wal", want: "inside the data directory"},
 		"a tablespace on an emptyDir": {data: "/mnt/claim/pgdata", prepare: "ln -s /mnt/claim/scratch pg_tblspc/16400",
 			want: "the tablespace directory /mnt/claim/scratch is on volume scratch"},
@@ -165,11 +165,11 @@ func TestPreflightRefusesWhatTheNextStartWouldRefuse(t *testing.T) {
 	for _, tc := range []struct{ change, undo, want string }{
 		{"ALTER SYSTEM SET shared_preload_libraries = 'missing'", "", "pending a restart: shared_preload_libraries in " + data + "/postgresql.auto.conf"},
 		{"ALTER SYSTEM SET ssl_ca_file = '/missing'", "", "ssl_ca_file names a file that does not exist"},
-		{"ALTER SYSTEM SET archive_command = 'pgbackrest --pg1-path=" + data + " archive-push %p'", "", "remove --pg1-path"},
+		{"ALTER SYSTEM SET archive_command = 'pgbackrest --pg1-path=" + data + " archive-push %p'", "", "Remove --pg1-path"},
 		{"ALTER SYSTEM SET archive_command = 'cp $PGDATA/%p /archive'", "", "moves to /mnt/claim/data"},
 		{"ALTER SYSTEM SET archive_command = 'cp %p " + data + "-archive/'", "", ""},
 		{"CREATE SCHEMA tripod", "DROP SCHEMA tripod", "one of these names is taken"},
-		{"COPY (VALUES ('host all all all tryst')) TO PROGRAM 'cat >>pg_hba.conf'", "", "would not start with its pg_hba.conf"},
+		{"COPY (VALUES ('host all all all tryst')) TO PROGRAM 'cat >>pg_hba.conf'", "", "its pg_hba.conf has errors"},
 	} {
 		c.sql(tc.change, "SELECT pg_reload_conf()")
 		if _, refusal := c.preflightIn(set, podOf(set), data); !strings.Contains(refusal, tc.want) || tc.want == "" && refusal != "" {

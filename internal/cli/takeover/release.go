@@ -35,7 +35,7 @@ func (t *Takeover) releaseVolume(ctx context.Context, original *appsv1.StatefulS
 		return err
 	}
 	if err := there.Create(ctx, pod); err != nil {
-		return fmt.Errorf("create the pod that moves the data directory back: %w", err)
+		return fmt.Errorf("cannot create the pod that moves the data directory back: %w", err)
 	}
 	var failure error
 	describe := fmt.Sprintf("kubectl --context %s -n %s describe pod %s", t.Cluster, pod.Namespace, pod.Name)
@@ -59,7 +59,8 @@ func releaseResult(pod *corev1.Pod, container string) (done bool, _ error) {
 		case status.Name == probeContainer && end.ExitCode == exitUntouched, status.Name == container && end.ExitCode == 0:
 			return true, nil
 		case end.ExitCode != 0:
-			return true, fmt.Errorf("move the data directory back: container %s exited with code %d: %s", status.Name, end.ExitCode, strings.TrimSpace(end.Message))
+			return true, fmt.Errorf("cannot move the data directory back to its original path. Container %s exited with code %d: %s",
+				status.Name, end.ExitCode, strings.TrimSpace(end.Message))
 		}
 	}
 	return false, nil
@@ -73,7 +74,8 @@ func (t *Takeover) releasePod(original *appsv1.StatefulSet) (*corev1.Pod, error)
 	former := containerNamed(original.Spec.Template.Spec.Containers, t.container)
 	guard := spec.Containers[0]
 	if install < 0 || former == nil || len(guard.Command) < 2 {
-		return nil, fmt.Errorf("the rollback needs the original containers of StatefulSet %s in the hub: revert your edits of their names and commands", t.Set)
+		return nil, fmt.Errorf("cannot roll back, because the containers of StatefulSet %s were edited in the hub. "+
+			"Revert your edits of their names and commands", t.Set)
 	}
 	unneeded := func(name string) bool { return name != volumeProgram && !persistent(t.guarded, name) }
 	spec.Volumes = slices.DeleteFunc(spec.Volumes, func(v corev1.Volume) bool { return unneeded(v.Name) })

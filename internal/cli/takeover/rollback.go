@@ -34,7 +34,7 @@ const dropRoles = `DO $$ BEGIN IF EXISTS (SELECT FROM pg_namespace WHERE nspname
 	DROP OWNED BY tripod_monitor, tripod_replication; DROP ROLE tripod_monitor, tripod_replication; END IF; END $$`
 
 // errInService refuses a rollback: once a Dataset is in service, another copy may have newer data.
-var errInService = errors.New("the takeover cannot be rolled back, because the database already runs under Tripod: use `tripodctl remove protection`")
+var errInService = errors.New("`tripodctl protect` cannot be rolled back, because the database already runs under Tripod. Use `tripodctl remove protection`")
 
 func inService(d *v1alpha1.Dataset) bool {
 	return d.Status.Epoch > 1 || d.Status.Run != "" || d.Status.Phase != v1alpha1.DatasetForming && d.Status.Phase != v1alpha1.DatasetPromoting
@@ -45,23 +45,25 @@ func inService(d *v1alpha1.Dataset) bool {
 func (t *Takeover) Run(ctx context.Context, out io.Writer, limit time.Duration) error {
 	err := t.Steps().Run(ctx, out, limit)
 	if err == nil && t.rollingBack && !t.Rollback {
-		return errors.New("an interrupted rollback was completed, and the database is not protected: run the command again to retry the takeover")
+		return errors.New("an interrupted rollback was completed, and the database is not protected. Run the command again to protect the database")
 	}
 	if t.restartFailure == nil {
 		return err
 	}
-	fmt.Fprintf(out, "The database has not come up under the guard: %v\nRolling back. If this is interrupted, run the same command again.\n", t.restartFailure)
+	fmt.Fprintf(out, "The database has not started under Tripod: %v\nRolling back. If the rollback is interrupted, run the same command again.\n",
+		t.restartFailure)
 	// The first Ctrl-C must not leave the database down. The next one ends the rollback.
 	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	switch err := t.rollbackSteps().Run(ctx, out, limit); {
 	case errors.Is(err, errInService):
-		return errors.New("the database was slow to start, but is now running under the guard, so nothing was rolled back: " +
-			"run the command again to complete the takeover")
+		return errors.New("the database was slow to start, but is now running under Tripod, so nothing was rolled back. " +
+			"Run the command again to finish protecting the database")
 	case err != nil:
-		return fmt.Errorf("the takeover failed, and its rollback is incomplete, so the database may be down: %w", err)
+		return fmt.Errorf("protecting the database failed, and the rollback is incomplete, so the database may be down: %w", err)
 	}
-	return fmt.Errorf("the takeover was rolled back, and the original StatefulSet serves the database again. The reason: %w", t.restartFailure)
+	return fmt.Errorf("the database could not be protected, so the change was rolled back, and the original StatefulSet serves the database again. "+
+		"The cause: %w", t.restartFailure)
 }
 
 // rollbackSteps delete the Dataset first: without it no guard starts a primary, in any cluster.
@@ -72,7 +74,7 @@ func (t *Takeover) rollbackSteps() *procedure.Steps {
 		s.Add(t.restoreStatefulSet, "restore the original StatefulSet %s in %s, and move the data directory back to its original path", t.Set.Name, t.Cluster)
 		s.Add(t.awaitOriginal, "wait until pod %s serves the database", t.pod().Name)
 	}
-	s.Add(t.deleteHubObjects, "delete the takeover's objects from the hub and the clusters")
+	s.Add(t.deleteHubObjects, "delete the objects that `tripodctl protect` created in the hub and the clusters")
 	s.Note("The namespaces and the standbys' PersistentVolumeClaims are not deleted.")
 	return s
 }
@@ -93,7 +95,8 @@ func (t *Takeover) findRollback(ctx context.Context) (possible bool, _ error) {
 	}
 	by, marked := placement.Annotations[annotationRollingBack]
 	if marked && by != t.Cluster {
-		return false, fmt.Errorf("the takeover of %s is being rolled back in %s: run this command with --cluster %[2]s", t.Set, by)
+		return false, fmt.Errorf("an earlier `tripodctl protect %s` is being rolled back in cluster %s. To finish the rollback, "+
+			"run this command with --cluster %[2]s", t.Set, by)
 	}
 	t.rollingBack = marked || t.Rollback
 	return marked || noDataset == nil, nil
@@ -222,7 +225,7 @@ func (t *Takeover) deleteHubObjects(ctx context.Context) error {
 		{APIVersion: group, Kind: "GlobalService", Name: t.Set.Name}}
 	for _, r := range slices.Concat(needs.Spec.Resources, application, t.placed()) {
 		if err := t.deleteIfCreated(ctx, r); err != nil {
-			return fmt.Errorf("delete %s %s: %w", r.Kind, r.Name, err)
+			return fmt.Errorf("cannot delete %s %s: %w", r.Kind, r.Name, err)
 		}
 	}
 	if err := procedure.DeleteAndAwait(ctx, t.hub, placements...); err != nil {

@@ -99,7 +99,7 @@ func TestADatasetThatSomebodyHasDeletedIsNotRolledBack(t *testing.T) {
 	taken, _ := handedOver(t, v1alpha1.DatasetStatus{})
 	noError(t, taken.hub.Delete(t.Context(), &v1alpha1.Dataset{ObjectMeta: request.named(request.Set.Name)}))
 	taken.Rollback = true
-	if _, err := taken.resume(t.Context()); err == nil || !strings.Contains(err.Error(), "no unfinished takeover") {
+	if _, err := taken.resume(t.Context()); err == nil || !strings.Contains(err.Error(), "nothing to roll back") {
 		t.Errorf("its primary may have moved, and the answer is %v", err)
 	}
 }

@@ -120,12 +120,13 @@ func (c *serviceConversion) checkProven(ctx context.Context) error {
 		return err
 	}
 	if len(g.Spec.ClusterServices) == 0 {
-		return fmt.Errorf("something has removed spec.clusterServices from GlobalService %s. If you sync that object from Git, "+
+		return fmt.Errorf("the database's Services are not routed to the primary, "+
+			"because another client has removed spec.clusterServices from GlobalService %s. If you sync that object from Git, "+
 			"add the field to the manifest in Git", c.Set)
 	}
 	var problems []error
 	for _, cluster := range g.UnprovenClusters() {
-		problems = append(problems, fmt.Errorf("cluster %s has not confirmed the route: %s", cluster,
+		problems = append(problems, fmt.Errorf("cluster %s has not confirmed the route to the database's primary: %s", cluster,
 			cmp.Or(g.RouteIn(cluster).Message, "check that its agent is connected and up to date")))
 	}
 	return errors.Join(problems...)

@@ -32,7 +32,7 @@ type serviceConversion struct {
 func (c *serviceConversion) plan(ctx context.Context, hubOutdated bool) {
 	if !c.KeepServices {
 		if err := c.checkFleet(ctx, hubOutdated); err != nil {
-			c.warn("The database's Services cannot be converted to follow the primary: %v.", err)
+			c.warn("The database's Services cannot be set up to follow the primary after a failover: %v.", err)
 		} else {
 			c.findServices(ctx)
 		}
@@ -44,7 +44,7 @@ func (c *serviceConversion) plan(ctx context.Context, hubOutdated bool) {
 	if c.Host != "" {
 		target = fmt.Sprintf("connect to %s, port %d", c.Host, c.Port)
 	}
-	c.note("This command converts no Service to route to the primary. Each Service reaches only its own cluster's replica, "+
+	c.note("No Service will follow the primary to another cluster. Each Service reaches only its own cluster's replica, "+
 		"which may be read-only after a failover. Clients should %s.",
 		target)
 }
@@ -60,13 +60,14 @@ func (c *serviceConversion) warn(format string, values ...any) {
 // checkFleet reads the Services, and reports what rules out all of them. It skips checks that the caller lacks permissions for.
 func (c *serviceConversion) checkFleet(ctx context.Context, hubOutdated bool) error {
 	if hubOutdated {
-		return errors.New("the hub's version does not support this. Upgrade the hub and the agents, and run this command again")
+		return errors.New("the hub's version does not support this feature. Upgrade the hub and the agents, and run this command again")
 	}
 	endpoints := c.globalService(c.members).Spec.Endpoints
 	if g := new(v1alpha1.GlobalService); c.hub.Get(ctx, c.Set, g) == nil {
 		same := slices.EqualFunc(g.Spec.Endpoints, endpoints, func(a, b v1alpha1.ServiceEndpoint) bool { return a.Target() == b.Target() })
 		if !same || g.Spec.Mode.ServesEverywhere() || g.Spec.HTTP != nil {
-			return fmt.Errorf("GlobalService %s exists with other endpoints or another mode. Configure the Services as docs/services.md describes", c.Set)
+			return fmt.Errorf("GlobalService %s already exists, and its endpoints or mode do not fit this database. "+
+				"Configure the Services as docs/services.md describes", c.Set)
 		}
 	}
 	c.existing = map[string][]corev1.Service{}
@@ -74,11 +75,11 @@ func (c *serviceConversion) checkFleet(ctx context.Context, hubOutdated bool) er
 		api := c.clusters[e.Cluster]
 		var list corev1.ServiceList
 		if err := api.List(ctx, &list, client.InNamespace(c.Set.Namespace)); err != nil {
-			return fmt.Errorf("list the Services in cluster %s: %w", e.Cluster, err)
+			return fmt.Errorf("cannot list the Services in cluster %s: %w", e.Cluster, err)
 		}
 		c.existing[e.Cluster] = list.Items
 		if apierrors.IsNotFound(api.Get(ctx, client.ObjectKey{Name: "tripod-agent-traffic"}, &rbacv1.ClusterRole{})) {
-			return fmt.Errorf("the agent in cluster %s is outdated, or was installed without the feature traffic. "+
+			return fmt.Errorf("the agent in cluster %s is outdated, or was installed without the feature \"traffic\". "+
 				"Apply the output of `tripodctl agent-manifest %[1]s --upgrade` there, and run this command again", e.Cluster)
 		}
 		if err := checkAddress(ctx, api, e); err != nil {
@@ -125,7 +126,7 @@ func (c *serviceConversion) findServices(ctx context.Context) {
 			continue
 		}
 		if obstacle := c.obstacle(ctx, s.Name, ports); obstacle != "" {
-			c.warn("Service %s cannot be converted to follow the primary, so its clients cannot write after a failover. %s.", s.Name, obstacle)
+			c.warn("Service %s cannot be converted to follow the primary, so its clients will be unable to write after a failover. %s.", s.Name, obstacle)
 			continue
 		}
 		entry := v1alpha1.ClusterService{Name: s.Name, Role: v1alpha1.ServicePrimary, Port: ports[0]}
@@ -134,7 +135,8 @@ func (c *serviceConversion) findServices(ctx context.Context) {
 		}
 		c.entries = append(c.entries, entry)
 		if s.Annotations["meta.helm.sh/release-name"] != "" {
-			c.note("Remove spec.selector of Service %s from its Helm chart after the takeover. Otherwise each upgrade briefly routes it to the local replica.", s.Name)
+			c.note("Remove spec.selector of Service %s from its Helm chart after this command has finished. "+
+				"Otherwise each Helm upgrade briefly routes clients to the local replica, which may be read-only.", s.Name)
 		}
 	}
 	if len(c.entries) == 0 {
@@ -173,18 +175,18 @@ func (c *serviceConversion) obstacle(ctx context.Context, name string, ports []i
 func (c *serviceConversion) checkSpec(s *corev1.Service, ports []int32) string {
 	switch owner := s.Labels[v1alpha1.LabelGlobalService]; {
 	case owner != "" && owner != c.Set.Name:
-		return "it belongs to GlobalService " + owner
+		return "the Service already belongs to GlobalService " + owner
 	case !selectsDatabase(s, c.set) || !slices.Equal(databasePorts(s, c.set), ports):
-		return "a different Service has the same name: rename or delete that one"
+		return "a different Service has the same name: rename or delete that Service"
 	case len(ports) != 1:
-		return fmt.Sprintf("it needs exactly one port with the target port %d", portOf(c.set))
+		return fmt.Sprintf("the Service needs exactly one port with the target port %d", portOf(c.set))
 	case s.Spec.ClusterIP == corev1.ClusterIPNone && ports[0] != portOf(c.set):
-		return fmt.Sprintf("it is headless, so its port must equal the database's port %d", portOf(c.set))
+		return fmt.Sprintf("the Service is headless, so its port must equal the database's port %d", portOf(c.set))
 	case s.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal,
 		s.Spec.InternalTrafficPolicy != nil && *s.Spec.InternalTrafficPolicy == corev1.ServiceInternalTrafficPolicyLocal:
-		return "it has the traffic policy Local, which cannot reach another cluster: set the policy to Cluster"
+		return "the Service has the traffic policy Local, which cannot reach another cluster. Set the policy to Cluster"
 	case s.Labels[v1alpha1.LabelManagedBy] != "":
-		return "a Placement deploys it from the hub: configure it as docs/services.md describes"
+		return "a Placement deploys the Service from the hub. Configure it as docs/services.md describes"
 	}
 	return ""
 }
@@ -206,7 +208,7 @@ func (c *serviceConversion) checkConsent(ctx context.Context, cluster string, s 
 	_ = c.clusters[cluster].List(ctx, &pods, client.InNamespace(s.Namespace), client.MatchingLabels(selectorOf(s))) // This check is optional.
 	for _, pod := range pods.Items {
 		if pod.Name != c.Set.Name+"-0" && pod.Status.Phase == corev1.PodRunning {
-			return fmt.Sprintf("it also selects pod %s. To send all database connections to the primary anyway, %s", pod.Name, consent)
+			return fmt.Sprintf("the Service also selects pod %s. To send all database connections to the primary anyway, %s", pod.Name, consent)
 		}
 	}
 	return ""

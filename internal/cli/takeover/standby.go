@@ -80,7 +80,8 @@ func (s *standbyWorkloads) plan(ctx context.Context, routed []string, primary st
 		}
 	}
 	if len(s.objects) > 0 {
-		s.note("After a failover or switchover, deploy the workloads to the primary's cluster. The kubeconfig context %s always points to it.", s.Set)
+		s.note("After a failover or switchover, deploy new versions of the workloads to the cluster that then runs the primary. "+
+			"The kubeconfig context %s always points to that cluster.", s.Set)
 	}
 	return ctx.Err()
 }
@@ -90,7 +91,7 @@ func (s *standbyWorkloads) skip(requested bool, what string, reason error) {
 	if requested {
 		report = s.miss
 	}
-	report("%s cannot be copied to the other clusters: %v.", what, reason)
+	report("%s cannot be copied to the standby clusters: %v.", what, reason)
 }
 
 func (s *standbyWorkloads) consider(ctx context.Context, w workload, requested bool, primary string) {
@@ -112,13 +113,13 @@ func (s *standbyWorkloads) consider(ctx context.Context, w workload, requested b
 		chosen = s.Terminal.confirmWorkload(ctx, w.String(), risk)
 	}
 	if !chosen {
-		s.note("%s uses the database and stays in cluster %s, so it is down if that cluster is lost. %s"+
-			"To move it with the primary, add --standby-workloads auto,%[1]s.",
+		s.note("%s uses the database and stays in cluster %s, so this workload will be down if that cluster is lost. "+
+			"%sTo move the workload with the primary, add --standby-workloads auto,%[1]s.",
 			w, s.Cluster, risk)
 		return
 	}
 	if risk != "" {
-		s.note("WARNING: %s will move with the primary. %s", w, strings.TrimSpace(risk))
+		s.note("WARNING: %s will move with the primary in a failover or switchover. %s", w, strings.TrimSpace(risk))
 	}
 	for _, ref := range objects {
 		if !slices.Contains(s.objects, ref) {
@@ -133,10 +134,10 @@ func (s *standbyWorkloads) checkMovable(w workload) error {
 			continue
 		}
 		if selector, err := metav1.LabelSelectorAsSelector(&app.Spec.Standby.Selector); err == nil && selector.Matches(labels.Set(w.GetLabels())) {
-			return fmt.Errorf("it already moves with Application %s", app.Name)
+			return fmt.Errorf("the workload already fails over with Application %s", app.Name)
 		}
 		if app.Name == s.Set.Name {
-			return fmt.Errorf("it does not match the existing spec.standby.selector of Application %s", app.Name)
+			return fmt.Errorf("the workload's labels do not match the existing spec.standby.selector of Application %s", app.Name)
 		}
 	}
 	if slices.ContainsFunc(w.template.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil }) {
@@ -148,7 +149,7 @@ func (s *standbyWorkloads) checkMovable(w workload) error {
 // risk says what a move of the workload could break, as a sentence with a trailing space, or is empty.
 func (s *standbyWorkloads) risk(w workload) string {
 	if tool := gitOpsTool(w); tool != "" {
-		return tool + " would restart it in the old cluster after a move. "
+		return tool + " would restart the workload in the old cluster after a failover. "
 	}
 	if slices.ContainsFunc(w.template.Spec.Volumes, func(v corev1.Volume) bool { return v.HostPath != nil }) {
 		return "The files in its hostPath volume are not copied. "
@@ -156,9 +157,9 @@ func (s *standbyWorkloads) risk(w workload) string {
 	for _, service := range s.services {
 		switch {
 		case selects(service.Spec.Selector, w.template.Labels):
-			return fmt.Sprintf("After a move, the callers of its Service %s need a route to the new cluster. ", service.Name)
+			return fmt.Sprintf("After a failover, the callers of its Service %s need a route to the new cluster. ", service.Name)
 		case w.uses(service.Name):
-			return fmt.Sprintf("It also uses Service %s, which must be available in every cluster. ", service.Name)
+			return fmt.Sprintf("The workload also uses Service %s, which must be available in every cluster. ", service.Name)
 		}
 	}
 	return ""
@@ -189,13 +190,13 @@ func (s *standbyWorkloads) objectsOf(ctx context.Context, w workload) (objects [
 			return nil, err
 		case err != nil, ref != self && len(taken) == len(s.To):
 		case o.GetLabels()[v1alpha1.LabelManagedBy] != "":
-			return nil, fmt.Errorf("a Placement decides which clusters get %s", ref)
+			return nil, fmt.Errorf("a Placement already decides which clusters get %s", ref)
 		case len(taken) > 0:
 			return nil, fmt.Errorf("cluster %s already has its own %s", taken[0], ref)
 		case metav1.GetControllerOf(o) != nil, o.GetLabels()[v1alpha1.LabelLocal] == "true":
 			return nil, fmt.Errorf("%s is owned by a controller or has the label %s, so you must create it in each cluster", ref, v1alpha1.LabelLocal)
 		case cmp.Or(o.GetLabels()[labelMovesWith], s.Set.Name) != s.Set.Name:
-			return nil, fmt.Errorf("%s has the label %s of another database", ref, labelMovesWith)
+			return nil, fmt.Errorf("%s already fails over with another database, according to its label %s", ref, labelMovesWith)
 		default:
 			objects = append(objects, ref)
 		}
@@ -254,14 +255,14 @@ func (s *standbyWorkloads) checkReady(ctx context.Context) error {
 	}
 	switch ready := meta.FindStatusCondition(app.Status.Conditions, v1alpha1.ConditionStandbyReady); {
 	case ready == nil:
-		return fmt.Errorf("the hub has not set the condition StandbyReady of Application %s", s.Set)
+		return fmt.Errorf("the hub has not reported yet whether the standby workloads of Application %s are ready (condition StandbyReady)", s.Set)
 	case ready.Status != metav1.ConditionTrue:
 		return errors.New(ready.Message)
 	}
 	for _, cluster := range s.To {
 		for _, ref := range s.objects {
 			if _, err := s.get(ctx, cluster, ref); err != nil {
-				return fmt.Errorf("read the copy in cluster %s: %w", cluster, err)
+				return fmt.Errorf("cannot read the workload's standby copy in cluster %s: %w", cluster, err)
 			}
 		}
 	}

@@ -173,7 +173,7 @@ func Restore(set *appsv1.StatefulSet, c *corev1.Container) error {
 	}
 	var former corev1.Container
 	if err := json.Unmarshal([]byte(set.Annotations[annotationFormer]), &former); err != nil {
-		return fmt.Errorf("read the annotation %s of StatefulSet %s: %w", annotationFormer, set.Name, err)
+		return fmt.Errorf("cannot read the annotation %s of StatefulSet %s: %w", annotationFormer, set.Name, err)
 	}
 	c.Command, c.Args, c.Lifecycle, c.SecurityContext = former.Command, former.Args, former.Lifecycle, former.SecurityContext
 	c.LivenessProbe, c.ReadinessProbe, c.StartupProbe = former.LivenessProbe, former.ReadinessProbe, former.StartupProbe

@@ -28,7 +28,7 @@ func (t *Takeover) Steps() *procedure.Steps {
 	if t.primary == "" {
 		t.addDatabaseSteps(s)
 	} else {
-		s.Note("Database %s is already protected, with its primary in cluster %s. It is not restarted.", t.Set, t.primary)
+		s.Note("Database %s is already protected, with its primary in cluster %s. The database will not be restarted.", t.Set, t.primary)
 	}
 	t.addClientSteps(s)
 	if t.primary == "" || t.primary == t.Cluster {
@@ -49,9 +49,9 @@ func (t *Takeover) addDatabaseSteps(s *procedure.Steps) {
 		}
 		s.Add(t.create, "create these objects in the hub (-o yaml prints them): %s", strings.Join(names, ", "))
 	}
-	s.Add(t.awaitStandbys, "wait until the standby pods in %s run the guard, Tripod's supervisor process for PostgreSQL", strings.Join(t.To, " and "))
-	s.Add(t.handOver, "replace StatefulSet %s in %s with the hub's version, keeping its pod and its volume", t.Set.Name, t.Cluster)
-	s.Add(t.restart, "restart pod %s under the guard, which adds Tripod's database roles and renames the data directory. "+
+	s.Add(t.awaitStandbys, "wait until the standby pods in %s run tripod-guard, Tripod's supervisor process for PostgreSQL", strings.Join(t.To, " and "))
+	s.Add(t.handOver, "replace StatefulSet %s in %s with a version that the hub manages, keeping its pod and its volume", t.Set.Name, t.Cluster)
+	s.Add(t.restart, "restart pod %s under Tripod's supervisor process (tripod-guard), which adds Tripod's database roles and renames the data directory. "+
 		"Clients must reconnect. If the database does not start, the command rolls back", t.pod().Name)
 }
 
@@ -59,7 +59,7 @@ func (t *Takeover) addDatabaseSteps(s *procedure.Steps) {
 func (t *Takeover) create(ctx context.Context) error {
 	for _, o := range t.objects {
 		if err := t.createOnce(ctx, o); err != nil {
-			return fmt.Errorf("create %s %s in the hub: %w", o.GetKind(), o.GetName(), err)
+			return fmt.Errorf("cannot create %s %s in the hub: %w", o.GetKind(), o.GetName(), err)
 		}
 	}
 	return nil
@@ -91,7 +91,7 @@ func (t *Takeover) optIn(ctx context.Context) error {
 			})
 		}
 		if client.IgnoreNotFound(err) != nil { // the agent makes a namespace that is missing
-			return fmt.Errorf("label the namespace in cluster %s: %w", cluster, err)
+			return fmt.Errorf("cannot label the namespace in cluster %s: %w", cluster, err)
 		}
 	}
 	return nil
@@ -129,7 +129,7 @@ func (t *Takeover) awaitStandbys(ctx context.Context) error {
 		err = t.checkStandbyVolumes(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("%w; the database has not been touched, and --rollback abandons the takeover", err)
+		return fmt.Errorf("%w. The database has not been touched. To undo the earlier steps, use --rollback", err)
 	}
 	return nil
 }
@@ -221,7 +221,7 @@ func startProblem(d *v1alpha1.Dataset, cluster string, pod *corev1.Pod, noPod er
 	}
 	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		if w := status.State.Waiting; w != nil && w.Reason != "PodInitializing" {
-			return strings.TrimSpace(fmt.Sprintf("container %s is in state %s %s", status.Name, w.Reason, w.Message))
+			return strings.TrimSpace(fmt.Sprintf("container %s is waiting (%s) %s", status.Name, w.Reason, w.Message))
 		}
 	}
 	if pod.Status.Phase != corev1.PodRunning {

@@ -78,7 +78,7 @@ func parseSurvey(answer []byte) (s survey, err error) {
 	user, facts, _ := bytes.Cut(answer, []byte("\n"))
 	s.User = string(user)
 	if err := json.Unmarshal(facts, &s); err != nil {
-		return s, fmt.Errorf("read the database's answer: %w", err)
+		return s, fmt.Errorf("cannot parse the result of the query that inspects the database: %w", err)
 	}
 	return s, nil
 }
@@ -101,7 +101,7 @@ func (s survey) parameters(f *findings) map[string]string {
 		}
 	}
 	if len(replaced) > 0 {
-		f.note("The guard overrides these settings: %s.", strings.Join(replaced, ", "))
+		f.note("Tripod will override these PostgreSQL settings: %s.", strings.Join(replaced, ", "))
 	}
 	given := map[string]string{parameters.Settings: parameters.Format(settings),
 		parameters.Rules: remark.ReplaceAllString(s.Rules, ""), parameters.UserMaps: remark.ReplaceAllString(s.Maps, "")}
@@ -116,11 +116,12 @@ func (s survey) parameters(f *findings) map[string]string {
 	}
 	for _, rule := range trustsHosts.FindAllString(given[parameters.Rules], -1) {
 		if !loopback.MatchString(rule) {
-			f.miss("anyone who can reach a node could connect through the node port without a password: change the rule %q", strings.Join(strings.Fields(rule), " "))
+			f.miss("Tripod exposes the database on a node port, where anyone could connect without a password. In pg_hba.conf, change the rule %q",
+				strings.Join(strings.Fields(rule), " "))
 		}
 	}
 	if strings.Contains(s.Rules, "ldapbindpasswd") || strings.Contains(s.Rules, "radiussecret") {
-		f.note("pg_hba.conf contains a password, which anyone who can read the Dataset will see.")
+		f.note("pg_hba.conf contains a password. The file is copied into the Dataset object, so anyone who can read the Dataset will see the password.")
 	}
 	return given
 }
@@ -131,19 +132,22 @@ func (s survey) check(r Request, f *findings) {
 		f.miss("%v", err)
 	}
 	if s.Standby {
-		f.miss("the database is a standby: name the primary's StatefulSet, or promote this one")
+		f.miss("the database is a standby, and only a primary can be protected. Specify the primary's StatefulSet, or promote this standby")
 	}
 	if s.Awaits != "" {
-		f.miss("the database already has synchronous standbys (%s), which commits would no longer wait for: clear synchronous_standby_names first", s.Awaits)
+		f.miss("the database already has synchronous standbys (%s), and under Tripod commits would no longer wait for them. "+
+			"Clear synchronous_standby_names first", s.Awaits)
 	}
 	if len(s.Tablespaces) > 0 {
 		f.miss("Tripod does not replicate tablespaces: move the tables of %s to pg_default, and drop the tablespaces", strings.Join(s.Tablespaces, ", "))
 	}
 	if s.Ordinary {
-		f.miss("the guard connects as the role postgres: run ALTER ROLE postgres SUPERUSER LOGIN, or rename the superuser to postgres")
+		f.miss("Tripod connects as the role postgres, which must be a superuser that can log in. Run ALTER ROLE postgres SUPERUSER LOGIN, " +
+			"or rename the superuser to postgres")
 	}
 	if s.TLS && r.TLSSecret == "" {
-		f.miss("the database has a certificate that clients may verify: pass a Secret with a certificate for all replicas as --tls-secret, or use --tls-secret none")
+		f.miss("the database has a TLS certificate that clients may verify, so the standbys need a valid certificate too. " +
+			"Pass a Secret with a certificate for all replicas as --tls-secret, or use --tls-secret none if no client verifies it")
 	}
 	if strings.HasPrefix(s.User, "0:") {
 		f.miss("the database's files belong to root, and PostgreSQL cannot run as root: change their owner to the database's user")
@@ -154,17 +158,17 @@ func (s survey) check(r Request, f *findings) {
 // depends on that start too.
 func (s survey) checkRestart(f *findings) {
 	if len(s.Unapplied) > 0 {
-		f.miss("these settings are invalid or pending a restart: %s. Revert them, or restart the database to prove that it starts with them",
+		f.miss("these PostgreSQL settings are invalid or pending a restart: %s. Revert them, or restart the database to prove that it starts with them",
 			strings.Join(s.Unapplied, ", "))
 	}
 	if len(s.BadRules) > 0 {
-		f.miss("the server would not start with its pg_hba.conf: fix %s", strings.Join(s.BadRules, "; "))
+		f.miss("PostgreSQL would not restart, because its pg_hba.conf has errors: fix %s", strings.Join(s.BadRules, "; "))
 	}
 	for _, name := range s.MissingFiles {
-		f.miss("%s names a file that does not exist, and the guard turns TLS on: reset that setting", name)
+		f.miss("the setting %s names a file that does not exist, so PostgreSQL would not start when Tripod turns TLS on. Reset that setting", name)
 	}
 	if s.NameTaken {
-		f.miss("the guard creates the schema tripod in database postgres and the roles tripod_monitor and tripod_replication, " +
-			"and one of these names is taken: rename that object")
+		f.miss("Tripod needs to create the schema tripod in database postgres and the roles tripod_monitor and tripod_replication, " +
+			"but one of these names is taken. Rename the existing schema or role")
 	}
 }

@@ -147,13 +147,13 @@ func (t *Takeover) resume(ctx context.Context) (bool, error) {
 		return false, fmt.Errorf("the hub already has a Dataset %s, which `tripodctl protect --cluster %s` did not create: "+
 			"check that --cluster names the cluster in which the database runs", t.Set, t.Cluster)
 	case t.Rollback && !canRollBack:
-		return false, fmt.Errorf("the hub has no unfinished takeover of %s to roll back", t.Set)
+		return false, fmt.Errorf("there is nothing to roll back, because the hub has no unfinished `tripodctl protect` of %s", t.Set)
 	case noSet != nil, TookOver(&set) && noDataset != nil && !t.rollingBack:
 		return t.rollingBack, nil
 	case !TookOver(&set):
 		return false, fmt.Errorf(
-			"StatefulSet %s is already deployed from the hub. First set whenRemoved: KeepAll in its Placement, so that it keeps running, "+
-				"and then delete the Placement and the StatefulSet from the hub", t.Set)
+			"StatefulSet %s cannot be protected while it is deployed from the hub. First set whenRemoved: KeepAll in its Placement, "+
+				"so that the database keeps running. Then delete the Placement and the StatefulSet from the hub", t.Set)
 	}
 	t.To, t.container = nil, set.Spec.Template.Spec.Containers[0].Name
 	t.guarded, t.layout, t.replicas = &set, layoutOf(&set), d.Spec.Members
@@ -203,7 +203,7 @@ func (t *Takeover) plan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.note("PostgreSQL %d has %s of data in %s. Each standby clones it while writes continue, and `tripodctl apps` shows the progress.",
+	t.note("PostgreSQL %d has %s of data in %s. Each standby will clone the data while writes continue, and `tripodctl apps` shows the progress.",
 		s.Version/10000, s.Size, s.Data)
 	t.note("During a hub outage, the database accepts writes only if the clusters' agents can reach each other. `tripodctl preflight %s` checks that.", t.Set)
 	if err := t.planClients(ctx, members); err != nil {
@@ -224,21 +224,22 @@ func (t *Takeover) members(ctx context.Context) (members []v1alpha1.DatasetMembe
 		var c v1alpha1.Cluster
 		switch err := t.hub.Get(ctx, client.ObjectKey{Name: name}, &c); {
 		case apierrors.IsNotFound(err), regions[name] != "":
-			return nil, fmt.Errorf("cluster %s has not joined the hub, or is named twice in --cluster and --to: `tripodctl clusters` lists the clusters", name)
+			return nil, fmt.Errorf("cluster %s has not joined the hub, or is named twice in --cluster and --to. Run `tripodctl clusters` to list the clusters",
+				name)
 		case err != nil:
 			return nil, err
 		}
 		regions[name] = c.Spec.Region
 		if len(c.AgentAddresses()) == 0 {
-			t.note("WARNING: Other agents have no address for the agent in cluster %s, so the database can stop while the hub is down. "+
-				"Set one: tripodctl agent-manifest %[1]s --upgrade --agent-address HOST:PORT | kubectl apply -f -", name)
+			t.note("WARNING: Other agents have no address for the agent in cluster %s, so the database can stop while the hub is down. To set an address, "+
+				"run: tripodctl agent-manifest %[1]s --upgrade --agent-address HOST:PORT | kubectl apply -f -", name)
 		}
 		members = append(members, v1alpha1.DatasetMember{Cluster: name, Link: link(regions[t.Cluster], c.Spec.Region)})
 	}
 	near := slices.ContainsFunc(members[1:], func(m v1alpha1.DatasetMember) bool { return m.Link == v1alpha1.LinkSynchronous })
 	switch {
 	case len(t.To) == 0:
-		t.miss("--to is missing. Use it to name the clusters that get a standby: `tripodctl clusters` lists them")
+		t.miss("--to is missing. Use it to name the clusters that get a standby. Run `tripodctl clusters` to list the clusters")
 	case !slices.Contains([]v1alpha1.Protection{v1alpha1.ZeroLoss, v1alpha1.MaxAvailability, v1alpha1.Asynchronous}, t.Protection):
 		t.miss("--protection must be ZeroLoss, MaxAvailability or Asynchronous")
 	case !near && t.Protection != v1alpha1.Asynchronous:
@@ -259,7 +260,7 @@ func (t *Takeover) survey(ctx context.Context, set *appsv1.StatefulSet) (s surve
 		}
 		err = errors.Join(err, refusal)
 	}
-	return s, 0, fmt.Errorf("query the database, which must be running: %w", err)
+	return s, 0, fmt.Errorf("cannot query the database: %w. Check that its pod is running", err)
 }
 
 func (t *Takeover) pod() client.ObjectKey {

@@ -76,7 +76,7 @@ func (s storage) atRisk() (parts []string) {
 		case directory != data && within(data, directory) && point == s.mountPointOf(data):
 		case m != nil && persistent(s.set, m.Name):
 		case m != nil:
-			parts = append(parts, fmt.Sprintf("%s %s is on volume %s, which is neither a claim nor a hostPath", what, directory, m.Name))
+			parts = append(parts, fmt.Sprintf("%s %s is on volume %s, which is neither a PersistentVolumeClaim nor a hostPath", what, directory, m.Name))
 		case point == "/":
 			parts = append(parts, fmt.Sprintf("%s %s is on the container's root file system", what, directory))
 		default:
@@ -115,7 +115,8 @@ func (t *Takeover) refuseEphemeral(s storage, superuser string) error {
 	if claim := s.claimForRescue(); claim != "" && len(s.inspection["tablespace"]) == 0 {
 		target := shellQuote(path.Join(claim, "pgdata-rescued"))
 		move = fmt.Sprintf(
-			"Then copy the database to the claim, and restart it from there:\n  %s pg_basebackup -U %s -c fast -D %s\n  %s set env statefulset/%s -c %s PGDATA=%[3]s",
+			"Then copy the database to the PersistentVolumeClaim, "+
+				"and restart it from there:\n  %s pg_basebackup -U %s -c fast -D %s\n  %s set env statefulset/%s -c %s PGDATA=%[3]s",
 			exec, shellQuote(superuser), target, kubectl, t.Set.Name, s.container.Name)
 	}
 	return fmt.Errorf("%s cannot be protected, and nothing was changed. DO NOT RESTART OR DELETE pod %s, because that would destroy the database:\n- %s\n"+
@@ -162,24 +163,24 @@ func (t *Takeover) chooseLayout(ctx context.Context, found inspection) (layout, 
 	for _, l.volume = range slices.Compact([]string{l.dataMount, data}) {
 		output, err := t.script(ctx, t.Cluster, volumeScript, l.volume)
 		if err != nil {
-			return l, fmt.Errorf("inspect the database's volume: %w", err)
+			return l, fmt.Errorf("cannot inspect the database's volume: %w", err)
 		}
 		if conflicts = l.conflicts(parseInspection(output), found["mount"]); len(conflicts) == 0 {
 			break
 		}
 	}
 	for _, conflict := range conflicts {
-		t.miss("the guard needs %s for its own files, but that path is in use: rename the existing file or directory", conflict)
+		t.miss("Tripod needs %s for its own files, but that path is in use. Rename the existing file or directory", conflict)
 	}
 	if len(l.socketDirectory()+"/.s.PGSQL.65535") > maxSocketPath {
-		t.miss("%s is too long for PostgreSQL's Unix socket: mount the volume at a shorter path", l.socketDirectory())
+		t.miss("the directory path %s is too long for PostgreSQL's Unix socket. Mount the volume at a shorter path", l.socketDirectory())
 	}
 	switch link, wal := found.first("wallink"), found.first("wal"); {
 	case link == "":
 	case within(data, wal):
-		t.miss("pg_wal is a link to %s inside the data directory, which the guard renames: replace the link with that directory", link)
+		t.miss("pg_wal is a link to %s inside the data directory, which Tripod will rename. Replace the link with that directory", link)
 	case path.Clean(link) != wal:
-		t.miss("pg_wal is a link to %s, which may not resolve after the takeover: point it at the absolute path %s", link, wal)
+		t.miss("pg_wal is a link to %s, which may not resolve after Tripod moves the data directory. Point the link at the absolute path %s", link, wal)
 	case found.mountPointOf(wal) != l.dataMount:
 		l.walMount = found.mountPointOf(wal)
 		t.note("WAL is on a separate volume at %s, and every standby will keep its WAL there too.", l.walMount)
