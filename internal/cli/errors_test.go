@@ -38,7 +38,7 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 		"a hub that is down, by gRPC": {
 			hubconn.PlainError(status.Error(codes.Unavailable,
 				`connection error: desc = "transport: Error while dialing: no hub member answers: dial tcp 192.0.2.1:6444: i/o timeout"`)),
-			[]string{"no hub member answers", "i/o timeout;", "6444"}, "desc ="},
+			[]string{"no hub member answers", "i/o timeout. Check", "6444"}, "desc ="},
 		"an answer of the hub": {hubconn.PlainError(status.Error(codes.NotFound, `"x" is no member of this hub`)),
 			[]string{`"x" is no member of this hub`}, "rpc error"},
 	} {
@@ -78,11 +78,11 @@ func TestWrongUseNamesTheRemedy(t *testing.T) {
 	}{
 		"a missing argument":             {"run", "use `tripodctl run RUN"},
 		"an argument too many":           {"clusters all", "use `tripodctl clusters"},
-		"an unknown command of a group":  {"hub bogus", "`tripodctl hub --help` lists them"},
+		"an unknown command of a group":  {"hub bogus", "`tripodctl hub --help` to list the commands"},
 		"an unknown flag":                {"clusters --bogus", "`tripodctl clusters --help`"},
 		"no kubeconfig":                  {"clusters", "admin.kubeconfig"},
 		"a kubeconfig that is not there": {"clusters --kubeconfig /nowhere/k", "/nowhere/k"},
-		"a context that is not there":    {"clusters --context nope --kubeconfig " + kubeconfig, `no context "nope": it has frankfurt-1`},
+		"a context that is not there":    {"clusters --context nope --kubeconfig " + kubeconfig, `no context "nope". Its contexts are frankfurt-1`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))

@@ -30,8 +30,8 @@ func TestThePreflightOfAPlanNamesWhatWouldStopIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := &ledgerHub{WithWatch: fake.NewClientBuilder().WithScheme(scheme).WithObjects(&plan, &ahead, &well).Build()}
-	for name, want := range map[string]string{"city": "ready     False Hook: notify: its Secret is not there",
-		"newer": "not assessed yet", "well": "ready     True PlanReady"} {
+	for name, want := range map[string]string{"city": "ready     False (Hook): notify: its Secret is not there",
+		"newer": "has not run the preflight checks", "well": "ready     True (PlanReady)"} {
 		out, _, err := h.enter(t, "preflight", "--plan", name)
 		if !strings.Contains(out, want) || (err == nil) != (name == "well") || err != nil && !errors.Is(err, exit.ErrNotReady) {
 			t.Errorf("%s: %v, %s", name, err, out)

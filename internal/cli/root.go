@@ -57,7 +57,7 @@ Exit codes:
 	completion.Register(root, conn)
 	addUsageToErrors(root)
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
-		return fmt.Errorf("%w: `%s --help` lists the flags", err, c.CommandPath())
+		return fmt.Errorf("%w. Run `%s --help` to list the flags", err, c.CommandPath())
 	})
 	return root
 }

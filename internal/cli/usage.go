@@ -19,7 +19,7 @@ func addUsageToErrors(c *cobra.Command) {
 				if len(args) == 0 {
 					return cmd.Help()
 				}
-				return fmt.Errorf("unknown command %q: `%s --help` lists them", args[0], cmd.CommandPath())
+				return fmt.Errorf("unknown command %q. Run `%s --help` to list the commands", args[0], cmd.CommandPath())
 			}
 		}
 		return

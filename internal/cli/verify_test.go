@@ -45,8 +45,8 @@ func TestVerifyReportsEachResultWithItsExitCode(t *testing.T) {
 	}{
 		"equal": {&v1alpha1.ReplicaVerification{Result: v1alpha1.VerificationEqual}, false, 0, "Equal"},
 		"different": {&v1alpha1.ReplicaVerification{Result: v1alpha1.VerificationDifferent, Differences: finding}, false, exit.CodeNotReady,
-			"id = 42: the reason\nthe replica of ledger in north-2 is not a failover target. " +
-				"To re-clone it and keep its old data: tripodctl approve discard.pay.ledger.north-2.3"},
+			"id = 42: the reason\nthe replica of ledger in north-2 is not a failover target, because its data differs from the primary's. " +
+				"To re-clone the replica and keep its old data: tripodctl approve discard.pay.ledger.north-2.3"},
 		"incomplete": {&v1alpha1.ReplicaVerification{Result: v1alpha1.VerificationIncomplete, Skipped: finding},
 			false, exit.CodeUnknown, "was not compared: table ledger.transfer"},
 		"equal in an older run": {&v1alpha1.ReplicaVerification{Result: v1alpha1.VerificationEqual}, true, exit.CodeUnknown, "has not been verified"},

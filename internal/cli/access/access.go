@@ -90,13 +90,13 @@ type stage struct {
 // stages returns the authorization checks that a request passes, in order.
 func (a query) stages(ctx context.Context, verb, resource string) ([]stage, error) {
 	if a.cluster != "" && a.application != "" {
-		return nil, errors.New("give --cluster or --application, not both")
+		return nil, errors.New("--cluster and --application cannot be combined: pass only one of them")
 	}
 	inner := action{verb: verb, group: a.group, namespace: a.namespace, name: a.name}
 	inner.resource, inner.subresource, _ = strings.Cut(resource, "/")
 	hub, err := a.read(ctx, "", "the hub")
 	if apierrors.IsForbidden(err) {
-		return nil, fmt.Errorf("%w; the role tripod:auditor grants this permission, and `kubectl auth can-i` shows your own permissions", err)
+		return nil, fmt.Errorf("%w. Ask an administrator for the role tripod:auditor, or check only your own permissions with `kubectl auth can-i`", err)
 	}
 	if err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func (a query) stages(ctx context.Context, verb, resource string) ([]stage, erro
 		var found bool
 		pass.resource = "applications"
 		if pass.namespace, pass.name, found = strings.Cut(a.application, "/"); !found {
-			return nil, fmt.Errorf("--application is %q: give NAMESPACE/NAME", a.application)
+			return nil, fmt.Errorf("--application %q is invalid: use the form NAMESPACE/NAME", a.application)
 		}
 		behind, err := a.read(ctx, "/applications/"+a.application, "the active cluster of "+a.application)
 		if err != nil {
@@ -150,7 +150,7 @@ func (a query) read(ctx context.Context, path, site string) (policy, error) {
 	behind.Host = strings.TrimSuffix(config.Host, "/") + path
 	client, err := kubernetes.NewForConfig(behind)
 	if err != nil {
-		return policy{}, fmt.Errorf("open the API of %s: %w", site, err)
+		return policy{}, fmt.Errorf("cannot create a client for the API of %s: %w", site, err)
 	}
 	return readPolicy(ctx, client, site)
 }
@@ -160,19 +160,19 @@ func readPolicy(ctx context.Context, client kubernetes.Interface, site string) (
 	api := client.RbacV1()
 	clusterRoles, err := api.ClusterRoles().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return found, fmt.Errorf("list the roles of %s: %w", site, err)
+		return found, fmt.Errorf("cannot list the roles of %s: %w", site, err)
 	}
 	clusterRoleBindings, err := api.ClusterRoleBindings().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return found, fmt.Errorf("list the bindings of %s: %w", site, err)
+		return found, fmt.Errorf("cannot list the bindings of %s: %w", site, err)
 	}
 	roles, err := api.Roles("").List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return found, fmt.Errorf("list the roles of %s: %w", site, err)
+		return found, fmt.Errorf("cannot list the roles of %s: %w", site, err)
 	}
 	roleBindings, err := api.RoleBindings("").List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return found, fmt.Errorf("list the bindings of %s: %w", site, err)
+		return found, fmt.Errorf("cannot list the bindings of %s: %w", site, err)
 	}
 	found.clusterRoles, found.clusterRoleBindings, found.roles, found.roleBindings = clusterRoles.Items, clusterRoleBindings.Items, roles.Items, roleBindings.Items
 	return found, nil
@@ -207,7 +207,7 @@ func writeExplanation(out io.Writer, stages []stage, user identity) bool {
 			if len(user.groups) > 0 {
 				fmt.Fprintf(out, " or of the groups %s", strings.Join(user.groups, ", "))
 			}
-			fmt.Fprintln(out, " allows it; `tripodctl access who-can` lists who may")
+			fmt.Fprintln(out, " allows it. To see who has this permission, run `tripodctl access who-can`")
 			continue
 		}
 		fmt.Fprintf(out, "yes  in %s: %s\n", s.policy.source, s.action)

@@ -28,7 +28,7 @@ names. Running workloads are not affected. A new hub enforces the rules from its
   tripodctl access enforce --undo`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			value, done := "Warn", "the access rules are not enforced: violations only produce warnings, "+
+			value, done := "Warn", "the hub's stricter access rules are not enforced. Requests that violate them only produce warnings, "+
 				"and Tripod's built-in roles have their broader permissions again"
 			if !undo {
 				review, err := readReview(cmd.Context(), conn)
@@ -36,7 +36,8 @@ names. Running workloads are not affected. A new hub enforces the rules from its
 					return err
 				}
 				value = v1alpha1.AccessEnforced
-				done = fmt.Sprintf("the access rules are enforced; existing violations: %d (see `tripodctl access review`); to undo: tripodctl access enforce --undo",
+				done = fmt.Sprintf("the hub's stricter access rules are enforced from now on. Existing violations: %d (listed by `tripodctl access review`). "+
+					"To undo, run: tripodctl access enforce --undo",
 					len(review.Findings))
 			}
 			api, err := conn.Client()
@@ -45,7 +46,7 @@ names. Running workloads are not affected. A new hub enforces the rules from its
 			}
 			patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, v1alpha1.AnnotationAccess, value))
 			if err := api.Patch(cmd.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: metav1.NamespaceSystem}}, patch); err != nil {
-				return fmt.Errorf("set %s on namespace %s: %w", v1alpha1.AnnotationAccess, metav1.NamespaceSystem, err)
+				return fmt.Errorf("cannot set the annotation %s on namespace %s: %w", v1alpha1.AnnotationAccess, metav1.NamespaceSystem, err)
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), done)
 			return nil

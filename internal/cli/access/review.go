@@ -68,7 +68,7 @@ func readReview(ctx context.Context, conn *hubconn.Connection) (review accessrev
 	case apierrors.IsNotFound(err):
 		return review, errors.New("this hub member's version does not support access rules: upgrade every hub member first")
 	case apierrors.IsForbidden(err):
-		return review, fmt.Errorf("%w; the role tripod:auditor grants this permission", err)
+		return review, fmt.Errorf("%w. Ask an administrator for the role tripod:auditor, which grants this permission", err)
 	default:
 		return review, err
 	}
@@ -102,7 +102,8 @@ func printReview(table, notes io.Writer, review accessreview.Review) error {
 		return err
 	}
 	if !review.Enforced {
-		fmt.Fprintln(notes, "violations only produce warnings until you run `tripodctl access enforce`")
+		fmt.Fprintln(notes, "the hub does not enforce its stricter access rules yet, "+
+			"so violations only produce warnings until you run `tripodctl access enforce`")
 	}
 	return nil
 }
@@ -130,7 +131,7 @@ func printGrants(out io.Writer, findings []accessreview.Finding) error {
 		for _, object := range grantOf(to.subject, to.namespace, permissions[to]) {
 			text, err := yaml.Marshal(object)
 			if err != nil {
-				return fmt.Errorf("write the grant for %s: %w", subjectText(to.subject), err)
+				return fmt.Errorf("cannot print the RBAC manifests for %s: %w", subjectText(to.subject), err)
 			}
 			fmt.Fprintf(out, "---\n%s", text)
 		}

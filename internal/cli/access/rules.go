@@ -169,7 +169,7 @@ func (w identity) inClusters() identity {
 func (r policy) explain(w identity, a action) []string {
 	var lines []string
 	if slices.Contains(w.groups, "system:masters") {
-		lines = append(lines, "group system:masters may do everything, whatever the bindings say")
+		lines = append(lines, "group system:masters has every permission, regardless of RBAC bindings")
 	}
 	for _, found := range r.grants(a) {
 		if w.matches(found.subject) {

@@ -67,11 +67,11 @@ func policiesOf(ctx context.Context, api client.Client, args []string) ([]v1alph
 	namespace, name, one := strings.Cut(strings.Join(args, ""), "/")
 	var list v1alpha1.BackupPolicyList
 	if err := api.List(ctx, &list, client.InNamespace(namespace)); err != nil {
-		return nil, fmt.Errorf("list the backup policies: %w", err)
+		return nil, fmt.Errorf("cannot list the backup policies: %w", err)
 	}
 	policies := slices.DeleteFunc(list.Items, func(p v1alpha1.BackupPolicy) bool { return one && p.Spec.Application != name })
 	if one && len(policies) == 0 {
-		return nil, fmt.Errorf("no BackupPolicy names application %s: `tripodctl backups` lists the policies", args[0])
+		return nil, fmt.Errorf("application %s has no BackupPolicy. Run `tripodctl backups` to list the policies", args[0])
 	}
 	return policies, nil
 }
@@ -135,7 +135,7 @@ backups have the retention of the policy's first schedule. The command does not 
 				p, before := &policies[i], policies[i].DeepCopy()
 				metav1.SetMetaDataAnnotation(&p.ObjectMeta, v1alpha1.AnnotationBackupRequest, time.Now().UTC().Format(time.RFC3339Nano))
 				if err := api.Patch(cmd.Context(), p, client.MergeFrom(before)); err != nil {
-					return fmt.Errorf("ask policy %s for a backup: %w", p.Name, err)
+					return fmt.Errorf("cannot request a backup from BackupPolicy %s: %w", p.Name, err)
 				}
 				fmt.Fprintf(cmd.OutOrStdout(), "requested a backup from policy %s; to see its progress: tripodctl backups %s\n", p.Name, args[0])
 			}

@@ -39,7 +39,7 @@ table has the checks of its KeySpace, which affect the exit code only with --key
   tripodctl preflight --key-space bank/accounts`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args)+len(strings.Fields(plan+" "+keySpace)) != 1 {
-				return fmt.Errorf("name one application as NAMESPACE/NAME, a plan with --plan, or a KeySpace with --key-space")
+				return fmt.Errorf("specify exactly one thing to check: an application as NAMESPACE/NAME, a plan with --plan, or a KeySpace with --key-space")
 			}
 			return nil
 		},
@@ -90,7 +90,7 @@ func printReadiness(w, notes io.Writer, subject string, answer *hubv1.PreflightR
 	if err != nil || len(answer.GetKeySpaceChecks()) == 0 {
 		return err
 	}
-	fmt.Fprintf(w, "\nThe application is a cell of KeySpace %s. These checks concern all its cells:\n", path.Base(answer.GetKeySpace()))
+	fmt.Fprintf(w, "\nThe application is one cell (shard) of KeySpace %s. These checks concern all its cells:\n", path.Base(answer.GetKeySpace()))
 	return printChecks(w, notes, answer.GetKeySpaceChecks())
 }
 
@@ -131,9 +131,9 @@ func printForecast(w io.Writer, answer *hubv1.PreflightResponse) error {
 	fmt.Fprintln(w)
 	err := output.Table(w, []string{"PART", "ACTION", "RUNS", "TAKES", "LONGEST"}, rows)
 	if ready := answer.GetReady(); ready != nil {
-		fmt.Fprintf(w, "\nready     %s %s: %s\n", ready.GetStatus(), ready.GetReason(), ready.GetMessage())
+		fmt.Fprintf(w, "\nready     %s (%s): %s\n", ready.GetStatus(), ready.GetReason(), ready.GetMessage())
 	} else {
-		fmt.Fprintln(w, "\nnot assessed yet: the hub has not checked this version of the plan, so try again shortly")
+		fmt.Fprintln(w, "\nThe hub has not run the preflight checks for this version of the plan yet. Try again shortly.")
 	}
 	return err
 }
@@ -151,7 +151,7 @@ func NewPlansCommand(conn *hubconn.Connection) *cobra.Command {
 				return page.GetPlans(), page.GetNextPageToken(), err
 			})
 			if err != nil {
-				return fmt.Errorf("list plans: %w", err)
+				return fmt.Errorf("cannot list plans: %w", err)
 			}
 			if format == "json" {
 				return output.JSON(cmd.OutOrStdout(), all)

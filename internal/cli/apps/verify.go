@@ -90,23 +90,24 @@ func (v verifier) datasetsOf(ctx context.Context, application string) (datasets 
 	namespace, name, _ := strings.Cut(application, "/")
 	var app v1alpha1.Application
 	if err := v.api.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, &app); err != nil {
-		return nil, fmt.Errorf("read application %s (`tripodctl apps` lists them): %w", application, err)
+		return nil, fmt.Errorf("cannot read application %s: %w. Run `tripodctl apps` to list the applications", application, err)
 	}
 	for _, name := range app.DatasetNames() {
 		d := &v1alpha1.Dataset{}
 		switch err := v.api.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, d); {
 		case err != nil:
-			return nil, fmt.Errorf("read dataset %s/%s: %w", namespace, name, err)
+			return nil, fmt.Errorf("cannot read dataset %s/%s: %w", namespace, name, err)
 		case !d.Verifiable():
-			fmt.Fprintf(v.notes, "dataset %s is not compared: driver %s does not support verification\n", name, d.Spec.Driver)
+			fmt.Fprintf(v.notes, "dataset %s is skipped, because driver %s does not support verification of replicas against the primary\n",
+				name, d.Spec.Driver)
 		case len(d.Spec.Members) < 2:
-			fmt.Fprintf(v.notes, "dataset %s is not compared: it has no replica\n", name)
+			fmt.Fprintf(v.notes, "dataset %s is skipped, because it has no replica to compare with the primary\n", name)
 		default:
 			datasets = append(datasets, d)
 		}
 	}
 	if len(datasets) == 0 {
-		return nil, fmt.Errorf("application %s has no replicated PostgreSQL or MariaDB dataset", application)
+		return nil, fmt.Errorf("there is nothing to verify, because application %s has no replicated PostgreSQL or MariaDB dataset", application)
 	}
 	return datasets, nil
 }
@@ -117,7 +118,7 @@ func (v verifier) run(ctx context.Context, datasets []*v1alpha1.Dataset, request
 		patch := client.MergeFrom(d.DeepCopy())
 		metav1.SetMetaDataAnnotation(&d.ObjectMeta, v1alpha1.AnnotationVerify, request)
 		if err := v.api.Patch(ctx, d, patch); err != nil {
-			return fmt.Errorf("annotate dataset %s/%s, which requires permission to change it: %w", d.Namespace, d.Name, err)
+			return fmt.Errorf("cannot send the verification request, which requires permission to change dataset %s/%s: %w", d.Namespace, d.Name, err)
 		}
 	}
 	for _, d := range datasets {
@@ -138,7 +139,7 @@ func (v verifier) follow(ctx context.Context, d *v1alpha1.Dataset) error {
 		status := cmp.Or(current.Status.Verification, &v1alpha1.VerificationStatus{})
 		switch {
 		case apierrors.IsNotFound(err):
-			return fmt.Errorf("dataset %s/%s was deleted", d.Namespace, d.Name)
+			return fmt.Errorf("the verification has no result, because dataset %s/%s was deleted", d.Namespace, d.Name)
 		case status.Phase == v1alpha1.VerificationCompleted && status.Request == current.Annotations[v1alpha1.AnnotationVerify]:
 			*d = *current
 			return nil
@@ -149,15 +150,16 @@ func (v verifier) follow(ctx context.Context, d *v1alpha1.Dataset) error {
 			}
 			active = time.Now()
 		case time.Since(active) > verifyTimeout && err != nil:
-			return fmt.Errorf("%w whether the verification has ended; see `tripodctl verify --last`: %w", exit.ErrUnknown, err)
+			return fmt.Errorf("%w whether the verification has ended (%w). Repeat the command with --last to see the latest result", exit.ErrUnknown, err)
 		case time.Since(active) > verifyTimeout:
-			return fmt.Errorf("the hub has not started to verify dataset %s/%s: verification is not supported until every hub member is upgraded; "+
-				"see `tripodctl hub status`", d.Namespace, d.Name)
+			return fmt.Errorf("the hub has not started to verify dataset %s/%s. Replica verification is not supported until every hub member is upgraded. "+
+				"See `tripodctl hub status`", d.Namespace, d.Name)
 		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("%w how the verification ends: it continues in the hub; use --last for the result or --cancel to stop it", exit.ErrUnknown)
+			return fmt.Errorf("%w the result, because this command stopped waiting. The verification continues in the hub. Use --last to see the result, "+
+				"or --cancel to stop the verification", exit.ErrUnknown)
 		}
 	}
 }
@@ -167,7 +169,7 @@ func verifyProgress(status *v1alpha1.VerificationStatus) string {
 		return "waiting for other verifications to finish"
 	}
 	if p := status.Progress; p != nil {
-		return fmt.Sprintf("comparing the replica in cluster %s: %d%% done, at table %s", p.Cluster, p.Percent, p.Table)
+		return fmt.Sprintf("comparing the replica in cluster %s with the primary: %d%% done, at table %s", p.Cluster, p.Percent, p.Table)
 	}
 	return "started"
 }
@@ -215,7 +217,7 @@ func printVerifications(out, notes io.Writer, datasets []*v1alpha1.Dataset, form
 		if r.Result == v1alpha1.VerificationDifferent {
 			different = exit.ErrNotReady
 		} else if r.Result != v1alpha1.VerificationEqual {
-			incomplete = fmt.Errorf("%w whether every replica is equal: some data was not compared", exit.ErrUnknown)
+			incomplete = fmt.Errorf("%w whether every replica matches the primary, because some data was not compared", exit.ErrUnknown)
 		}
 	}
 	if format == "json" {
@@ -231,7 +233,7 @@ func printVerifications(out, notes io.Writer, datasets []*v1alpha1.Dataset, form
 func (r replicaReport) explain(notes io.Writer) {
 	replica := r.Dataset + " in " + r.Cluster
 	for _, f := range r.Differences {
-		fmt.Fprintf(notes, "the replica of %s differs: %s\n", replica, f)
+		fmt.Fprintf(notes, "the replica of %s differs from the primary: %s\n", replica, f)
 	}
 	for _, f := range r.Skipped {
 		fmt.Fprintf(notes, "the replica of %s was not compared: %s\n", replica, f)
@@ -242,6 +244,7 @@ func (r replicaReport) explain(notes io.Writer) {
 	if r.RecloneApprovedAt != nil {
 		fmt.Fprintf(notes, "the replica of %s is being re-cloned; `tripodctl apps` shows the progress\n", replica)
 	} else if r.Reclone != "" {
-		fmt.Fprintf(notes, "the replica of %s is not a failover target. To re-clone it and keep its old data: %s\n", replica, r.Reclone)
+		fmt.Fprintf(notes, "the replica of %s is not a failover target, because its data differs from the primary's. "+
+			"To re-clone the replica and keep its old data: %s\n", replica, r.Reclone)
 	}
 }

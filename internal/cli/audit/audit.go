@@ -41,11 +41,11 @@ func (h Heads) Public() (ed25519.PublicKey, error) {
 	}
 	key, err := x509.ParsePKIXPublicKey(block.Bytes)
 	if err != nil {
-		return nil, fmt.Errorf("read the hub's public key: %w", err)
+		return nil, fmt.Errorf("cannot read the hub's public key: %w", err)
 	}
 	public, ok := key.(ed25519.PublicKey)
 	if !ok {
-		return nil, fmt.Errorf("the hub's public key is a %T: expected Ed25519", key)
+		return nil, fmt.Errorf("the audit log's signatures cannot be checked, because the hub's public key has the type %T instead of Ed25519", key)
 	}
 	return public, nil
 }
@@ -141,11 +141,11 @@ func ReadHeads(ctx context.Context, conn *hubconn.Connection, path string) (Head
 	}
 	text, err := textfile.Read(path)
 	if err != nil {
-		return Heads{}, fmt.Errorf("read the published audit log checkpoints: %w", err)
+		return Heads{}, fmt.Errorf("cannot read the published audit log checkpoints: %w", err)
 	}
 	var heads Heads
 	if err := json.Unmarshal(text, &heads); err != nil {
-		return Heads{}, fmt.Errorf("read the audit log checkpoints in %s: %w; make the file with `tripodctl audit heads`", path, err)
+		return Heads{}, fmt.Errorf("cannot read the audit log checkpoints in %s: %w. Create the file with `tripodctl audit heads`", path, err)
 	}
 	return heads, nil
 }
@@ -157,7 +157,7 @@ func fetchHeads(ctx context.Context, conn *hubconn.Connection) (Heads, error) {
 	}
 	var key, published corev1.ConfigMap
 	if err := api.Get(ctx, client.ObjectKey{Namespace: evidence.Namespace, Name: evidence.KeyConfigMap}, &key); err != nil {
-		return Heads{}, fmt.Errorf("read the hub's public key: %w", err)
+		return Heads{}, fmt.Errorf("cannot read the hub's public key: %w", err)
 	}
 	heads := Heads{Key: key.Data[evidence.KeyConfigMapKey], Heads: map[string]audittrail.Head{}}
 	err = api.Get(ctx, client.ObjectKey{Namespace: audittrail.Namespace, Name: audittrail.ConfigMap}, &published)
@@ -165,12 +165,12 @@ func fetchHeads(ctx context.Context, conn *hubconn.Connection) (Heads, error) {
 		return heads, nil // a new hub has not published any heads yet
 	}
 	if err != nil {
-		return Heads{}, fmt.Errorf("read the published audit log checkpoints: %w", err)
+		return Heads{}, fmt.Errorf("cannot read the published audit log checkpoints: %w", err)
 	}
 	for name, text := range published.Data {
 		var head audittrail.Head
 		if err := json.Unmarshal([]byte(text), &head); err != nil {
-			return Heads{}, fmt.Errorf("read the published audit log checkpoint %s: %w", name, err)
+			return Heads{}, fmt.Errorf("cannot read the published audit log checkpoint %s: %w", name, err)
 		}
 		heads.Heads[name] = head
 	}

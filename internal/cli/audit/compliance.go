@@ -78,7 +78,7 @@ func parseBound(flag, text string, days int) (*timestamppb.Timestamp, error) {
 	}
 	at, err := time.Parse(time.RFC3339, strings.ToUpper(text))
 	if err != nil {
-		return nil, fmt.Errorf("%s is %q: give a date such as 2026-12-31, or a time such as 2026-12-31T18:00:00+08:00", flag, text)
+		return nil, fmt.Errorf("%s %q is not a valid time. Give a date such as 2026-12-31, or a time such as 2026-12-31T18:00:00+08:00", flag, text)
 	}
 	return timestamppb.New(at), nil
 }

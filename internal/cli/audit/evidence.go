@@ -107,7 +107,7 @@ func verifyRuns(ctx context.Context, api client.Client, runs []*v1alpha1.Recover
 
 func printVerified(cmd *cobra.Command, all []runReport) error {
 	if len(all) == 0 {
-		fmt.Fprintln(cmd.ErrOrStderr(), "no recovery run has ended yet")
+		fmt.Fprintln(cmd.ErrOrStderr(), "there is no evidence to list, because no recovery run has ended yet")
 		return nil
 	}
 	var rows [][]string

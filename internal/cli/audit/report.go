@@ -69,7 +69,7 @@ func printReport(w io.Writer, run *v1alpha1.RecoveryRun, e report.Evidence) erro
 	case e.Problem != "":
 		fmt.Fprintf(w, "          NOT VERIFIED: %s\n", e.Problem)
 	case run.Spec.Slots != nil:
-		fmt.Fprintln(w, "          verified; a move of slots changes no primary, so it has no RTO or RPO")
+		fmt.Fprintln(w, "          verified; this run moved rows between shards and changed no primary, so it has no RTO or RPO")
 	case e.Measured != nil:
 		fmt.Fprintf(w, "          verified; recomputed: detect %.3fs, fence %.3fs, promote %.3fs, route %.3fs, RTO %.3fs, RPO %s\n",
 			e.Measured.Detect, e.Measured.Fence, e.Measured.Promote, e.Measured.Route, e.Measured.RTO, e.Measured.RPO)

@@ -59,7 +59,7 @@ func Write(ctx context.Context, out io.Writer, o Options) (missing int, err erro
 	c.members(ctx)
 	fmt.Fprintln(o.Progress, "reading the hub's objects")
 	namespaces := c.objects(ctx)
-	fmt.Fprintf(o.Progress, "reading the logs of agents and guards in %d clusters\n", len(namespaces))
+	fmt.Fprintf(o.Progress, "reading the logs of the agents and the database pods in %d clusters\n", len(namespaces))
 	var group errgroup.Group
 	group.SetLimit(maxConcurrent)
 	for cluster, guarded := range namespaces {

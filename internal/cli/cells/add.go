@@ -38,7 +38,7 @@ If you sync the KeySpace from Git, add the cell there first.`,
 	noRebalance := c.Flags().Bool("no-rebalance", false, "stop when the cell is ready, and move no slots")
 	bindOperation(c, conn, func(o *operation, args []string) error {
 		if cell.Weight < 1 {
-			return errors.New("--weight must be at least 1: use --no-rebalance to add a cell without moving slots")
+			return errors.New("--weight must be at least 1. Use --no-rebalance to add a cell (shard) without moving data to it")
 		}
 		if cell.Name = args[1]; *existing {
 			cell.Origin = v1alpha1.CellExisting
@@ -53,13 +53,13 @@ func (o *operation) add(cell v1alpha1.Cell, rebalance bool) error {
 		return err
 	}
 	if o.request.DryRun() {
-		o.printf("the hub would accept cell %s: nothing was changed, because this is a dry run", cell.Name)
+		o.printf("the hub would accept cell %s as a new shard, but nothing was changed, because this is a dry run", cell.Name)
 		if rebalance {
 			return o.printPlan(moves.Rebalance(o.keySpace))
 		}
 		return o.printPlan(nil)
 	}
-	o.printf("cell %s is part of KeySpace %s/%s", cell.Name, o.keySpace.Namespace, o.keySpace.Name)
+	o.printf("cell %s is part of KeySpace %s/%s, as one of its shards", cell.Name, o.keySpace.Namespace, o.keySpace.Name)
 	if err := o.await("cell "+cell.Name+" is ready", func(k *v1alpha1.KeySpace) string { return o.whyCannotReceive(k, cell.Name) }); err != nil {
 		return err
 	}
@@ -82,8 +82,8 @@ func (o *operation) declare(k *v1alpha1.KeySpace, cell v1alpha1.Cell) error {
 		have, want any
 	}{{"home", listed.Home, cell.Home}, {"weight", listed.Weight, cell.Weight}, {"set", listed.Values, cell.Values}, {"existing", listed.Origin, cell.Origin}} {
 		if o.cmd.Flags().Changed(flag.name) && !reflect.DeepEqual(flag.have, flag.want) {
-			return fmt.Errorf("cell %s already exists with settings that differ from --%s: omit the flag, or change the cell with "+
-				"`kubectl --context hub -n %s edit keyspace %s`", cell.Name, flag.name, k.Namespace, k.Name)
+			return fmt.Errorf("cell (shard) %s already exists with settings that differ from --%s. Omit the flag, "+
+				"or change the cell with `kubectl --context hub -n %s edit keyspace %s`", cell.Name, flag.name, k.Namespace, k.Name)
 		}
 	}
 	if listed.Role == v1alpha1.CellDraining {

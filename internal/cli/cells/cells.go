@@ -97,7 +97,8 @@ func checkHealthy(all ...v1alpha1.KeySpace) error {
 func get(ctx context.Context, conn *hubconn.Connection, argument string) (client.Client, *v1alpha1.KeySpace, error) {
 	namespace, name, _ := strings.Cut(argument, "/")
 	if namespace == "" || name == "" || strings.Contains(name, "/") {
-		return nil, nil, fmt.Errorf("%q is not NAMESPACE/KEYSPACE, for instance bank/accounts: `tripodctl cells` lists the names", argument)
+		return nil, nil, fmt.Errorf("the argument %q does not have the form NAMESPACE/KEYSPACE, for instance bank/accounts. "+
+			"Run `tripodctl cells` to list the names", argument)
 	}
 	api, err := conn.Client()
 	if err != nil {
@@ -105,7 +106,7 @@ func get(ctx context.Context, conn *hubconn.Connection, argument string) (client
 	}
 	k := &v1alpha1.KeySpace{}
 	if err = api.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, k); apierrors.IsNotFound(err) {
-		err = fmt.Errorf("KeySpace %s does not exist: `tripodctl cells` lists the names", argument)
+		err = fmt.Errorf("KeySpace %s does not exist. Run `tripodctl cells` to list the names", argument)
 	}
 	return api, k, err
 }

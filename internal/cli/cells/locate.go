@@ -81,7 +81,8 @@ func locate(k *v1alpha1.KeySpace, key string) (location, error) {
 }
 
 func errNoSlotMap(k *v1alpha1.KeySpace) error {
-	return fmt.Errorf("KeySpace %s has no slot map yet: `tripodctl cells %[1]s` shows what the hub is waiting for", client.ObjectKeyFromObject(k))
+	return fmt.Errorf("the keys of KeySpace %s are not assigned to cells (shards) yet. Run `tripodctl cells %[1]s` to see what the hub is waiting for",
+		client.ObjectKeyFromObject(k))
 }
 
 func (at location) state() string {

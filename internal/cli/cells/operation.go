@@ -96,7 +96,8 @@ func (o *operation) await(goal string, obstacle func(*v1alpha1.KeySpace) string)
 		return waiting == "", nil
 	})
 	if err != nil {
-		return fmt.Errorf("%w the outcome: the command stopped waiting until %s, and has moved no slots; repeat the command to continue", exit.ErrUnknown, goal)
+		return fmt.Errorf("%w the outcome, because the command timed out or was interrupted while waiting until %s. No data was moved. "+
+			"Repeat the command to continue", exit.ErrUnknown, goal)
 	}
 	return fatal
 }
@@ -111,7 +112,7 @@ func (o *operation) whyCannotReceive(k *v1alpha1.KeySpace, cell string) string {
 	case status.Message != "":
 		return status.Message
 	case status.Epoch == 0:
-		return "the database of cell " + cell + " has not confirmed the slot map"
+		return "the database of cell (shard) " + cell + " has not confirmed which keys it owns yet"
 	}
 	var app v1alpha1.Application
 	if err := o.objects.Get(o.cmd.Context(), client.ObjectKey{Namespace: k.Namespace, Name: cell}, &app); err != nil {

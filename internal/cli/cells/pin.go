@@ -48,7 +48,8 @@ func (o *operation) pin(key, cell string) error {
 	}
 	slot := fmt.Sprint(at.Slot)
 	if o.request.DryRun() && !at.Pinned {
-		o.printf("the hub would give key %s the slot %s: nothing was changed, because this is a dry run", key, slot)
+		o.printf("the hub would give key %s the slot %s, so that its rows can move between shards separately. This is a dry run, so nothing was changed",
+			key, slot)
 		if at.Cell == cell {
 			return o.printPlan(nil)
 		}
@@ -58,11 +59,11 @@ func (o *operation) pin(key, cell string) error {
 		if slices.Contains(k.Status.PinnedKeys, key) {
 			return ""
 		}
-		return "the hub has not added the key to the slot map yet"
+		return "the hub has not pinned the key yet (status.pinnedKeys of the KeySpace)"
 	}); err != nil {
 		return err
 	}
-	o.printf("key %s has its own slot %s", key, slot)
+	o.printf("key %s has its own slot %s, so its rows can move between cells (shards) separately from other keys", key, slot)
 	return o.submit(&hubv1.MoveSlots{Selection: &hubv1.MoveSlots_Slots{Slots: slot}, ToCell: cell})
 }
 

@@ -91,7 +91,8 @@ func printList(w io.Writer, all []v1alpha1.KeySpace, wide bool) error {
 }
 
 func printDetails(w io.Writer, k *v1alpha1.KeySpace, wide bool) error {
-	fmt.Fprintf(w, "%s/%s: %d slots, %s keys, epoch %d\n", k.Namespace, k.Name, k.Spec.Slots, strings.ToLower(string(k.Spec.KeyType)), k.Status.Epoch)
+	fmt.Fprintf(w, "%s/%s: %d slots, %s keys, slot map version %d\n",
+		k.Namespace, k.Name, k.Spec.Slots, strings.ToLower(string(k.Spec.KeyType)), k.Status.Epoch)
 	printLines(w, "problem", problems(k)...)
 	printLines(w, "warning", checks(k, v1alpha1.PreflightWarning)...)
 	if wide {
@@ -156,7 +157,7 @@ func printMove(w io.Writer, move *v1alpha1.SlotMoveStatus) error {
 	if move == nil {
 		return nil
 	}
-	fmt.Fprintf(w, "\nA move is in progress. Follow it with `tripodctl run %s -w`.\n", move.Run)
+	fmt.Fprintf(w, "\nRows are being moved between cells (shards). Follow the move with `tripodctl run %s -w`.\n", move.Run)
 	return runs.PrintSlotMoves(w, *move)
 }
 

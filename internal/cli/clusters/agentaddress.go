@@ -12,9 +12,8 @@ import (
 
 // askForAgentAddress asks the user for an address that could not be discovered.
 func askForAgentAddress(cluster string) string {
-	return fmt.Sprintf("warning: other clusters have no address for the agent of cluster %s, "+
-		"so databases with a replica there stop while the hub is down. Set one: "+
-		"tripodctl agent-manifest %[1]s --upgrade --agent-address HOST:PORT | kubectl apply -f -", cluster)
+	return fmt.Sprintf("warning: other clusters have no address for the agent of cluster %s, so databases with a replica there stop if the hub goes down. "+
+		"To set an address, run: tripodctl agent-manifest %[1]s --upgrade --agent-address HOST:PORT | kubectl apply -f -", cluster)
 }
 
 // noteAgentNetwork prints the missing addresses and the failing probes between agents.

@@ -31,13 +31,14 @@ func NewCommand(conn *hubconn.Connection) *cobra.Command {
 				return page.GetClusters(), page.GetNextPageToken(), err
 			})
 			if err != nil {
-				return fmt.Errorf("list clusters: %w", err)
+				return fmt.Errorf("cannot list clusters: %w", err)
 			}
 			if format == "json" {
 				return output.JSON(cmd.OutOrStdout(), all)
 			}
 			if len(all) == 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "no clusters found; to join one: `tripodctl agent-manifest NAME --region R --center C | kubectl apply -f -`")
+				fmt.Fprintln(cmd.ErrOrStderr(), "no clusters found. To join a cluster, run: "+
+					"tripodctl agent-manifest NAME --region REGION --center DATA_CENTER | kubectl apply -f -")
 				return nil
 			}
 			if err := printClusters(cmd, all, format == "wide"); err != nil {

@@ -43,12 +43,12 @@ standbys. Use "tripodctl maintenance start" for that.`,
 			}
 			var cluster v1alpha1.Cluster
 			if err := api.Get(cmd.Context(), client.ObjectKey{Name: args[0]}, &cluster); err != nil {
-				return fmt.Errorf("get cluster %s: %w; `tripodctl clusters` lists them", args[0], err)
+				return fmt.Errorf("cannot get cluster %s: %w. Run `tripodctl clusters` to list the clusters", args[0], err)
 			}
 			before := cluster.DeepCopy()
 			cluster.Spec.Hold = hold
 			if err := api.Patch(cmd.Context(), &cluster, client.MergeFrom(before)); err != nil {
-				return fmt.Errorf("hold cluster %s: %w", args[0], err)
+				return fmt.Errorf("cannot change whether cluster %s is excluded as a failover target (its hold): %w", args[0], err)
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), holdText(args[0], hold))
 			return nil
@@ -64,7 +64,7 @@ standbys. Use "tripodctl maintenance start" for that.`,
 func holdOf(until, reason string, clearIt bool, now time.Time) (*v1alpha1.ClusterHold, error) {
 	if clearIt {
 		if until != "" || reason != "" {
-			return nil, errors.New("--clear ends the hold: leave out --until and --reason")
+			return nil, errors.New("--clear cannot be combined with --until or --reason")
 		}
 		return nil, nil //nolint:nilnil // no hold is the answer
 	}
@@ -77,7 +77,8 @@ func holdOf(until, reason string, clearIt bool, now time.Time) (*v1alpha1.Cluste
 		at, err = now.Add(d), nil
 	}
 	if err != nil || !at.After(now) {
-		return nil, fmt.Errorf("--until %s: use a duration such as 2h, or a future time such as %s", until, now.Add(2*time.Hour).UTC().Format(time.RFC3339))
+		return nil, fmt.Errorf("--until %s is invalid: use a duration such as 2h, or a future time such as %s",
+			until, now.Add(2*time.Hour).UTC().Format(time.RFC3339))
 	}
 	hold.Until = &metav1.Time{Time: at.Truncate(time.Second)}
 	return hold, nil
@@ -86,9 +87,9 @@ func holdOf(until, reason string, clearIt bool, now time.Time) (*v1alpha1.Cluste
 func holdText(cluster string, hold *v1alpha1.ClusterHold) string {
 	switch {
 	case hold == nil:
-		return fmt.Sprintf("cluster %s has no manual hold: no operator has excluded it from automatic failover", cluster)
+		return fmt.Sprintf("cluster %s is not manually excluded as a target of automatic failover (no manual hold)", cluster)
 	case hold.Until == nil:
-		return fmt.Sprintf("cluster %s is held until `tripodctl hold %s --clear`: no primary moves to it automatically", cluster, cluster)
+		return fmt.Sprintf("cluster %s is excluded as a target of automatic failover and failback until you run `tripodctl hold %s --clear`", cluster, cluster)
 	}
-	return fmt.Sprintf("cluster %s is held until %s: no primary moves to it automatically", cluster, hold.Until.UTC().Format(time.RFC3339))
+	return fmt.Sprintf("cluster %s is excluded as a target of automatic failover and failback until %s", cluster, hold.Until.UTC().Format(time.RFC3339))
 }

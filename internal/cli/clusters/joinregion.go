@@ -21,8 +21,9 @@ func (j *joinRequest) warnAboutRegion(ctx context.Context, conn *hubconn.Connect
 		return
 	}
 	if other, found := j.contradictedBy(knownLocations(ctx, conn, api)); found {
-		fmt.Fprintf(os.Stderr, "warning: --region is %s, but %s has center %s in region %s. If both are the same data center, "+
-			"delete the new Cluster in the hub and repeat with --region %[4]s\n", j.region, other.title, j.center, other.region)
+		fmt.Fprintf(os.Stderr, "warning: --region %s may be wrong, because %s is registered with data center %s in region %s. "+
+			"If both are the same data center, delete the new Cluster in the hub and repeat with --region %[4]s\n",
+			j.region, other.title, j.center, other.region)
 	}
 }
 

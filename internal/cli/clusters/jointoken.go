@@ -68,7 +68,7 @@ token secret. It is the only text on standard output.`,
 // token accepts the cluster and records a new token for it in the hub.
 func (j *joinRequest) token(ctx context.Context, conn *hubconn.Connection, cluster string) (jointoken.Token, error) {
 	if j.ttl <= 0 {
-		return jointoken.Token{}, fmt.Errorf("--ttl is %s: use a positive duration, such as 1h", j.ttl)
+		return jointoken.Token{}, fmt.Errorf("--ttl %s is invalid: use a positive duration, such as 1h", j.ttl)
 	}
 	config, err := conn.RESTConfig()
 	if err != nil {
@@ -92,14 +92,15 @@ func (j *joinRequest) token(ctx context.Context, conn *hubconn.Connection, clust
 	}
 	secret := token.NewSecret(time.Now().Add(j.ttl), j.rejoin)
 	if err := api.Create(ctx, secret.DeepCopy(), client.DryRunAll); apierrors.IsForbidden(err) {
-		return jointoken.Token{}, fmt.Errorf("record the join token of %s: %w; nothing was changed: ask an administrator of the hub", cluster, err)
+		return jointoken.Token{}, fmt.Errorf("you may not create a join token for cluster %s, so nothing was changed (%w). Ask an administrator of the hub",
+			cluster, err)
 	}
 	j.warnAboutRegion(ctx, conn, api)
 	if err := j.accept(ctx, api, cluster); err != nil {
 		return jointoken.Token{}, err
 	}
 	if err := api.Create(ctx, secret); err != nil {
-		return jointoken.Token{}, fmt.Errorf("record the join token of %s: %w", cluster, err)
+		return jointoken.Token{}, fmt.Errorf("cannot store the join token of cluster %s in the hub: %w", cluster, err)
 	}
 	return token, nil
 }
@@ -111,7 +112,7 @@ func (j *joinRequest) accept(ctx context.Context, api client.Client, name string
 	switch {
 	case apierrors.IsNotFound(err):
 		if j.region == "" || j.center == "" {
-			return fmt.Errorf("cluster %s is new to the hub: set its location with --region and --center", name)
+			return fmt.Errorf("cluster %s is new to the hub. Set its region and data center with --region and --center", name)
 		}
 		cluster = v1alpha1.Cluster{
 			ObjectMeta: metav1.ObjectMeta{Name: name},
@@ -121,19 +122,19 @@ func (j *joinRequest) accept(ctx context.Context, api client.Client, name string
 			},
 		}
 		if err := api.Create(ctx, &cluster); err != nil {
-			return fmt.Errorf("create cluster %s: %w", name, err)
+			return fmt.Errorf("cannot create cluster %s: %w", name, err)
 		}
 		return nil
 	case err != nil:
-		return fmt.Errorf("get the cluster %s: %w", name, err)
+		return fmt.Errorf("cannot get cluster %s: %w", name, err)
 	}
 	if (j.region != "" && j.region != cluster.Spec.Region) || (j.center != "" && j.center != cluster.Spec.Center) {
-		return fmt.Errorf("the name %s is taken by a cluster in region %s, center %s: choose another name, or leave --region and --center out",
+		return fmt.Errorf("the name %s is taken by a cluster in region %s, data center %s. Choose another name, or leave --region and --center out",
 			name, cluster.Spec.Region, cluster.Spec.Center)
 	}
 	if cluster.HasJoined() && !j.rejoin {
-		return fmt.Errorf("the name %s is taken by a cluster that has joined: choose another name, or give --rejoin if its agent lost its key; "+
-			"to upgrade its agent: tripodctl agent-manifest %[1]s --upgrade", name)
+		return fmt.Errorf("the name %s is taken by a cluster that has joined the hub. Choose another name, "+
+			"or pass --rejoin if that cluster's agent lost its private key. To upgrade the agent, run: tripodctl agent-manifest %[1]s --upgrade", name)
 	}
 	if cluster.Spec.Admission == v1alpha1.AdmissionAccepted && (j.address == "" || j.address == cluster.Spec.AgentAddress) {
 		return nil
@@ -143,7 +144,7 @@ func (j *joinRequest) accept(ctx context.Context, api client.Client, name string
 		cluster.Spec.AgentAddress = j.address
 	}
 	if err := api.Update(ctx, &cluster); err != nil {
-		return fmt.Errorf("accept the cluster %s: %w", name, err)
+		return fmt.Errorf("cannot allow cluster %s to join the hub: %w", name, err)
 	}
 	return nil
 }
@@ -152,11 +153,12 @@ func (j *joinRequest) accept(ctx context.Context, api client.Client, name string
 func signingCA(text []byte) (*x509.Certificate, error) {
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return nil, errors.New("the kubeconfig has no CA certificate, which the join token must pin: use the admin.kubeconfig of a hub member")
+		return nil, errors.New("cannot create a join token, because the kubeconfig has no CA certificate with which the agent could verify the hub. " +
+			"Use the admin.kubeconfig of a hub member")
 	}
 	ca, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {
-		return nil, fmt.Errorf("read the hub's CA: %w", err)
+		return nil, fmt.Errorf("cannot read the hub's CA: %w", err)
 	}
 	return ca, nil
 }

@@ -48,11 +48,11 @@ func TestAcceptCluster(t *testing.T) {
 		"a name that another center has is refused": {
 			present: cluster(false, v1alpha1.AdmissionPending),
 			joining: joinRequest{region: "north", center: "north-2"},
-			want:    "is taken by a cluster in region north, center north-1",
+			want:    "is taken by a cluster in region north, data center north-1",
 		},
 		"a name that has joined is refused": {
 			present: cluster(true, v1alpha1.AdmissionAccepted),
-			want:    "--rejoin if its agent lost its key; to upgrade its agent: tripodctl agent-manifest",
+			want:    "--rejoin if that cluster's agent lost its private key. To upgrade the agent, run: tripodctl agent-manifest",
 		},
 		"a name that has joined may join again when asked for": {
 			present: cluster(true, v1alpha1.AdmissionAccepted),

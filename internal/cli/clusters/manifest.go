@@ -108,7 +108,8 @@ func (r *manifestRequest) run(cmd *cobra.Command, conn *hubconn.Connection, name
 		return err
 	}
 	if err := storeValues(ctx, api, name, values); err != nil {
-		fmt.Fprintf(notes, "warning: the hub could not store these values, so pass them again at the next upgrade: %v\n", err)
+		fmt.Fprintf(notes, "warning: the hub could not store the agent's installation settings, "+
+			"so pass the same flags and values files again at the next upgrade: %v\n", err)
 	}
 	if _, err := cmd.OutOrStdout().Write(manifest); err != nil {
 		return err
@@ -131,7 +132,7 @@ func (r *manifestRequest) values(ctx context.Context, api client.Client, name st
 	var cluster v1alpha1.Cluster
 	err := api.Get(ctx, client.ObjectKey{Name: name}, &cluster)
 	if client.IgnoreNotFound(err) != nil {
-		return nil, fmt.Errorf("get the cluster %s: %w", name, err)
+		return nil, fmt.Errorf("cannot get cluster %s: %w", name, err)
 	}
 	if r.upgrade && !cluster.HasJoined() {
 		return nil, fmt.Errorf("no cluster named %s has joined: omit --upgrade to join it, or list the clusters with `tripodctl clusters`", name)
@@ -141,12 +142,13 @@ func (r *manifestRequest) values(ctx context.Context, api client.Client, name st
 		kept, err = storedValues(ctx, api, &cluster)
 		// Creating join tokens requires no permission to read Secrets.
 		if err != nil && (r.upgrade || !apierrors.IsForbidden(err)) {
-			return nil, fmt.Errorf("read the stored values of %s: %w; use --reset-values to ignore them", name, err)
+			return nil, fmt.Errorf("cannot read the agent installation settings that the hub stores for cluster %s: %w. Use --reset-values to ignore them",
+				name, err)
 		}
 		// The defaults would restore the permissions that --without removed.
 		if r.upgrade && kept == nil {
-			return nil, fmt.Errorf("the hub has no stored values for cluster %s, whose agent was installed with Helm, kustomize or an older tripodctl: "+
-				"upgrade it with Helm or kustomize, or pass --reset-values and the flags of the original installation", name)
+			return nil, fmt.Errorf("the hub has no stored values (installation settings) for the agent of cluster %s, which was installed with Helm, "+
+				"kustomize or an older tripodctl. Upgrade the agent with Helm or kustomize, or pass --reset-values and the original installation's flags", name)
 		}
 	}
 	port, err := peerPort(r.address)
@@ -175,7 +177,7 @@ func (r *manifestRequest) render(ctx context.Context, conn *hubconn.Connection, 
 		patch := client.MergeFrom(cluster.DeepCopy())
 		cluster.Spec.AgentAddress = r.address
 		if err := api.Patch(ctx, cluster, patch); err != nil {
-			return nil, fmt.Errorf("set the agent's address of %s: %w", params.Cluster, err)
+			return nil, fmt.Errorf("cannot store the agent's address in Cluster %s: %w", params.Cluster, err)
 		}
 	}
 	return agent.Render(params)
@@ -185,14 +187,16 @@ const rolloutStatus = "kubectl -n " + agent.Namespace + " rollout status deploym
 
 func (r *manifestRequest) printNextSteps(notes io.Writer, name string, given, values agent.Values) {
 	if image, _ := values["image"].(string); image != "" && given["image"] == nil {
-		fmt.Fprintf(notes, "# the agent's image stays %s: use --image to change it, or --registry to make it follow the tripodctl version\n", image)
+		fmt.Fprintf(notes, "# the agent's image stays %s, because it was set explicitly. Use --image to change the image, "+
+			"or --registry to use the version that matches tripodctl\n", image)
 	}
 	if values["autoNodePort"] == false && values["peerPort"] == nil {
 		fmt.Fprintln(notes, "#", askForAgentAddress(name))
 	}
 	if r.upgrade && given["without"] != nil {
 		fmt.Fprintln(notes,
-			"# applying this manifest removes no permissions: for each disabled feature, run `kubectl delete clusterrole,clusterrolebinding tripod-agent-FEATURE`")
+			"# applying this manifest removes no permissions that the agent already has. For each disabled feature, "+
+				"run `kubectl delete clusterrole,clusterrolebinding tripod-agent-FEATURE`")
 	}
 	fmt.Fprintf(notes, "# next: apply the manifest to cluster %s (`| kubectl apply -f -`), run `%s` there, then `tripodctl clusters`\n", name, rolloutStatus)
 }

@@ -35,7 +35,7 @@ func valueFlags(f *pflag.FlagSet, version string) func() (agent.Values, error) {
 		for _, path := range *files {
 			text, err := os.ReadFile(path)
 			if err != nil {
-				return nil, fmt.Errorf("read --values: %w", err)
+				return nil, fmt.Errorf("cannot read --values: %w", err)
 			}
 			more, err := agent.ParseValues(text)
 			if err != nil {

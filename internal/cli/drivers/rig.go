@@ -32,7 +32,7 @@ type driverUnderTest struct {
 func (s driverUnderTest) rig(ctx context.Context) (rig conformance.Rig, err error) {
 	rig = conformance.Rig{Name: s.name, Address: s.address, Patience: s.timeout}
 	if s.timeout <= 0 {
-		return rig, errors.New("--patience must be above 0")
+		return rig, errors.New("--patience must be above 0, for example 30s")
 	}
 	if rig.Dataset, err = s.replica(); err != nil {
 		return rig, err
@@ -40,7 +40,7 @@ func (s driverUnderTest) rig(ctx context.Context) (rig conformance.Rig, err erro
 	forgets := false // the driver has no process that outlives a call
 	switch {
 	case s.socket != "" && s.hooks != "":
-		err = errors.New("give --socket or --hooks, not both")
+		err = errors.New("--socket and --hooks cannot be combined: pass only one of them")
 	case s.socket != "":
 		rig.Driver, err = s.behindSocket()
 	case s.hooks != "":
@@ -57,7 +57,7 @@ func (s driverUnderTest) rig(ctx context.Context) (rig conformance.Rig, err erro
 	_, err = exec.LookPath(s.restart)
 	rig.Lapse = func() {
 		if err := exec.CommandContext(ctx, s.restart).Run(); err != nil {
-			s.log.Error("the --restart command failed, so the result of the next rule is not meaningful", "error", err)
+			s.log.Error("the --restart command failed, so the result of the next conformance test is unreliable", "error", err)
 		}
 	}
 	return rig, err
@@ -66,12 +66,12 @@ func (s driverUnderTest) rig(ctx context.Context) (rig conformance.Rig, err erro
 func (s driverUnderTest) replica() (driver.Dataset, error) {
 	d := driver.Dataset{Cluster: s.cluster, Parameters: map[string]string{}}
 	if d.Namespace, d.Name, _ = strings.Cut(s.dataset, "/"); d.Namespace == "" || d.Name == "" {
-		return d, fmt.Errorf("--dataset is %q: use the NAMESPACE/NAME of a replica that was created for this test", s.dataset)
+		return d, fmt.Errorf("--dataset %q is invalid. Use the NAMESPACE/NAME of a replica that was created for this test", s.dataset)
 	}
 	for _, parameter := range s.parameters {
 		name, value, ok := strings.Cut(parameter, "=")
 		if !ok || name == "" {
-			return d, fmt.Errorf("--parameter is %q: give NAME=VALUE", parameter)
+			return d, fmt.Errorf("--parameter %q is invalid: use the form NAME=VALUE", parameter)
 		}
 		d.Parameters[name] = value
 	}
@@ -104,15 +104,17 @@ func (s driverUnderTest) builtIn() (driver.Driver, error) {
 	entry := builtin.Drivers().Find(s.name)
 	switch {
 	case entry.New == nil || entry.Name == hook.Name:
-		return nil, fmt.Errorf("specify how to reach driver %q, with --socket or --hooks", s.name)
+		return nil, fmt.Errorf("the command does not know how to reach driver %q. Pass the driver's Unix socket with --socket, or its hooks file with --hooks",
+			s.name)
 	case entry.Guard != nil:
-		return nil, fmt.Errorf("this command cannot test driver %s, which requires a guard that is connected to a hub: test it with `tripodctl drill`", s.name)
+		return nil, fmt.Errorf("this command cannot test driver %s, which needs a running hub and tripod-guard in the database pod. "+
+			"Test the driver with `tripodctl drill`", s.name)
 	}
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = s.kubeconfig
 	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, &clientcmd.ConfigOverrides{CurrentContext: s.context}).ClientConfig()
 	if err != nil {
-		return nil, fmt.Errorf("find the replica's cluster: %w", err)
+		return nil, fmt.Errorf("cannot find the replica's cluster: %w", err)
 	}
 	return entry.New(catalog.Agent{Cluster: s.cluster, Namespace: "tripod-system", RESTConfig: config, Log: s.log})
 }

@@ -51,7 +51,7 @@ func newDriverTestCommand(version string) *cobra.Command {
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if output != "text" && output != "json" {
-				return fmt.Errorf("--output is %q: use text or json", output)
+				return fmt.Errorf("--output %q is invalid: use text or json", output)
 			}
 			subject.name, subject.kubeconfig, subject.context = args[0], cmd.Flag("kubeconfig").Value.String(), cmd.Flag("context").Value.String()
 			subject.log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
@@ -129,7 +129,7 @@ func checkUnused(ctx context.Context, rig conformance.Rig) error {
 			`no conformance test was run, because the driver's Observe call returned no state: ` +
 				`for a new replica it must return {"role": "ROLE_NONE", "state": "Stopped"}`)
 	case o.Epoch != 0:
-		return fmt.Errorf("no conformance test was run, because dataset %s is already in use (it has epoch %d): the tests would stop its replica, "+
+		return fmt.Errorf("no conformance test was run, because dataset %s is already in use (failover epoch %d). The tests would stop its replica, "+
 			"so use a new dataset",
 			rig.Dataset.Key(), o.Epoch)
 	}

@@ -83,7 +83,7 @@ func takeBackup(ctx context.Context, conn *hubconn.Connection, path string, loca
 	defer cancel()
 	stream, err := admin.Backup(ctx, &hubv1.BackupRequest{Local: local})
 	if err != nil {
-		return facts, fmt.Errorf("ask the hub for a backup: %w", hubconn.PlainError(err))
+		return facts, fmt.Errorf("cannot start a backup of the hub: %w", hubconn.PlainError(err))
 	}
 	part := path + ".part"
 	defer func() {
@@ -103,7 +103,7 @@ func takeBackup(ctx context.Context, conn *hubconn.Connection, path string, loca
 		return facts, err
 	}
 	if err := os.Rename(part, path); err != nil {
-		return facts, fmt.Errorf("move the backup to its final path: %w", err)
+		return facts, fmt.Errorf("cannot move the backup to its final path: %w", err)
 	}
 	return facts, nil
 }
@@ -112,7 +112,7 @@ func takeBackup(ctx context.Context, conn *hubconn.Connection, path string, loca
 func receive(path string, next func() (*hubv1.BackupPart, error)) (origin *hubv1.BackupOrigin, err error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("write the backup: %w", err)
+		return nil, fmt.Errorf("cannot write the backup: %w", err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	hash := sha256.New()
@@ -122,19 +122,19 @@ func receive(path string, next func() (*hubv1.BackupPart, error)) (origin *hubv1
 			if errors.Is(err, io.EOF) {
 				err = errors.New("the hub closed the stream before the backup was complete")
 			}
-			return nil, fmt.Errorf("receive the backup: %w", hubconn.PlainError(err))
+			return nil, fmt.Errorf("cannot receive the backup: %w", hubconn.PlainError(err))
 		}
 		if part.GetOrigin() != nil {
 			origin = part.GetOrigin()
 		}
 		if want := part.GetSha256(); want != nil {
 			if got := hash.Sum(nil); string(got) != string(want) {
-				return nil, fmt.Errorf("the backup was corrupted in transit: SHA-256 %x, want %x: run the command again", got, want)
+				return nil, fmt.Errorf("the backup was corrupted in transit. Run the command again. Its SHA-256 is %x instead of %x", got, want)
 			}
 			return origin, nil
 		}
 		if _, err := io.MultiWriter(f, hash).Write(part.GetData()); err != nil {
-			return nil, fmt.Errorf("write the backup: %w", err)
+			return nil, fmt.Errorf("cannot write the backup: %w", err)
 		}
 	}
 }

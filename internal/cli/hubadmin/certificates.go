@@ -35,7 +35,7 @@ Exit code 2 means that a renewal is overdue, or that a member does not respond.`
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.Certificates(ctx, &hubv1.CertificatesRequest{})
 				if err != nil {
-					return fmt.Errorf("ask the hub for its certificates: %w", hubconn.PlainError(err))
+					return fmt.Errorf("cannot list the hub's certificates: %w", hubconn.PlainError(err))
 				}
 				if format == "json" {
 					return output.JSON(cmd.OutOrStdout(), answer)
@@ -66,7 +66,7 @@ func printCertificates(cmd *cobra.Command, answer *hubv1.CertificatesResponse, n
 		return err
 	}
 	if silent := answer.GetSilent(); len(silent) > 0 {
-		fmt.Fprintf(cmd.OutOrStdout(), "\nsome hub members did not respond (%s): certificates that only those members have seen are not listed\n",
+		fmt.Fprintf(cmd.OutOrStdout(), "\nThe list may be incomplete, because some hub members did not respond (%s).\n",
 			strings.Join(silent, ", "))
 	}
 	if !healthy {

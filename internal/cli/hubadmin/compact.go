@@ -35,7 +35,7 @@ Compaction frees space for reuse, but does not shrink the database file. For tha
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.Compact(ctx, request)
 				if err != nil {
-					return fmt.Errorf("compact: %w", hubconn.PlainError(err))
+					return fmt.Errorf("compaction of the hub's store failed: %w", hubconn.PlainError(err))
 				}
 				fmt.Fprintf(cmd.OutOrStdout(), "compacted the hub's store: old revisions up to %d were deleted\n", answer.GetRevision())
 				return nil
@@ -116,7 +116,7 @@ func defragment(cmd *cobra.Command, admin hubv1.AdminClient, name string) error 
 	defer cancel()
 	started := time.Now()
 	if _, err := admin.Defragment(ctx, &hubv1.DefragmentRequest{Name: name}); err != nil {
-		return fmt.Errorf("defragment %s: %w", name, hubconn.PlainError(err))
+		return fmt.Errorf("defragmentation of hub member %s failed: %w", name, hubconn.PlainError(err))
 	}
 	status, err := hubconn.GetStatus(ctx, admin)
 	if err != nil {

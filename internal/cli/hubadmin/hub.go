@@ -61,10 +61,11 @@ func printHubStatus(cmd *cobra.Command, status *hubv1.StatusResponse) error {
 	if leader == "" {
 		leader = "none"
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "leader %s, term %d, incarnation %d, %s, answered by %s\n\n",
+	fmt.Fprintf(cmd.OutOrStdout(), "leader %s, Raft term %d, hub generation (incarnation) %d, %s, answered by %s\n\n",
 		leader, status.GetTerm(), status.GetIncarnation(), describeLevel(status), status.GetMember())
 	if status.GetSealed() {
-		fmt.Fprint(cmd.OutOrStdout(), "the hub was restored from a backup and is read-only: see `tripodctl hub restore diff`\n\n")
+		fmt.Fprint(cmd.OutOrStdout(), "the hub was restored from a backup and is read-only until the restore is approved. "+
+			"Review the restore with `tripodctl hub restore diff`\n\n")
 	}
 	healthy := status.GetLeader() != "" && !status.GetSealed()
 	var rows [][]string
@@ -97,7 +98,7 @@ func printHubStatus(cmd *cobra.Command, status *hubv1.StatusResponse) error {
 
 // describeLevel describes the active command level, and why it is not higher.
 func describeLevel(status *hubv1.StatusResponse) string {
-	text := "level " + formatNumber(status.GetLevel())
+	text := "feature level " + formatNumber(status.GetLevel())
 	if waits := status.GetLevelWaits(); waits != "" {
 		text += fmt.Sprintf(" (cannot be raised to %d yet: %s)", status.GetLevel()+1, waits)
 	}
@@ -149,7 +150,7 @@ member becomes the leader.`,
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.TransferLeadership(ctx, request)
 				if err != nil {
-					return fmt.Errorf("transfer the leadership: %w", hubconn.PlainError(err))
+					return fmt.Errorf("the leadership transfer failed: %w", hubconn.PlainError(err))
 				}
 				fmt.Fprintf(cmd.OutOrStdout(), "hub member %s is now the leader\n", answer.GetLeader())
 				return nil

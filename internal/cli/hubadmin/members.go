@@ -32,7 +32,7 @@ func withAdminFor(cmd *cobra.Command, conn *hubconn.Connection, limit time.Durat
 // printChange prints the result of a membership change.
 func printChange(cmd *cobra.Command, what string, answer *hubv1.ChangeMemberResponse, err error) error {
 	if err != nil {
-		return fmt.Errorf("%s: %w", what, hubconn.PlainError(err))
+		return fmt.Errorf("cannot %s: %w", what, hubconn.PlainError(err))
 	}
 	fmt.Fprintln(cmd.OutOrStdout(), answer.GetMessage())
 	return nil
@@ -120,7 +120,7 @@ file that lists the current members and the new one, without "bootstrap".`,
 			request.Name = args[0]
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.AddMember(ctx, request)
-				return printChange(cmd, "add the member", answer, err)
+				return printChange(cmd, "add the hub member", answer, err)
 			})
 		},
 	}
@@ -143,7 +143,7 @@ is removed in one atomic step. Region and center default to those of the old mem
 			request.Replaces, request.Name = args[0], args[1]
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.AddMember(ctx, request)
-				return printChange(cmd, "replace the member", answer, err)
+				return printChange(cmd, "replace the hub member", answer, err)
 			})
 		},
 	}
@@ -167,7 +167,7 @@ func newPromoteCommand(conn *hubconn.Connection) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.PromoteMember(ctx, &hubv1.PromoteMemberRequest{Name: args[0]})
-				return printChange(cmd, "promote the member", answer, err)
+				return printChange(cmd, "promote the hub member to a voter", answer, err)
 			})
 		},
 	}
@@ -191,7 +191,7 @@ The removed member's certificates remain valid. Stop it, and empty its data dire
 			request.Name = args[0]
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.RemoveMember(ctx, request)
-				return printChange(cmd, "remove the member", answer, err)
+				return printChange(cmd, "remove the hub member", answer, err)
 			})
 		},
 	}

@@ -42,7 +42,7 @@ func newRestoreDiffCommand(conn *hubconn.Connection) *cobra.Command {
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.RestoreDifference(ctx, &hubv1.RestoreDifferenceRequest{})
 				if err != nil {
-					return fmt.Errorf("compare the restored hub with the clusters: %w", hubconn.PlainError(err))
+					return fmt.Errorf("cannot compare the restored hub with the clusters: %w", hubconn.PlainError(err))
 				}
 				if format == "json" {
 					return output.JSON(cmd.OutOrStdout(), answer)
@@ -61,12 +61,12 @@ func printDifference(cmd *cobra.Command, answer *hubv1.RestoreDifferenceResponse
 	if answer.GetSealed() {
 		state = "sealed: the restored hub is read-only until you run `tripodctl hub restore approve`"
 	}
-	fmt.Fprintf(out, "incarnation %d, %s\n", answer.GetIncarnation(), state)
+	fmt.Fprintf(out, "hub incarnation %d, %s\n", answer.GetIncarnation(), state)
 	if len(answer.GetSignedBy()) > 0 {
 		fmt.Fprintf(out, "recovery signed by %s\n", strings.Join(answer.GetSignedBy(), " and "))
 	}
 	if len(answer.GetSilent()) > 0 {
-		fmt.Fprintf(out, "clusters whose state is unknown because they have not reported: %s\n", strings.Join(answer.GetSilent(), ", "))
+		fmt.Fprintf(out, "these clusters have not reported to the restored hub, so they could not be compared: %s\n", strings.Join(answer.GetSilent(), ", "))
 	}
 	fmt.Fprintln(out)
 	healthy := len(answer.GetSilent()) == 0
@@ -79,7 +79,7 @@ func printDifference(cmd *cobra.Command, answer *hubv1.RestoreDifferenceResponse
 		rows = append(rows, []string{d.GetCluster(), d.GetSubject(), d.GetName(), d.GetHub(), d.GetInCluster(), d.GetConsequence(), blocks})
 	}
 	if len(rows) == 0 {
-		fmt.Fprintln(out, "there is no difference between the hub and the clusters that have reported")
+		fmt.Fprintln(out, "there is no difference between the restored hub and the clusters that have reported")
 	} else if err := output.Table(out, []string{"CLUSTER", "KIND", "NAME", "HUB", "CLUSTER HAS", "APPROVING", "BLOCKS"}, rows); err != nil {
 		return err
 	}
@@ -100,9 +100,9 @@ func newRestoreApproveCommand(conn *hubconn.Connection) *cobra.Command {
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.ApproveRestore(ctx, &hubv1.ApproveRestoreRequest{Incarnation: incarnation})
 				if err != nil {
-					return fmt.Errorf("approve the restored hub: %w", hubconn.PlainError(err))
+					return fmt.Errorf("cannot approve the restored hub: %w", hubconn.PlainError(err))
 				}
-				fmt.Fprintf(cmd.OutOrStdout(), "the restored hub (incarnation %d) is now writable, approved by %s\n", incarnation, answer.GetApprovedBy())
+				fmt.Fprintf(cmd.OutOrStdout(), "the restored hub (generation %d) is now writable, approved by %s\n", incarnation, answer.GetApprovedBy())
 				return nil
 			})
 		},
@@ -133,7 +133,8 @@ your key while the hub is healthy, because a hub without quorum cannot store a n
 				if err := makeKey(args[0]); err != nil {
 					return err
 				}
-				fmt.Fprintf(cmd.OutOrStdout(), "created key file %s; register it with `tripodctl hub operator-key register %s`\n", args[0], args[0])
+				fmt.Fprintf(cmd.OutOrStdout(), "created key file %s for signing a recovery of the hub. "+
+					"Register it with `tripodctl hub operator-key register %s`\n", args[0], args[0])
 				return nil
 			},
 		},
@@ -150,7 +151,7 @@ your key while the hub is healthy, because a hub without quorum cannot store a n
 				return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 					answer, err := admin.RegisterOperatorKey(ctx, &hubv1.RegisterOperatorKeyRequest{PublicKey: key.Public().(ed25519.PublicKey)})
 					if err != nil {
-						return fmt.Errorf("register the key: %w", hubconn.PlainError(err))
+						return fmt.Errorf("cannot register the key: %w", hubconn.PlainError(err))
 					}
 					fmt.Fprintf(cmd.OutOrStdout(), "the key is registered as %s; operators who can sign a recovery of the hub: %s\n",
 						answer.GetOperator(), strings.Join(answer.GetOperators(), ", "))
@@ -180,7 +181,7 @@ before they start again. NAME is the name under which your key was registered.`,
 			}
 			text, err := textfile.Read(args[0])
 			if err != nil {
-				return fmt.Errorf("read the statement: %w", err)
+				return fmt.Errorf("cannot read the recovery statement to sign: %w", err)
 			}
 			signature, err := statement.Sign(text, operator, key)
 			if err != nil {
@@ -201,18 +202,18 @@ before they start again. NAME is the name under which your key was registered.`,
 func makeKey(path string) error {
 	_, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
-		return fmt.Errorf("make a key: %w", err)
+		return fmt.Errorf("cannot generate a key: %w", err)
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return fmt.Errorf("encode the key: %w", err)
+		return fmt.Errorf("cannot encode the key: %w", err)
 	}
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
-		return fmt.Errorf("write the key: %w", err)
+		return fmt.Errorf("cannot write the key: %w", err)
 	}
 	if err := errors.Join(pem.Encode(f, &pem.Block{Type: "PRIVATE KEY", Bytes: der}), f.Close()); err != nil {
-		return fmt.Errorf("write the key: %w", err)
+		return fmt.Errorf("cannot write the key: %w", err)
 	}
 	return nil
 }
@@ -220,7 +221,7 @@ func makeKey(path string) error {
 func readKey(path string) (ed25519.PrivateKey, error) {
 	text, err := textfile.Read(path)
 	if err != nil {
-		return nil, fmt.Errorf("read the key: %w", err)
+		return nil, fmt.Errorf("cannot read the key: %w", err)
 	}
 	block, _ := pem.Decode(text)
 	if block == nil {
@@ -228,7 +229,7 @@ func readKey(path string) (ed25519.PrivateKey, error) {
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
-		return nil, fmt.Errorf("read the key %s: %w", path, err)
+		return nil, fmt.Errorf("cannot read the key %s: %w", path, err)
 	}
 	signer, ok := key.(ed25519.PrivateKey)
 	if !ok {

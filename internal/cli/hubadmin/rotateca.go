@@ -50,7 +50,7 @@ You can repeat any step to resume it, even after a change of leader. See docs/hu
 			return withAdminFor(cmd, conn, rotateCATimeout, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.RotateAuthority(ctx, request)
 				if err != nil {
-					return fmt.Errorf("rotate the hub's CA: %w", hubconn.PlainError(err))
+					return fmt.Errorf("cannot rotate the hub's CA: %w", hubconn.PlainError(err))
 				}
 				if format == "json" {
 					return output.JSON(cmd.OutOrStdout(), answer)
@@ -69,9 +69,9 @@ You can repeat any step to resume it, even after a change of leader. See docs/hu
 // printRotation prints the rotation's stage and the next step.
 func printRotation(w io.Writer, answer *hubv1.RotateAuthorityResponse) error {
 	next := map[string]string{
-		"settled": "no rotation is in progress; --begin starts one",
+		"settled": "no rotation is in progress. To replace the hub's CA, run this command with --begin",
 		"trust":   "the new CA is being distributed, and issues no certificates yet; to continue, run this command with --begin again",
-		"issue":   "the new CA issues certificates, and both CAs are trusted; --finish removes the old CA when nothing uses it",
+		"issue":   "the new CA issues certificates, and both CAs are trusted. When nothing uses the old CA any more, remove it with --finish",
 		"serve":   "the hub members present certificates of the new CA, and both CAs are trusted; to remove the old CA, run this command with --finish again",
 	}[answer.GetStage()]
 	fmt.Fprintf(w, "stage %s: %s\npresent CA  %s\n", answer.GetStage(), next, answer.GetPresent())

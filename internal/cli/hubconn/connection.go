@@ -48,7 +48,7 @@ func (c *Connection) load() (*clientcmdapi.Config, string, error) {
 	rules.WarnIfAllMissing = false // the error below reports it
 	raw, err := rules.Load()
 	if err != nil {
-		return nil, "", fmt.Errorf("read the kubeconfig: %w", err)
+		return nil, "", fmt.Errorf("cannot read the kubeconfig: %w", err)
 	}
 	name := c.context
 	if _, ok := raw.Contexts["hub"]; name == "" && ok {
@@ -56,11 +56,12 @@ func (c *Connection) load() (*clientcmdapi.Config, string, error) {
 	}
 	if len(raw.Contexts) == 0 {
 		return nil, "",
-			fmt.Errorf("find the hub: no kubeconfig in %s: give --kubeconfig FILE or set KUBECONFIG, for example to admin.kubeconfig in a hub member's data directory",
+			fmt.Errorf("cannot connect to the hub, because there is no kubeconfig in %s. Pass --kubeconfig FILE or set KUBECONFIG, "+
+				"for example to admin.kubeconfig in a hub member's data directory",
 				strings.Join(rules.GetLoadingPrecedence(), ", "))
 	}
 	if _, ok := raw.Contexts[name]; name != "" && !ok {
-		return nil, "", fmt.Errorf("find the hub: the kubeconfig has no context %q: it has %s", name, strings.Join(slices.Sorted(maps.Keys(raw.Contexts)), ", "))
+		return nil, "", fmt.Errorf("the kubeconfig has no context %q. Its contexts are %s", name, strings.Join(slices.Sorted(maps.Keys(raw.Contexts)), ", "))
 	}
 	return raw, name, nil
 }
@@ -87,7 +88,8 @@ func (c *Connection) RESTConfig() (*rest.Config, error) {
 	}
 	config, err := clientcmd.NewNonInteractiveClientConfig(*raw, name, &clientcmd.ConfigOverrides{}, nil).ClientConfig()
 	if err != nil {
-		return nil, fmt.Errorf("find the hub: %w; give --kubeconfig FILE, for example admin.kubeconfig in a hub member's data directory", err)
+		return nil, fmt.Errorf("cannot load a kubeconfig for the hub: %w. Pass --kubeconfig FILE, "+
+			"for example admin.kubeconfig in a hub member's data directory", err)
 	}
 	// A gateway context has a path, but the hub's own API is at the root.
 	if server, err := url.Parse(config.Host); err == nil && server.Scheme != "" {
@@ -135,7 +137,7 @@ func (c *Connection) GetJSON(ctx context.Context, route string, into any, switch
 	config.Timeout = time.Minute
 	kube, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return fmt.Errorf("open the hub's API: %w", err)
+		return fmt.Errorf("cannot create a client for the hub's API: %w", err)
 	}
 	request := kube.RESTClient().Get().AbsPath(route)
 	for _, name := range switches {
@@ -199,7 +201,8 @@ func (c *Connection) ClusterConfig() (*rest.Config, error) {
 		return nil, err
 	}
 	if used := raw.Contexts[name]; len(MembersOf(raw.Clusters[used.Cluster])) > 0 {
-		return nil, fmt.Errorf("context %s leads to the hub, but this command needs direct access to the cluster: give the cluster's own --kubeconfig and --context",
+		return nil, fmt.Errorf("context %s points to the hub, but this command needs direct access to the cluster. "+
+			"Give the cluster's own --kubeconfig and --context",
 			name)
 	}
 	return clientcmd.NewNonInteractiveClientConfig(*raw, name, &clientcmd.ConfigOverrides{}, nil).ClientConfig()
@@ -214,7 +217,7 @@ func (c *Connection) RawClient(timeout time.Duration) (rest.Interface, error) {
 	config.Timeout = timeout
 	kube, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("open the hub's API: %w", err)
+		return nil, fmt.Errorf("cannot create a client for the hub's API: %w", err)
 	}
 	return kube.RESTClient(), nil
 }

@@ -25,15 +25,15 @@ func Explain(err error) error {
 	case err == nil || errors.Is(err, exit.ErrNotReady):
 		return err
 	case errors.As(err, &unknown):
-		return fmt.Errorf("%w: the server is not a member of the hub that this kubeconfig belongs to; compare --kubeconfig, --context and TRIPOD_HUB", err)
+		return fmt.Errorf("%w. The server is not a member of the hub that this kubeconfig belongs to. Check --kubeconfig, --context and TRIPOD_HUB", err)
 	case meta.IsNoMatchError(err), errors.As(err, &failed):
-		return fmt.Errorf("%w: the server does not serve Tripod's API; check that it is a hub member, and that its log reports it as ready", err)
+		return fmt.Errorf("%w. The server does not serve Tripod's API. Check that the server is a hub member, and that its log reports it as ready", err)
 	case apierrors.IsUnauthorized(err):
-		return fmt.Errorf("%w: the hub does not accept these credentials; a current admin.kubeconfig is in each hub member's data directory", err)
+		return fmt.Errorf("%w. The hub does not accept these credentials. A current admin.kubeconfig is in each hub member's data directory", err)
 	case apierrors.IsTooManyRequests(err), apierrors.IsTimeout(err), apierrors.IsServerTimeout(err), errors.As(err, &request) && request.Timeout():
-		return fmt.Errorf("%s: the hub may have no leader; `tripodctl hub status` shows which members are unreachable", withoutRequest(err, request))
+		return fmt.Errorf("%s. The hub may have no leader. Run `tripodctl hub status` to see which hub members are unreachable", withoutRequest(err, request))
 	case request != nil:
-		return fmt.Errorf("%s; check that tripod-hub is running and that port 6443 is reachable, or list other members with --hub or TRIPOD_HUB",
+		return fmt.Errorf("%s. Check that tripod-hub is running and that port 6443 is reachable, or list other hub members with --hub or TRIPOD_HUB",
 			withoutRequest(err, request))
 	default:
 		return err
@@ -61,9 +61,9 @@ func PlainError(err error) error {
 	}
 	switch {
 	case strings.Contains(message, "x509: certificate signed by unknown authority"):
-		return fmt.Errorf("%s: the server is not a member of the hub that this kubeconfig belongs to; compare --kubeconfig, --context and TRIPOD_HUB", message)
+		return fmt.Errorf("%s. The server is not a member of the hub that this kubeconfig belongs to. Check --kubeconfig, --context and TRIPOD_HUB", message)
 	case s.Code() == codes.Unavailable && message != s.Message(), s.Code() == codes.DeadlineExceeded:
-		return fmt.Errorf("%s; check that tripod-hub is running and that port 6444 is reachable, or list other members with --hub or TRIPOD_HUB", message)
+		return fmt.Errorf("%s. Check that tripod-hub is running and that port 6444 is reachable, or list other hub members with --hub or TRIPOD_HUB", message)
 	default:
 		return errors.New(message)
 	}

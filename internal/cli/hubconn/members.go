@@ -71,7 +71,7 @@ func GetStatus(ctx context.Context, admin hubv1.AdminClient) (*hubv1.StatusRespo
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("ask the hub for its status: %w", PlainError(err))
+		return nil, fmt.Errorf("cannot read the hub's status: %w", PlainError(err))
 	}
 	return answer, nil
 }
@@ -106,7 +106,7 @@ func (c *Connection) Admin() (hubv1.AdminClient, func(), error) {
 	for _, m := range c.Members(config) {
 		host, _, err := net.SplitHostPort(m)
 		if err != nil {
-			return nil, nil, fmt.Errorf("read the member %q: %w", m, err)
+			return nil, nil, fmt.Errorf("the hub member address %q is invalid: %w", m, err)
 		}
 		members = append(members, net.JoinHostPort(host, endpoint.RPCPort))
 	}
@@ -114,7 +114,7 @@ func (c *Connection) Admin() (hubv1.AdminClient, func(), error) {
 	conn, err := grpc.NewClient("passthrough:///hub", append(options,
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) }))...)
 	if err != nil {
-		return nil, nil, fmt.Errorf("open the hub's gRPC API: %w", err)
+		return nil, nil, fmt.Errorf("cannot create a client for the hub's gRPC API: %w", err)
 	}
 	return hubv1.NewAdminClient(conn), func() { _ = conn.Close() }, nil
 }
@@ -132,7 +132,7 @@ func (c *Connection) TrustedCAs(ctx context.Context, config *rest.Config) ([]byt
 	}
 	config = rest.CopyConfig(config)
 	if err := rest.LoadTLSFiles(config); err != nil {
-		return nil, fmt.Errorf("read the hub's CA: %w", err)
+		return nil, fmt.Errorf("cannot read the hub's CA: %w", err)
 	}
 	return config.CAData, nil
 }
@@ -162,7 +162,7 @@ func (c *Connection) MemberHosts(ctx context.Context) ([]string, error) {
 		hosts = append(hosts, m.GetAddress())
 	}
 	if len(hosts) == 0 {
-		return nil, errors.New("the hub returned no members: check tripodctl hub status")
+		return nil, errors.New("the hub returned an empty list of its members. Check the hub with `tripodctl hub status`")
 	}
 	return hosts, nil
 }

@@ -89,7 +89,7 @@ func ApplicationName(args []string) (string, error) {
 	}
 	namespace, name, _ := strings.Cut(args[0], "/")
 	if namespace == "" || name == "" || strings.Contains(name, "/") {
-		return "", fmt.Errorf("%q is not NAMESPACE/NAME, for instance pay/ledger", args[0])
+		return "", fmt.Errorf("the argument %q does not have the form NAMESPACE/NAME, for instance pay/ledger", args[0])
 	}
 	return service.ApplicationName(namespace, name), nil
 }
@@ -107,7 +107,7 @@ func (c *Connection) Run(ctx context.Context, name string) (client.WithWatch, *v
 func GetRun(ctx context.Context, api client.Client, name string) (*v1alpha1.RecoveryRun, error) {
 	var run v1alpha1.RecoveryRun
 	if err := api.Get(ctx, client.ObjectKey{Name: ObjectName(name)}, &run); err != nil {
-		return nil, fmt.Errorf("get the run %s: %w; `tripodctl runs` lists them", name, err)
+		return nil, fmt.Errorf("cannot get run %s: %w. Run `tripodctl runs` to list the runs", name, err)
 	}
 	return &run, nil
 }

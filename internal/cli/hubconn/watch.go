@@ -17,7 +17,7 @@ func (c *Connection) Watch(ctx context.Context, list client.ObjectList, options 
 		return nil, err
 	}
 	if err := api.List(ctx, list, (&client.ListOptions{Limit: 1}).ApplyOptions(options)); err != nil {
-		return nil, fmt.Errorf("read the resource version for a watch: %w", err)
+		return nil, fmt.Errorf("cannot start watching for changes: %w", err)
 	}
 	from := &client.ListOptions{Raw: &metav1.ListOptions{ResourceVersion: list.GetResourceVersion()}}
 	return api.Watch(ctx, list, from.ApplyOptions(options))

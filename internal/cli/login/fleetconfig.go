@@ -47,7 +47,7 @@ func (f fleetConfig) config() (*clientcmdapi.Config, error) {
 	out := clientcmdapi.NewConfig()
 	known, err := json.Marshal(f.members)
 	if err != nil {
-		return nil, fmt.Errorf("encode the members: %w", err)
+		return nil, fmt.Errorf("cannot write the list of hub members into the kubeconfig: %w", err)
 	}
 	extensions := map[string]runtime.Object{hubconn.MembersExtension: &runtime.Unknown{Raw: known, ContentType: runtime.ContentTypeJSON}}
 	out.CurrentContext = "hub"

@@ -114,7 +114,7 @@ func (k kubeconfig) write(ctx context.Context, out, notes io.Writer) error {
 	}
 	text, err := clientcmd.Write(*encoded)
 	if err != nil {
-		return fmt.Errorf("encode the kubeconfig: %w", err)
+		return fmt.Errorf("cannot encode the kubeconfig: %w", err)
 	}
 	_, err = out.Write(text)
 	return err
@@ -132,7 +132,7 @@ func (k kubeconfig) routes(ctx context.Context, notes io.Writer) ([]fleetRoute, 
 	case apierrors.IsForbidden(err):
 		fmt.Fprintln(notes, "the kubeconfig has no cluster contexts, because you may not list clusters")
 	case err != nil:
-		return nil, fmt.Errorf("list clusters: %w", err)
+		return nil, fmt.Errorf("cannot list clusters: %w", err)
 	}
 	for _, c := range clusters.Items {
 		routes = append(routes, clusterRoute(c.Name))
@@ -160,7 +160,8 @@ func (k kubeconfig) members(ctx context.Context, notes io.Writer) ([]hubconn.Mem
 	if configErr != nil {
 		return nil, configErr
 	}
-	fmt.Fprintf(notes, "could not read the hub's list of members (%v): using the locally known members\n", hubconn.PlainError(err))
+	fmt.Fprintf(notes, "warning: the hub's current list of members could not be read (%v), so the kubeconfig uses the addresses that tripodctl already knows\n",
+		hubconn.PlainError(err))
 	if members := k.conn.KnownMembers(); len(members) > 0 {
 		return members, nil
 	}
@@ -168,7 +169,7 @@ func (k kubeconfig) members(ctx context.Context, notes io.Writer) ([]hubconn.Mem
 	for _, address := range k.conn.Members(config) {
 		host, _, err := net.SplitHostPort(address)
 		if err != nil {
-			return nil, fmt.Errorf("read the member's address %q: %w", address, err)
+			return nil, fmt.Errorf("the hub member address %q is invalid: %w", address, err)
 		}
 		members = append(members, hubconn.Member{Name: host, Server: address})
 	}

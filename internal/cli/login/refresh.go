@@ -19,7 +19,7 @@ import (
 func (k kubeconfig) refreshFile(ctx context.Context, out io.Writer) error {
 	config, err := clientcmd.LoadFromFile(k.refresh)
 	if err != nil {
-		return fmt.Errorf("read the kubeconfig: %w", err)
+		return fmt.Errorf("cannot read the kubeconfig: %w", err)
 	}
 	found := map[string]target{} // each hub is asked once
 	all, changed, err := repoint(config, func(members []hubconn.Member) (target, error) {
@@ -38,17 +38,17 @@ func (k kubeconfig) refreshFile(ctx context.Context, out io.Writer) error {
 	case err != nil:
 		return err
 	case all == 0:
-		return fmt.Errorf("kubeconfig %s does not list the hub members: re-create it with tripodctl kubeconfig", k.refresh)
+		return fmt.Errorf("kubeconfig %s cannot be refreshed, because it does not list the hub members. Re-create it with tripodctl kubeconfig", k.refresh)
 	case changed == 0:
 		fmt.Fprintf(out, "kubeconfig %s already points to a reachable hub member\n", k.refresh)
 		return nil
 	}
 	text, err := clientcmd.Write(*config)
 	if err != nil {
-		return fmt.Errorf("encode the kubeconfig: %w", err)
+		return fmt.Errorf("cannot encode the kubeconfig: %w", err)
 	}
 	if err := durable.WriteConcurrently(k.refresh, text); err != nil {
-		return fmt.Errorf("replace the kubeconfig: %w", err)
+		return fmt.Errorf("cannot replace the kubeconfig: %w", err)
 	}
 	fmt.Fprintf(out, "kubeconfig %s now points to a reachable hub member: %d contexts changed\n", k.refresh, changed)
 	return nil

@@ -73,7 +73,7 @@ func (u userCertificate) run(cmd *cobra.Command, conn *hubconn.Connection) error
 	}
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return fmt.Errorf("open the hub's API: %w", err)
+		return fmt.Errorf("cannot create a client for the hub's API: %w", err)
 	}
 	key, request, err := u.request()
 	if err != nil {
@@ -82,7 +82,7 @@ func (u userCertificate) run(cmd *cobra.Command, conn *hubconn.Connection) error
 	requests := client.CertificatesV1().CertificateSigningRequests()
 	made, err := requests.Create(cmd.Context(), request, metav1.CreateOptions{})
 	if err != nil {
-		return fmt.Errorf("ask for the certificate of %q: %w", u.name, err)
+		return fmt.Errorf("cannot request a certificate for user %q: %w", u.name, err)
 	}
 	if u.approve {
 		made.Status.Conditions = append(made.Status.Conditions, certificatesv1.CertificateSigningRequestCondition{
@@ -90,7 +90,7 @@ func (u userCertificate) run(cmd *cobra.Command, conn *hubconn.Connection) error
 			Message: "approved with tripodctl user-certificate --approve",
 		})
 		if _, err := requests.UpdateApproval(cmd.Context(), made.Name, made, metav1.UpdateOptions{}); err != nil {
-			return fmt.Errorf("approve the request %s: %w", made.Name, err)
+			return fmt.Errorf("cannot approve CertificateSigningRequest %s: %w", made.Name, err)
 		}
 	} else {
 		fmt.Fprintf(cmd.ErrOrStderr(), "waiting for an administrator to approve the certificate request: kubectl certificate approve %s\n", made.Name)
@@ -106,7 +106,8 @@ func (u userCertificate) run(cmd *cobra.Command, conn *hubconn.Connection) error
 	if err := u.write(config, ca, certificate, key); err != nil {
 		return err
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "wrote kubeconfig %s for user %s; bind roles to that name or to the groups %q\n", u.out, u.name, u.groups)
+	fmt.Fprintf(cmd.OutOrStdout(), "wrote kubeconfig %s for user %s. To grant permissions, bind RBAC roles to that user or to the groups %q\n",
+		u.out, u.name, u.groups)
 	return nil
 }
 
@@ -114,15 +115,15 @@ func (u userCertificate) run(cmd *cobra.Command, conn *hubconn.Connection) error
 func (u userCertificate) request() (keyPEM []byte, request *certificatesv1.CertificateSigningRequest, err error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, nil, fmt.Errorf("make a key: %w", err)
+		return nil, nil, fmt.Errorf("cannot generate a key: %w", err)
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return nil, nil, fmt.Errorf("encode the key: %w", err)
+		return nil, nil, fmt.Errorf("cannot encode the key: %w", err)
 	}
 	csr, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: pkix.Name{CommonName: u.name, Organization: u.groups}}, key)
 	if err != nil {
-		return nil, nil, fmt.Errorf("make a signing request: %w", err)
+		return nil, nil, fmt.Errorf("cannot generate a signing request: %w", err)
 	}
 	seconds := int32(min(u.valid.Seconds(), 10*365*24*3600))
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), &certificatesv1.CertificateSigningRequest{
@@ -139,7 +140,7 @@ func awaitCertificate(ctx context.Context, client kubernetes.Interface, name str
 	err = kubewait.PollUntilContextCancel(ctx, time.Second/4, true, func(ctx context.Context) (bool, error) {
 		request, err := client.CertificatesV1().CertificateSigningRequests().Get(ctx, name, metav1.GetOptions{})
 		if err != nil {
-			return false, fmt.Errorf("read the signing request %s: %w", name, err)
+			return false, fmt.Errorf("cannot read the signing request %s: %w", name, err)
 		}
 		for _, c := range request.Status.Conditions {
 			if c.Type == certificatesv1.CertificateDenied || c.Type == certificatesv1.CertificateFailed {
@@ -161,10 +162,10 @@ func (u userCertificate) write(config *rest.Config, ca, certificate, key []byte)
 	k.CurrentContext = "hub"
 	text, err := clientcmd.Write(*k)
 	if err != nil {
-		return fmt.Errorf("encode the kubeconfig: %w", err)
+		return fmt.Errorf("cannot encode the kubeconfig: %w", err)
 	}
 	if err := os.WriteFile(u.out, text, 0o600); err != nil {
-		return fmt.Errorf("write the kubeconfig: %w", err)
+		return fmt.Errorf("cannot write the kubeconfig: %w", err)
 	}
 	return nil
 }

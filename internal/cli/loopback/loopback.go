@@ -50,18 +50,18 @@ func Listen(ctx context.Context, config *rest.Config, addresses []string, port i
 	config.Dial = (&net.Dialer{Timeout: connectWithin}).DialContext // the page chooses the member
 	person, err := rest.TransportFor(config)
 	if err != nil {
-		return nil, fmt.Errorf("use the kubeconfig's login: %w", err)
+		return nil, fmt.Errorf("cannot use the kubeconfig's credentials: %w", err)
 	}
 	nobody, err := rest.TransportFor(rest.AnonymousClientConfig(config))
 	if err != nil {
-		return nil, fmt.Errorf("use the kubeconfig's certificate authority: %w", err)
+		return nil, fmt.Errorf("cannot use the kubeconfig's certificate authority: %w", err)
 	}
 	s := &Server{key: rand.Text(), person: person, members: &members{nobody: nobody, known: slices.Clone(addresses)}}
 	if _, err := s.members.find(ctx); err != nil {
 		return nil, err
 	}
 	if s.listener, err = (&net.ListenConfig{}).Listen(ctx, "tcp", fmt.Sprintf("127.0.0.1:%d", port)); err != nil {
-		return nil, fmt.Errorf("%w: choose another --port, or omit the flag to use a free port", err)
+		return nil, fmt.Errorf("cannot start the console: %w. Choose another --port, or omit the flag to use a free port", err)
 	}
 	return s, nil
 }
@@ -76,7 +76,7 @@ func (s *Server) Run(ctx context.Context) error {
 	server := &http.Server{Handler: s, ReadHeaderTimeout: 10 * time.Second, BaseContext: func(net.Listener) context.Context { return ctx }}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 	if err := server.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("serve the console: %w", err)
+		return fmt.Errorf("cannot serve the console: %w", err)
 	}
 	return nil
 }

@@ -69,7 +69,7 @@ func TestOnlyThePageWithTheKeyGetsTheLogin(t *testing.T) {
 
 func TestAnOlderHubIsNamedAsTheCause(t *testing.T) {
 	hub, config := member(t, http.StatusForbidden)
-	if _, err := Listen(t.Context(), config, []string{hub}, 0); err == nil || !strings.Contains(err.Error(), "upgrade the hub") {
+	if _, err := Listen(t.Context(), config, []string{hub}, 0); err == nil || !strings.Contains(err.Error(), "Upgrade the hub") {
 		t.Errorf("got %v, want the advice to upgrade", err)
 	}
 }

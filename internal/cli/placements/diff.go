@@ -66,7 +66,7 @@ type changeReader struct {
 func (r *changeReader) readPlacements(ctx context.Context) error {
 	var list v1alpha1.PlacementList
 	if err := r.api.List(ctx, &list, client.InNamespace(r.key.Namespace)); err != nil {
-		return fmt.Errorf("list the placements of namespace %s: %w", r.key.Namespace, err)
+		return fmt.Errorf("cannot list the placements of namespace %s: %w", r.key.Namespace, err)
 	}
 	for _, p := range list.Items {
 		if p.Name == r.key.Name {
@@ -89,11 +89,11 @@ func (r *changeReader) tryObjects(ctx context.Context) error {
 		}
 		r.After = v1alpha1.Placement{}
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &r.After); err != nil {
-			return fmt.Errorf("read placement %s: %w", r.key, err)
+			return fmt.Errorf("cannot read placement %s: %w", r.key, err)
 		}
 	}
 	if r.After.Name == "" {
-		return fmt.Errorf("neither the hub nor the file has placement %s", r.key)
+		return fmt.Errorf("placement %s exists neither in the hub nor in the file", r.key)
 	}
 	return nil
 }
@@ -147,7 +147,7 @@ func (r *changeReader) readTemplates(ctx context.Context) error {
 		list.SetGroupVersionKind(kind)
 		err := r.api.List(ctx, &list, client.InNamespace(r.key.Namespace))
 		if _, unknown := isNamespaced(r.api, r.objects, kind); err != nil && (unknown != nil || !meta.IsNoMatchError(err)) {
-			return fmt.Errorf("list the templates of kind %s: %w", kind.Kind, err)
+			return fmt.Errorf("cannot list the hub's objects of kind %s: %w", kind.Kind, err)
 		}
 		for _, item := range list.Items {
 			r.Stored = append(r.Stored, &item)

@@ -72,7 +72,7 @@ func getExplanation(ctx context.Context, c *hubconn.Connection, key client.Objec
 	}
 	route := path.Join("/apis", v1alpha1.GroupVersion.String(), "namespaces", key.Namespace, "placements", key.Name)
 	if err := c.GetJSON(ctx, route, &answer, explanation.Parameter); err != nil {
-		return nil, fmt.Errorf("placement %s: %w", key, err)
+		return nil, fmt.Errorf("cannot explain placement %s: %w", key, err)
 	}
 	if answer.Kind != "" {
 		return nil, fmt.Errorf("the hub member has not loaded placement %s yet, or its version cannot explain placements: try again, or upgrade the hub", key)

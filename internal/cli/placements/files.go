@@ -35,12 +35,13 @@ func readManifests(cmd *cobra.Command, api client.Client, file, namespace string
 	}
 	objects, err := decodeManifests(input)
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", file, err)
+		return nil, fmt.Errorf("cannot read %s: %w", file, err)
 	}
 	for _, o := range objects {
 		namespaced, err := isNamespaced(api, objects, o.GroupVersionKind())
 		if err != nil {
-			return nil, fmt.Errorf("%s: %s %s: %w: correct it, or install its CRD in the hub", file, o.GetKind(), o.GetName(), err)
+			return nil, fmt.Errorf("file %s contains %s %s, whose kind the hub cannot resolve (%w). Correct the apiVersion and kind, "+
+				"or install the CRD in the hub", file, o.GetKind(), o.GetName(), err)
 		}
 		if o.SetNamespace(cmp.Or(o.GetNamespace(), namespace)); !namespaced {
 			o.SetNamespace("")

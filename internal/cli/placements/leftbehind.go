@@ -60,7 +60,7 @@ The list comes from the hub's cache of the clusters, and includes only objects t
 				return output.JSON(cmd.OutOrStdout(), left)
 			}
 			if len(left) == 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "placements have left no objects behind in any cluster")
+				fmt.Fprintln(cmd.ErrOrStderr(), "no cluster has leftover objects that a Placement deployed and no longer manages")
 				return nil
 			}
 			var rows [][]string
@@ -102,14 +102,15 @@ func readPlaced(ctx context.Context, api client.Client, namespace string) (place
 	known := placedSet{objects: map[placedObject]bool{}}
 	var placements v1alpha1.PlacementList
 	if err := api.List(ctx, &placements, client.InNamespace(namespace)); err != nil {
-		return known, fmt.Errorf("list placements: %w; use -n NAMESPACE to list only one namespace", err)
+		return known, fmt.Errorf("cannot list placements: %w. Use -n NAMESPACE to list only one namespace", err)
 	}
 	var more v1alpha1.PlacementSliceList
 	unlisted := api.List(ctx, &more, client.InNamespace(v1alpha1.NamespaceSystem))
 	for _, p := range placements.Items {
 		placed := p.PlacedWith(more.Items)
 		if unlisted != nil && len(placed) < int(p.Status.Templates) {
-			return known, fmt.Errorf("read the object list of the large placement %s/%s: %w; see its status.leftBehind for the objects that it has left in clusters",
+			return known, fmt.Errorf("cannot list all objects of placement %s/%s: %w. "+
+				"The placement's status.leftBehind shows the objects that it has left in clusters",
 				p.Namespace, p.Name, unlisted)
 		}
 		for _, share := range p.Status.Decisions {
@@ -121,7 +122,7 @@ func readPlaced(ctx context.Context, api client.Client, namespace string) (place
 	// Only operators may read these two. Without them the result has a few more entries.
 	var tombstones v1alpha1.TombstoneList
 	if err := api.List(ctx, &tombstones, client.InNamespace(v1alpha1.NamespaceSystem)); err != nil && !apierrors.IsForbidden(err) {
-		return known, fmt.Errorf("list tombstones: %w", err)
+		return known, fmt.Errorf("cannot list the pending deletions (Tombstone objects): %w", err)
 	}
 	for _, t := range tombstones.Items {
 		for _, cluster := range t.Spec.Clusters {
@@ -130,7 +131,7 @@ func readPlaced(ctx context.Context, api client.Client, namespace string) (place
 	}
 	var system corev1.Namespace
 	if err := api.Get(ctx, client.ObjectKey{Name: metav1.NamespaceSystem}, &system); err != nil && !apierrors.IsForbidden(err) {
-		return known, fmt.Errorf("read the fleet's id: %w", err)
+		return known, fmt.Errorf("cannot read the ID with which this hub marks its objects: %w", err)
 	}
 	known.fleet = string(system.UID)
 	return known, nil
@@ -169,20 +170,20 @@ func labeledObjects(ctx context.Context, config *rest.Config, namespace string) 
 	view.Host += "/fleet"
 	disco, err := discovery.NewDiscoveryClientForConfig(view)
 	if err != nil {
-		return nil, nil, fmt.Errorf("open the fleet's view: %w", err)
+		return nil, nil, fmt.Errorf("cannot create a client for the hub's view of all clusters: %w", err)
 	}
 	resources, err := disco.ServerPreferredResources()
 	if err != nil {
-		return nil, nil, fmt.Errorf("read what is in the fleet's view: %w", err)
+		return nil, nil, fmt.Errorf("cannot discover the resource types in the hub's view of all clusters: %w", err)
 	}
 	reader, err := dynamic.NewForConfig(view)
 	if err != nil {
-		return nil, nil, fmt.Errorf("open the fleet's view: %w", err)
+		return nil, nil, fmt.Errorf("cannot create a client for the hub's view of all clusters: %w", err)
 	}
 	listable := discovery.FilteredBy(discovery.SupportsAllVerbs{Verbs: []string{"list"}}, resources)
 	kinds, err := discovery.GroupVersionResources(listable)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read what is in the fleet's view: %w", err)
+		return nil, nil, fmt.Errorf("cannot discover the resource types in the hub's view of all clusters: %w", err)
 	}
 	for resource := range kinds {
 		list, err := reader.Resource(resource).Namespace(namespace).List(ctx, metav1.ListOptions{LabelSelector: v1alpha1.LabelManagedBy})
@@ -191,7 +192,7 @@ func labeledObjects(ctx context.Context, config *rest.Config, namespace string) 
 			hidden = append(hidden, resource.Resource)
 		case apierrors.IsNotFound(err): // cluster-scoped, or deleted meanwhile
 		case err != nil:
-			return nil, nil, fmt.Errorf("list %s of all clusters: %w", resource.Resource, err)
+			return nil, nil, fmt.Errorf("cannot list %s of all clusters: %w", resource.Resource, err)
 		default:
 			objects = append(objects, list.Items...)
 		}

@@ -155,10 +155,11 @@ func (s action) send(ctx context.Context, api hubconn.API, w io.Writer, request 
 // printRecorded prints whether the hub has recorded an approval or action.
 func printRecorded(api hubconn.API, w io.Writer, what string, approval *hubv1.Word, err error) error {
 	if api.MayHaveCommitted(err) {
-		return fmt.Errorf("%w whether the hub has recorded the action: %w; check with `tripodctl run NAME`", exit.ErrUnknown, err)
+		return fmt.Errorf("%w whether the hub has recorded the action: %w. Check with `tripodctl run NAME`", exit.ErrUnknown, err)
 	}
 	if err == nil {
-		fmt.Fprintf(w, "%s of run %s recorded as %s by %s; see: tripodctl run %[2]s\n", what, hubconn.ObjectName(approval.GetRun().GetName()),
+		fmt.Fprintf(w, "%s of run %s recorded as Approval %s by %s. To see the run's state: tripodctl run %[2]s\n",
+			what, hubconn.ObjectName(approval.GetRun().GetName()),
 			approval.GetApproval(), approval.GetPerson())
 	}
 	return err

@@ -96,8 +96,9 @@ func decideOnReplica(cmd *cobra.Command, conn *hubconn.Connection, spec v1alpha1
 	}
 	approval := &v1alpha1.Approval{ObjectMeta: metav1.ObjectMeta{GenerateName: spec.Run + "-"}, Spec: spec}
 	if err := objects.Create(cmd.Context(), approval); err != nil {
-		return fmt.Errorf("record the approval of %s: %w", spec.Run, err)
+		return fmt.Errorf("cannot record the approval of %s: %w", spec.Run, err)
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s of run %s recorded as %s by %s\n", spec.Decision, spec.Run, approval.Name, approval.Spec.Approver)
+	fmt.Fprintf(cmd.OutOrStdout(), "the decision %q on request %s was recorded as Approval %s by %s\n",
+		spec.Decision, spec.Run, approval.Name, approval.Spec.Approver)
 	return nil
 }

@@ -55,13 +55,14 @@ statement that you would confirm.`,
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), attestationText, run.Name, cluster)
 			if poweredOff == "" {
-				return fmt.Errorf("nothing was attested: if the statement is true, repeat with --powered-off %s", cluster)
+				return fmt.Errorf("no confirmation was recorded. If the statement above is true, repeat the command with --powered-off %s", cluster)
 			}
 			approval, err := sendAnswer(cmd.Context(), api, reject,
 				&hubv1.AnswerRunRequest{Name: shown.GetName(), Uid: shown.GetUid(), Step: v1alpha1.StepAttest, PoweredOff: cluster, Comment: comment})
 			if err == nil {
-				printed := map[bool]string{false: "attests", true: "doubts"}[reject]
-				fmt.Fprintf(cmd.OutOrStdout(), "%s %s that %s is without power, recorded as %s\n", approval.GetPerson(), printed, cluster, approval.GetApproval())
+				printed := map[bool]string{false: "confirms", true: "disputes"}[reject]
+				fmt.Fprintf(cmd.OutOrStdout(), "%s %s that cluster %s is powered off (recorded as Approval %s)\n",
+					approval.GetPerson(), printed, cluster, approval.GetApproval())
 			}
 			return printRecorded(api, io.Discard, "", approval, err)
 		}),

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -115,13 +114,14 @@ func (f *follower) wait(cmd *cobra.Command, api hubconn.API, run *hubv1.Run, wan
 	}
 	switch state := run.GetState(); {
 	case err != nil:
-		return run, fmt.Errorf("%w the outcome of run %s: %w; follow it with `tripodctl run %[2]s -w`", exit.ErrUnknown, name, err)
+		return run, fmt.Errorf("%w the outcome of run %s: %w. Follow the run with `tripodctl run %[2]s -w`", exit.ErrUnknown, name, err)
 	case state == wanted:
 		return run, nil
 	case state == hubv1.Run_RUNNING:
-		return run, fmt.Errorf("%w the outcome yet: run %s is still in progress after %v; follow it with `tripodctl run %[2]s -w`", exit.ErrUnknown, name, f.timeout)
+		return run, fmt.Errorf("%w the outcome yet, because run %s is still in progress after %v. Follow the run with `tripodctl run %[2]s -w`",
+			exit.ErrUnknown, name, f.timeout)
 	case state == hubv1.Run_WAITING_FOR_PERSON && run.GetReason() != v1alpha1.ReasonSomeFailed:
-		return run, fmt.Errorf("run %s %w; afterwards, follow it with `tripodctl run %[1]s -w`", name, exit.ErrNeedsUser)
+		return run, fmt.Errorf("run %s %w. After the operator has acted, follow the run with `tripodctl run %[1]s -w`", name, exit.ErrNeedsUser)
 	}
 	return run, exit.ErrNotReady
 }
@@ -153,7 +153,7 @@ func failedWithin(ctx context.Context, api hubconn.API, run *hubv1.Run) bool {
 }
 
 func progressLine(run *hubv1.Run) string {
-	line := strings.TrimSpace(output.OneLine(fmt.Sprintf("%s %s %s", run.GetPhase(), run.GetReason(), run.GetMessage()))) + copyProgress(run)
+	line := withMessage(withReason(run.GetPhase(), run.GetReason()), run.GetMessage()) + copyProgress(run)
 	for _, b := range run.GetMaintenance().GetBlockers() {
 		if b.GetCommand() != "" {
 			line += fmt.Sprintf("\n              %s   # %s %s", output.OneLine(b.GetCommand()), b.GetObject(), output.OneLine(b.GetMessage()))

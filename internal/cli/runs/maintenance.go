@@ -58,7 +58,7 @@ Exit codes:
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			inCenter, err := api.ListClusters(cmd.Context(), &hubv1.ListClustersRequest{Center: args[0], PageSize: 1000})
 			if err != nil && status.Code(err) != codes.InvalidArgument { // there is no such center
-				return fmt.Errorf("list clusters: %w", err)
+				return fmt.Errorf("cannot list clusters: %w", err)
 			}
 			if onlyCluster || len(inCenter.GetClusters()) == 0 {
 				o.spec.FromCluster = args[0]
@@ -154,7 +154,7 @@ func findMaintenance(ctx context.Context, api hubconn.API, notes io.Writer, site
 	for token := ""; ; {
 		page, err := api.ListRuns(ctx, &hubv1.ListRunsRequest{PageSize: 1000, PageToken: token})
 		if err != nil {
-			return nil, fmt.Errorf("list runs: %w", err)
+			return nil, fmt.Errorf("cannot list runs: %w", err)
 		}
 		if i := slices.IndexFunc(page.GetRuns(), func(run *hubv1.Run) bool {
 			return run.GetAction() == hubv1.Run_MAINTENANCE && run.GetEndTime() == nil && cmp.Or(site, run.GetSource()) == run.GetSource()
@@ -166,9 +166,9 @@ func findMaintenance(ctx context.Context, api hubconn.API, notes io.Writer, site
 		}
 	}
 	if site == "" {
-		fmt.Fprintln(notes, "no center or cluster is under maintenance")
+		fmt.Fprintln(notes, "no data center or cluster is under maintenance")
 	} else {
-		fmt.Fprintf(notes, "no maintenance was started for %s: `tripodctl maintenance status` shows any maintenance that is in progress\n", site)
+		fmt.Fprintf(notes, "no maintenance was started for %s. Run `tripodctl maintenance status` to see any maintenance that is in progress\n", site)
 	}
 	return nil, exit.ErrNotReady
 }

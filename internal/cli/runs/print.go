@@ -18,13 +18,13 @@ func PrintRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 	case run.Spec.Action == v1alpha1.ActionMaintenance:
 		fmt.Fprintf(w, "%s: Maintenance of %s\n", run.Name, run.Spec.From.Name())
 	case run.Spec.Slots != nil:
-		fmt.Fprintf(w, "%s: MoveSlots in KeySpace %s\n", run.Name, subject(run))
+		fmt.Fprintf(w, "%s: MoveSlots in KeySpace %s (moves rows between shards)\n", run.Name, subject(run))
 	default:
 		fmt.Fprintf(w, "%s: %s of %s from %s to %s\n", run.Name, run.Spec.Deed(), subject(run),
 			cmp.Or(run.Spec.Backup, run.Spec.From.Name(), "anywhere"), cmp.Or(run.Destination().Name(), "the best target"))
 	}
 	printRequest(w, &run.Spec)
-	fmt.Fprintf(w, "phase     %s %s\n", cmp.Or(s.Phase, "Pending"), s.Reason)
+	fmt.Fprintf(w, "phase     %s\n", withReason(cmp.Or(string(s.Phase), "Pending"), s.Reason))
 	if s.Message != "" {
 		fmt.Fprintf(w, "message   %s\n", output.OneLine(run.BareMessage()))
 	}
@@ -40,8 +40,8 @@ func PrintRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 	}
 	printMeasured(w, s.Measured)
 	for _, d := range s.Datasets {
-		fmt.Fprintf(w, "dataset   %s: epoch %d to %d, fence %s, promoted %t, routed %t\n",
-			d.Name, d.PreviousEpoch, d.Epoch, d.FenceProof, d.Promoted, d.Routed)
+		fmt.Fprintf(w, "dataset   %s: old primary %s; new primary promoted: %t; traffic switched: %t; failover epoch %d to %d\n",
+			d.Name, describeFence(d.FenceProof), d.Promoted, d.Routed, d.PreviousEpoch, d.Epoch)
 	}
 	if len(s.Steps) == 0 {
 		return nil
@@ -57,6 +57,30 @@ func PrintRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 	}
 	defer printHookResults(w, s.Steps)
 	return output.Table(w, []string{"STEP", "CLUSTER", "DATASET", "STATE", "TOOK", "MESSAGE"}, rows)
+}
+
+// withReason returns "Phase (Reason)". Either part may be empty.
+func withReason(phase, reason string) string {
+	if phase == "" || reason == "" {
+		return phase + reason
+	}
+	return phase + " (" + reason + ")"
+}
+
+// withMessage returns "state: message" on one line. Either part may be empty.
+func withMessage(state, message string) string {
+	if state != "" && message != "" {
+		state += ": "
+	}
+	return output.OneLine(state + message)
+}
+
+// describeFence says whether the old primary is known to have stopped, and how that is known.
+func describeFence(proof v1alpha1.FenceProof) string {
+	if proof == v1alpha1.FenceNone {
+		return "not confirmed as stopped"
+	}
+	return "stopped (fence " + string(proof) + ")"
 }
 
 func printRequest(w io.Writer, spec *v1alpha1.RecoveryRunSpec) {
@@ -110,7 +134,7 @@ func printApplications(w io.Writer, s v1alpha1.RecoveryRunStatus) error {
 		return nil
 	}
 	if p := s.Progress; p != nil {
-		fmt.Fprintf(w, "progress  %d of %d moved; %d running, %d waiting, %d stuck, %d held, %d failed\n",
+		fmt.Fprintf(w, "progress  %d of %d applications moved; %d running, %d waiting, %d stuck, %d held, %d failed\n",
 			p.Completed, p.Applications, p.Running, p.Waiting, p.Stuck, p.Held, p.Failed)
 	}
 	var rows [][]string
@@ -131,7 +155,7 @@ func printApplications(w io.Writer, s v1alpha1.RecoveryRunStatus) error {
 		if state == "" {
 			state = "Waiting"
 		}
-		rows = append(rows, []string{a.Key(), wave, state, a.Target, loss, a.Run, strings.TrimSpace(a.Reason + " " + output.OneLine(a.Message))})
+		rows = append(rows, []string{a.Key(), wave, state, a.Target, loss, a.Run, withMessage(a.Reason, a.Message)})
 	}
 	return output.Table(w, []string{"APPLICATION", "WAVE", "STATE", "TARGET", "LOSS", "RUN", "WHY"}, rows)
 }

@@ -109,11 +109,12 @@ func (o *request) run(cmd *cobra.Command, api hubconn.API, args []string) (err e
 		return o.print(cmd, &hubv1.Run{Action: hubv1.Run_MOVE_SLOTS, KeySpace: o.spec.GetMoveSlots().GetKeySpace(), Reason: reasonNothingToDo, Message: err.Error()})
 	case api.MayHaveCommitted(err):
 		return o.failed(cmd, err,
-			fmt.Errorf("%w whether the hub has accepted the request: %w; you can safely repeat it with --key %s", exit.ErrUnknown, err, o.spec.GetRequestId()))
+			fmt.Errorf("%w whether the hub has accepted the request: %w. To retry without starting a second run, repeat the command with --key %s",
+				exit.ErrUnknown, err, o.spec.GetRequestId()))
 	case err != nil:
 		return o.failed(cmd, err, err)
 	case o.spec.GetValidateOnly():
-		fmt.Fprintln(o.progress(cmd), "the hub would accept the request: nothing was started, because this is a dry run")
+		fmt.Fprintln(o.progress(cmd), "the hub would accept the request, but nothing was started, because this is a dry run")
 		return o.print(cmd, run)
 	}
 	return o.await(cmd, api, run)
@@ -147,7 +148,7 @@ func (o *request) await(cmd *cobra.Command, api hubconn.API, run *hubv1.Run) (er
 	}
 	if run.GetReason() == reasonNothingToDo && o.spec.GetPlan()+o.spec.GetApplication() == "" && o.spec.GetAction() != hubv1.Run_DRILL &&
 		o.spec.GetRepeat() == "" {
-		fmt.Fprintf(o.progress(cmd), "%s has no primary to move\n", run.GetSource())
+		fmt.Fprintf(o.progress(cmd), "no run was needed, because %s has no primary to move\n", run.GetSource())
 		return o.print(cmd, run)
 	}
 	if run.GetState() == hubv1.Run_ABORTED && (o.detach || run.GetReason() == v1alpha1.ReasonOtherRun) {

@@ -39,11 +39,11 @@ and the exit code is then 2.`,
 			options.Config, options.Members, options.Progress = config, conn.Members(config), cmd.ErrOrStderr()
 			out, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 			if err != nil {
-				return fmt.Errorf("create the bundle: %w; choose another name with --file", err)
+				return fmt.Errorf("cannot create the bundle: %w. Choose another name with --file", err)
 			}
 			missing, err := bundle.Write(cmd.Context(), out, options)
 			if err := errors.Join(err, out.Close()); err != nil {
-				return errors.Join(fmt.Errorf("write %s: %w", file, err), os.Remove(file))
+				return errors.Join(fmt.Errorf("cannot write %s: %w", file, err), os.Remove(file))
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), file)
 			if missing > 0 {

@@ -89,10 +89,10 @@ func showRecording(cmd *cobra.Command, conn *hubconn.Connection, name string, p 
 	hash := sha256.New()
 	p.out, p.notes = cmd.OutOrStdout(), cmd.ErrOrStderr()
 	if err := p.play(cmd.Context(), io.TeeReader(recording, hash)); err != nil {
-		return fmt.Errorf("play terminal session %s: %w", name, err)
+		return fmt.Errorf("cannot play terminal session %s: %w", name, err)
 	}
 	if why := session.Status.Unrecorded; why != "" {
-		fmt.Fprintln(p.notes, "Warning: the session is not wholly recorded:", why)
+		fmt.Fprintln(p.notes, "Warning: part of this terminal session was not recorded:", why)
 	}
 	if noted := session.Status.Recording; noted != nil && noted.Digest != fmt.Sprintf("sha256:%x", hash.Sum(nil)) {
 		fmt.Fprintf(p.notes, "The recording on hub member %s was truncated or damaged: the original had %d bytes and digest %s.\n",

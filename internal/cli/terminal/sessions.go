@@ -58,7 +58,7 @@ func newTerminalListCommand(conn *hubconn.Connection) *cobra.Command {
 			}
 			var list v1alpha1.TerminalSessionList
 			if err := api.List(cmd.Context(), &list); err != nil {
-				return fmt.Errorf("list terminal sessions: %w", err)
+				return fmt.Errorf("cannot list terminal sessions: %w", err)
 			}
 			sessions := slices.DeleteFunc(list.Items, func(s v1alpha1.TerminalSession) bool {
 				return !all && s.Status.Phase == v1alpha1.TerminalEnded || user != "" && s.Spec.User != user
@@ -68,7 +68,8 @@ func newTerminalListCommand(conn *hubconn.Connection) *cobra.Command {
 			case format == "json":
 				return output.JSON(cmd.OutOrStdout(), sessions)
 			case len(sessions) == 0:
-				fmt.Fprintf(cmd.ErrOrStderr(), "no sessions match (%d in total): --all includes ended sessions\n", len(list.Items))
+				fmt.Fprintf(cmd.ErrOrStderr(), "no sessions match (the hub has %d terminal sessions in total). Use --all to include ended sessions\n",
+					len(list.Items))
 				return nil
 			}
 			return printSessions(cmd, sessions)
@@ -135,7 +136,7 @@ func terminalSession(ctx context.Context, c *hubconn.Connection, name string) (s
 		return session, err
 	}
 	if err := api.Get(ctx, client.ObjectKey{Name: name}, &session); err != nil {
-		return session, fmt.Errorf("%w: see `tripodctl terminal list --all`", err)
+		return session, fmt.Errorf("%w. See `tripodctl terminal list --all`", err)
 	}
 	return session, nil
 }
@@ -196,7 +197,7 @@ func newTerminalEndCommand(conn *hubconn.Connection) *cobra.Command {
 				session, _ = terminalSession(ctx, conn, args[0]) // the loop retries
 				return session.Status.Phase == v1alpha1.TerminalEnded, nil
 			}); err != nil {
-				return fmt.Errorf("%w whether terminal session %s has ended: the request is stored, but hub member %s has not confirmed it",
+				return fmt.Errorf("%w whether terminal session %s has ended. The request to end the session is stored, but hub member %s has not confirmed it",
 					exit.ErrUnknown, args[0], member)
 			}
 			return printSessions(cmd, []v1alpha1.TerminalSession{session})

@@ -148,7 +148,8 @@ func verifyRecording(recording io.Reader, checkpoints []checkpoint) (verdict str
 			return "", err
 		}
 		if fmt.Sprintf("sha256:%x", hash.Sum(nil)) != v.digest {
-			return fmt.Sprintf("NOT what was recorded: the recording was changed or truncated between bytes %d and %d", last.bytes, v.bytes), exit.ErrNotReady
+			return fmt.Sprintf("NOT what was recorded: the recording does not match the signed audit log. It was changed or truncated between bytes %d and %d",
+				last.bytes, v.bytes), exit.ErrNotReady
 		}
 		last = v
 	}
@@ -157,10 +158,12 @@ func verifyRecording(recording io.Reader, checkpoints []checkpoint) (verdict str
 	case err != nil:
 		return "", err
 	case last.digest == "":
-		return "these audit log files have no signed record of the session: pass the audit log of the hub member that served it", exit.ErrNotReady
+		return "the recording cannot be verified, because these audit log files have no signed record of the session. " +
+			"Pass the audit log of the hub member that served the session", exit.ErrNotReady
 	case !last.last:
 		return fmt.Sprintf(
-				"only the first %d bytes of the recording are signed, and %d more are not: the session is running or has just ended, or its hub member was killed",
+				"only the first %d bytes of the recording are signed, and %d more cannot be verified. The terminal session is running or has just ended, "+
+					"or its hub member was killed",
 				last.bytes, more),
 			exit.ErrNotReady
 	case more > 0:

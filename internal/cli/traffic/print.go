@@ -18,7 +18,7 @@ var reasonTexts = map[v1alpha1.TargetReason]string{
 	v1alpha1.TargetNearest:       "nearest healthy cluster",
 	v1alpha1.TargetRule:          "routing rule",
 	v1alpha1.TargetWithinLag:     "nearest within the lag limit",
-	v1alpha1.TargetLagUnknown:    "primary, because the lag is unknown",
+	v1alpha1.TargetLagUnknown:    "primary, because the replication lag is unknown",
 	v1alpha1.TargetSuspended:     "the primary is moving",
 	v1alpha1.TargetNoDestination: "no cluster can serve",
 }
@@ -108,9 +108,9 @@ func describeProof(g *v1alpha1.GlobalService) string {
 	}
 	clusters := g.RoutedClusters()
 	lost := slices.DeleteFunc(slices.Clone(clusters), func(c string) bool { return !g.Site(c).Lost })
-	text := fmt.Sprintf("proven in %d of %d clusters", len(clusters)-len(lost), len(clusters))
+	text := fmt.Sprintf("confirmed in %d of %d clusters", len(clusters)-len(lost), len(clusters))
 	if len(lost) > 0 {
-		text += "; lost: " + strings.Join(lost, ", ")
+		text += "; lost clusters: " + strings.Join(lost, ", ")
 	}
 	return output.OneLine(text)
 }

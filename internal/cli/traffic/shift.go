@@ -111,16 +111,17 @@ func refuseActiveOnly(ctx context.Context, api client.Reader, g *v1alpha1.Global
 			application = app.Name
 		}
 	}
-	return fmt.Errorf("GlobalService %s/%s has the mode ActiveOnly, so weights cannot move its traffic: "+
-		"run `tripodctl switchover %[1]s/%[3]s --to %[4]s`, or set spec.mode to AllHealthy if every cluster may serve",
+	return fmt.Errorf("weights cannot move the traffic of GlobalService %s/%s, because its mode ActiveOnly sends everything to the active cluster. "+
+		"Run `tripodctl switchover %[1]s/%[3]s --to %[4]s`, or set spec.mode to AllHealthy if every cluster may serve",
 		g.Namespace, g.Name, application, cmp.Or(to, "CLUSTER"))
 }
 
 func (o shiftOptions) plan(g *v1alpha1.GlobalService) (*trafficshift.Shift, error) {
 	if o.to != "" {
 		if g.Spec.Mode == v1alpha1.Nearest && !routestatus.UsesDNS(g) {
-			return nil, errors.New("in the mode Nearest, each cluster keeps its own traffic, so percentages have no effect: " +
-				"set spec.mode to AllHealthy, or take a cluster out with --weights CLUSTER=0 --steps 1")
+			return nil, errors.New("percentages have no effect, because the GlobalService has the mode Nearest, " +
+				"in which each cluster serves the requests that it receives. Set spec.mode to AllHealthy, " +
+				"or drain a cluster with --weights CLUSTER=0 --steps 1")
 		}
 		return trafficshift.ToPercent(g, o.to, o.percent, o.steps)
 	}
@@ -135,7 +136,8 @@ func (o shiftOptions) plan(g *v1alpha1.GlobalService) (*trafficshift.Shift, erro
 	case o.force:
 		shift.Receivers = nil
 	case !shift.LeavesDestination():
-		return nil, errors.New("every healthy cluster would have weight 0, and weights cannot be used to stop all traffic: give one of them a positive weight")
+		return nil, errors.New("the traffic shift is refused, because every healthy cluster would have weight 0. " +
+			"Give at least one healthy cluster a positive weight")
 	}
 	return shift, nil
 }
@@ -144,15 +146,17 @@ func (o shiftOptions) plan(g *v1alpha1.GlobalService) (*trafficshift.Shift, erro
 func (o shiftOptions) printLimits(w io.Writer, g *v1alpha1.GlobalService) {
 	if g.ClusterDriver() != "" {
 		if g.Spec.Mode == v1alpha1.Nearest {
-			fmt.Fprintln(w, "warning: in the mode Nearest, only a weight of 0 has an effect: at any other weight, a cluster keeps the traffic that enters it")
+			fmt.Fprintln(w, "warning: the GlobalService has the mode Nearest, so only a weight of 0 has an effect. At any other weight, "+
+				"a cluster serves all the requests that it receives")
 		}
 		return
 	}
 	if g.Spec.MaxAddresses != 1 {
-		fmt.Fprintln(w, "warning: weights only order the addresses in DNS answers, and many resolvers reorder them: set spec.maxAddresses to 1")
+		fmt.Fprintln(w, "warning: traffic may not follow the weights, because weights only order the addresses in DNS answers, "+
+			"and many resolvers reorder them. Set the GlobalService's spec.maxAddresses to 1")
 	}
 	if ttl := time.Duration(g.Spec.TTLSeconds) * time.Second; o.steps > 1 && o.interval < ttl {
-		fmt.Fprintf(w, "warning: --interval is shorter than the DNS TTL of %v, so clients may skip steps\n", ttl)
+		fmt.Fprintf(w, "warning: --interval is shorter than the DNS TTL of %v, so clients with cached answers may miss some steps of the traffic shift\n", ttl)
 	}
 }
 
@@ -186,13 +190,14 @@ func (o shiftOptions) run(ctx context.Context, w io.Writer, api client.Client, s
 		return notStarted(err)
 	}
 	// The cause is not wrapped, because advice on a connection error would be appended to the last command.
-	return fmt.Errorf("the shift stopped at step %d of %d (%s): %s\nto continue: %s --interval %v\nto undo:     %s",
+	return fmt.Errorf("the traffic shift stopped at step %d of %d (%s): %s\nto continue: %s --interval %v\nto undo:     %s",
 		s.Step, s.Steps, shares(s.Step), output.OneLine(hubconn.Explain(err).Error()), output.OneLine(s.ContinueCommand()), o.interval, undo)
 }
 
 func notStarted(err error) error {
 	if apierrors.IsForbidden(err) {
-		err = fmt.Errorf("%w; the namespace's team (tripod:team) and administrators may shift traffic, and operators may run a plan with a weights hook", err)
+		err = fmt.Errorf("%w. Shifting traffic requires the role tripod:team in the namespace, or an administrator. "+
+			"Operators can instead run a plan with a weights hook", err)
 	}
 	return fmt.Errorf("no weight was changed: %w", printableError{err})
 }

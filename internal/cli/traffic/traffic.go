@@ -99,7 +99,8 @@ func checkHealthy(all ...routestatus.Summary) error {
 func get(ctx context.Context, conn *hubconn.Connection, argument string) (client.Client, *v1alpha1.GlobalService, error) {
 	namespace, name, _ := strings.Cut(argument, "/")
 	if namespace == "" || name == "" || strings.Contains(name, "/") {
-		return nil, nil, fmt.Errorf("%q is not NAMESPACE/NAME, for instance pay/ledger-api: `tripodctl traffic` lists the names", argument)
+		return nil, nil, fmt.Errorf("the argument %q does not have the form NAMESPACE/NAME, for instance pay/ledger-api. "+
+			"Run `tripodctl traffic` to list the names", argument)
 	}
 	api, err := conn.Client()
 	if err != nil {
@@ -107,7 +108,7 @@ func get(ctx context.Context, conn *hubconn.Connection, argument string) (client
 	}
 	g := &v1alpha1.GlobalService{}
 	if err = api.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, g); apierrors.IsNotFound(err) {
-		err = fmt.Errorf("GlobalService %s does not exist: `tripodctl traffic` lists the names", argument)
+		err = fmt.Errorf("GlobalService %s does not exist. Run `tripodctl traffic` to list the names", argument)
 	}
 	return api, g, err
 }

@@ -39,9 +39,9 @@ timeout it prints what is missing, and exits with code 1.`,
 				return err
 			}
 			if g, err = trafficshift.AwaitProof(cmd.Context(), api, client.ObjectKeyFromObject(g), timeout); err != nil {
-				return fmt.Errorf("the route of %s is not proven: %w", args[0], printableError{err})
+				return fmt.Errorf("the route of GlobalService %s is not confirmed to be in effect: %w", args[0], printableError{err})
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "the route of %s (epoch %d) is %s\n", args[0], g.Status.Epoch, describeProof(g))
+			fmt.Fprintf(cmd.OutOrStdout(), "the route of GlobalService %s (version %d) is %s\n", args[0], g.Status.Epoch, describeProof(g))
 			printProblems(cmd.ErrOrStderr(), routestatus.Summarize(g))
 			return nil
 		},

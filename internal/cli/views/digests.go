@@ -49,7 +49,8 @@ Exit code 2 means that a digest differs or could not be compared.`,
 			return err
 		}
 		if len(digests.Items) == 0 {
-			return fmt.Errorf("the hub has no cached cluster objects that you may check: you need permission to get the Cluster, and to list the kind in all namespaces")
+			return fmt.Errorf("nothing was checked, because the hub caches no cluster objects that you may read. You need permission to get the Cluster, " +
+				"and to list the resource in all namespaces")
 		}
 		var rows [][]string
 		for i := range digests.Items {
@@ -123,7 +124,7 @@ func digestInCluster(ctx context.Context, c *hubconn.Connection, cluster string,
 	config.Host += "/clusters/" + cluster
 	api, err := metadata.NewForConfig(config)
 	if err != nil {
-		return "", fmt.Errorf("open the cluster's API: %w", err)
+		return "", fmt.Errorf("cannot create a client for the cluster's API: %w", err)
 	}
 	var digest syncer.Digest
 	pages := pager.New(func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {

@@ -76,7 +76,7 @@ func findKind(name string) (kinds.Kind, error) {
 	})
 	if i < 0 {
 		resources := kinds.Resources(func(kinds.Kind) bool { return true })
-		return kinds.Kind{}, fmt.Errorf("there is no kind %q: use one of %s", name, strings.Join(resources, ", "))
+		return kinds.Kind{}, fmt.Errorf("there is no kind %q in Tripod's API: use one of %s", name, strings.Join(resources, ", "))
 	}
 	return kinds.Table[i], nil
 }
@@ -92,7 +92,7 @@ func watchKind(ctx context.Context, conn *hubconn.Connection, name, namespace, s
 	}
 	list, ok := kind.List.DeepCopyObject().(client.ObjectList)
 	if !ok {
-		return nil, fmt.Errorf("internal error: type %T is not a list", kind.List)
+		return nil, fmt.Errorf("this kind cannot be listed because of a bug in tripodctl. Report the bug with this detail: type %T is not a list", kind.List)
 	}
 	return conn.Watch(ctx, list, &client.ListOptions{Namespace: namespace, LabelSelector: selected})
 }
@@ -104,7 +104,7 @@ func printServerList(cmd *cobra.Command, body []byte) error {
 	}
 	var list unstructured.UnstructuredList
 	if err := list.UnmarshalJSON(body); err != nil {
-		return fmt.Errorf("read the hub's list: %w", err)
+		return fmt.Errorf("cannot read the hub's list: %w", err)
 	}
 	list.SetResourceVersion("")
 	return output.JSON(cmd.OutOrStdout(), &list)
@@ -113,7 +113,7 @@ func printServerList(cmd *cobra.Command, body []byte) error {
 func printServerTable(w io.Writer, body []byte, withNamespace, wide bool) error {
 	var table metav1.Table
 	if err := json.Unmarshal(body, &table); err != nil {
-		return fmt.Errorf("read the hub's table: %w", err)
+		return fmt.Errorf("cannot read the hub's table: %w", err)
 	}
 	line := func(namespace string, cell func(column int) string) (cells []string) {
 		if withNamespace {
@@ -130,7 +130,7 @@ func printServerTable(w io.Writer, body []byte, withNamespace, wide bool) error 
 	for _, row := range table.Rows {
 		var object metav1.PartialObjectMetadata
 		if err := json.Unmarshal(row.Object.Raw, &object); err != nil {
-			return fmt.Errorf("read a row of the hub's table: %w", err)
+			return fmt.Errorf("cannot read a row of the hub's table: %w", err)
 		}
 		rows = append(rows, line(object.Namespace, func(i int) string {
 			if i >= len(row.Cells) || row.Cells[i] == nil {

@@ -21,7 +21,7 @@ func printFound(cmd *cobra.Command, result search.Result, past, wide bool) error
 		summary += " as of " + result.At.Local().Format(time.RFC3339)
 	}
 	if shown := len(result.Items); shown > 0 && shown < result.Total {
-		summary += fmt.Sprintf(", %d shown: --limit and --offset show others", shown)
+		summary += fmt.Sprintf(", %d shown; use --limit and --offset to see more", shown)
 	}
 	defer fmt.Fprintln(cmd.ErrOrStderr(), summary)
 	if len(result.Items) > 0 {
