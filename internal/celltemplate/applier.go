@@ -60,12 +60,13 @@ func (c *controller) newApplier(ctx context.Context, k *v1alpha1.KeySpace) (*app
 		impersonating := &http.Client{Transport: transport.NewImpersonatingRoundTripper(transport.ImpersonationConfig(user), c.httpClient.Transport)}
 		api, err := client.New(config, client.Options{HTTPClient: impersonating, Mapper: c.reader.RESTMapper()})
 		if err != nil {
-			return nil, fmt.Errorf("create a client for user %q: %w", user.UserName, err)
+			return nil, fmt.Errorf("cannot create a client for user %q: %w", user.UserName, err)
 		}
 		a.authors = append(a.authors, author{user.UserName, api})
 	}
 	if len(a.authors) == 0 {
-		return nil, &templateError{reasonForbidden, "the template is not applied, because the hub cannot verify who wrote it. " + a.takeOverHint()}
+		return nil, &templateError{reasonForbidden, "the objects in spec.template are not applied, because the hub cannot verify who wrote the template, " +
+			"and needs that user's permissions. " + a.takeOverHint()}
 	}
 	return a, nil
 }
@@ -89,8 +90,9 @@ func (a *applier) applyCell(ctx context.Context, cell render.Cell) (changed bool
 		case stored == nil:
 			object.SetResourceVersion(absentVersion)
 		case stored.Labels[v1alpha1.LabelKeySpace] != a.keySpace.Name || stored.Labels[v1alpha1.LabelCell] != cell.Name:
-			return false, &templateError{reasonNameConflict, fmt.Sprintf("the template is not applied to cell %s, because %s already exists and "+
-				"was not created for that cell: rename the object in the template, or set the cell's origin to Existing", cell.Name, render.IDOf(object))}
+			return false, &templateError{reasonNameConflict, fmt.Sprintf("the template is not applied to cell (shard) %s, "+
+				"because %s already exists and was not created for that cell. Rename the object in the template, or set the cell's origin to Existing",
+				cell.Name, render.IDOf(object))}
 		case stored.Annotations[annotationHash] == hash:
 			continue
 		default:
@@ -118,7 +120,7 @@ func (a *applier) find(ctx context.Context, object *unstructured.Unstructured) (
 		case err != nil:
 			return nil, err
 		case !namespaced:
-			return nil, errors.New("its kind is cluster-scoped, so create it outside the template")
+			return nil, errors.New("the kind is cluster-scoped, and spec.template may contain only namespaced objects. Create the object separately")
 		}
 		list := &metav1.PartialObjectMetadataList{}
 		list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
@@ -142,7 +144,8 @@ func (a *applier) apply(ctx context.Context, object *unstructured.Unstructured) 
 		}
 		switch err := author.client.Apply(ctx, client.ApplyConfigurationFromUnstructured(object.DeepCopy()), options...); {
 		case apierrors.IsForbidden(err):
-			return &templateError{reasonForbidden, fmt.Sprintf("the hub rejected %s, which it applied as the template's author %q (%v). %s",
+			return &templateError{reasonForbidden, fmt.Sprintf("the hub rejected %s, which it applied with the permissions of the template's "+
+				"author %q (%v). %s",
 				render.IDOf(object), author.name, err, a.takeOverHint())}
 		case err != nil:
 			return applyError(object, err)
@@ -152,5 +155,6 @@ func (a *applier) apply(ctx context.Context, object *unstructured.Unstructured) 
 }
 
 func applyError(object *unstructured.Unstructured, err error) error {
-	return &templateError{reasonApplyFailed, fmt.Sprintf("%s of cell %s cannot be applied: %v", render.IDOf(object), object.GetLabels()[v1alpha1.LabelCell], err)}
+	return &templateError{reasonApplyFailed, fmt.Sprintf("%s of cell (shard) %s cannot be applied: %v",
+		render.IDOf(object), object.GetLabels()[v1alpha1.LabelCell], err)}
 }

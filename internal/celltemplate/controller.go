@@ -45,7 +45,7 @@ type controller struct {
 func newController(member component.Member) (component.Controller, error) {
 	httpClient, err := rest.HTTPClientFor(member.RESTConfig)
 	if err != nil {
-		return nil, fmt.Errorf("create the HTTP client: %w", err)
+		return nil, fmt.Errorf("cannot create the HTTP client: %w", err)
 	}
 	core, coreErr := corev1client.NewForConfigAndClient(member.RESTConfig, httpClient)
 	reader, readerErr := client.New(member.RESTConfig, client.Options{HTTPClient: httpClient})
@@ -58,7 +58,7 @@ func (c *controller) run(ctx context.Context) error {
 	}
 	feed, err := c.Feed(&v1alpha1.KeySpace{})
 	if err != nil {
-		return fmt.Errorf("watch the KeySpaces: %w", err)
+		return fmt.Errorf("cannot watch the KeySpaces: %w", err)
 	}
 	queue := workloop.New[cache.ObjectName]("cell-templates", backoff.Exponential{Initial: 200 * time.Millisecond, Max: resyncInterval})
 	_, informer := cache.NewInformerWithOptions(cache.InformerOptions{ListerWatcher: feed, ObjectType: &v1alpha1.KeySpace{}, Handler: enqueueEdits(queue)})
@@ -75,7 +75,7 @@ func (c *controller) run(ctx context.Context) error {
 			err = c.reconcile(ctx, k)
 		}
 		if err = client.IgnoreNotFound(err); err != nil && !errors.Is(err, workloop.ErrRetry) && ctx.Err() == nil {
-			c.Log.Warn("cannot apply the cell template", "keyspace", name, "error", err)
+			c.Log.Warn("cannot create or update the objects in the KeySpace's spec.template", "keyspace", name, "error", err)
 		}
 		return err
 	})
@@ -130,7 +130,8 @@ func (c *controller) applyTemplate(ctx context.Context, k *v1alpha1.KeySpace) er
 	for _, cell := range cells {
 		changed, err := a.applyCell(ctx, cell)
 		if changed && err == nil {
-			c.recordEvent(ctx, k, reasonApplied, fmt.Sprintf("the template was applied to cell %s, whose home is cluster %s", cell.Name, cell.Home))
+			c.recordEvent(ctx, k, reasonApplied, fmt.Sprintf("the objects in spec.template were applied for cell (shard) %s, "+
+				"whose primary normally runs in cluster %s", cell.Name, cell.Home))
 		}
 		first = cmp.Or(first, err)
 	}
@@ -140,7 +141,7 @@ func (c *controller) applyTemplate(ctx context.Context, k *v1alpha1.KeySpace) er
 func (c *controller) renderCells(ctx context.Context, k *v1alpha1.KeySpace) ([]render.Cell, []v1alpha1.CellInstance, error) {
 	apps, datasets, namespace := &v1alpha1.ApplicationList{}, &v1alpha1.DatasetList{}, client.InNamespace(k.Namespace)
 	if err := errors.Join(c.Client.List(ctx, apps, namespace), c.Client.List(ctx, datasets, namespace)); err != nil {
-		return nil, nil, fmt.Errorf("list the existing cells: %w", err)
+		return nil, nil, fmt.Errorf("cannot list the existing cells: %w", err)
 	}
 	cells, instances, err := render.Cells(k, render.Fleet{Cluster: c.Catalog.Cluster, Applications: apps.Items, Datasets: datasets.Items})
 	if err != nil {
@@ -149,8 +150,8 @@ func (c *controller) renderCells(ctx context.Context, k *v1alpha1.KeySpace) ([]r
 	for _, cell := range cells {
 		for _, member := range cell.Dataset.Spec.Members {
 			if c.Catalog.Cluster(member.Cluster) == nil {
-				return nil, nil, &templateError{reasonInvalidTemplate, fmt.Sprintf("the template's Dataset lists cluster %s, which is not registered, "+
-					"so the hub cannot choose homes and standbys: register the cluster, or remove it from the template", member.Cluster)}
+				return nil, nil, &templateError{reasonInvalidTemplate, fmt.Sprintf("the template is not applied, because its Dataset lists cluster %s, "+
+					"which is not registered with the hub. Register the cluster, or remove it from spec.template", member.Cluster)}
 			}
 		}
 	}

@@ -43,7 +43,7 @@ func (c *Cache) RESTConfig(cluster string) *rest.Config {
 func (c *Cache) Clientset(cluster string) (kubernetes.Interface, error) {
 	clientset, err := kubernetes.NewForConfig(c.RESTConfig(cluster))
 	if err != nil {
-		return nil, fmt.Errorf("create a client of cluster %s: %w", cluster, err)
+		return nil, fmt.Errorf("cannot create a client for cluster %s: %w", cluster, err)
 	}
 	return clientset, nil
 }

@@ -46,7 +46,7 @@ func NewRESTMapper() *meta.DefaultRESTMapper {
 func NewClient(config *rest.Config) (client.WithWatch, error) {
 	c, err := client.NewWithWatch(config, client.Options{Scheme: Scheme()})
 	if err != nil {
-		return nil, fmt.Errorf("create a client of %s: %w", config.Host, err)
+		return nil, fmt.Errorf("cannot create a client for %s: %w", config.Host, err)
 	}
 	return c, nil
 }

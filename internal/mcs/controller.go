@@ -38,14 +38,16 @@ func newController(member component.Member) (component.Controller, error) {
 	c := &controller{
 		member: member,
 		writes: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "tripod_mcs_writes_total", Help: "Writes to a cluster for multi-cluster Services, by result: ok, conflict or error.",
+			Name: "tripod_mcs_writes_total", Help: "Number of API writes that the hub made in a cluster to sync multi-cluster Services, by result: ok, " +
+				"conflict or error.",
 		}, []string{"cluster", "result"}),
 		synced: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "tripod_mcs_cluster_synced", Help: "1 once the hub leader has read the ServiceExports of a connected cluster with the MCS CRDs, and 0 before.",
+			Name: "tripod_mcs_cluster_synced", Help: "Whether the hub leader has loaded a cluster's ServiceExports (1) or not yet (0). " +
+				"Reported for connected clusters that have the Multi-Cluster Services CRDs.",
 		}, []string{"cluster"}),
 	}
 	if err := errors.Join(member.Metrics.Register(c.writes), member.Metrics.Register(c.synced)); err != nil {
-		return nil, fmt.Errorf("register the metrics of multi-cluster Services: %w", err)
+		return nil, fmt.Errorf("cannot register the metrics of multi-cluster Services: %w", err)
 	}
 	return c.run, nil
 }
@@ -57,7 +59,7 @@ func (c *controller) run(ctx context.Context) error {
 	}
 	feed, err := c.member.Feed(&v1alpha1.Cluster{})
 	if err != nil {
-		return fmt.Errorf("watch the clusters: %w", err)
+		return fmt.Errorf("cannot watch the clusters: %w", err)
 	}
 	queue := workloop.New[cache.ObjectName]("mcs-clusters", workloop.DefaultBackoff)
 	defer queue.ShutDown()

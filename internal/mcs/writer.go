@@ -64,7 +64,7 @@ func (w writer) apply(ctx context.Context, writes []plan.Write) error {
 			result, stale = "conflict", errStaleCache
 		case err != nil:
 			object := cmp.Or(write.New, write.Old)
-			result, failure = "error", cmp.Or(failure, fmt.Errorf("write %s %s: %w", reflect.TypeOf(object).Elem().Name(), object.GetName(), err))
+			result, failure = "error", cmp.Or(failure, fmt.Errorf("cannot write %s %s: %w", reflect.TypeOf(object).Elem().Name(), object.GetName(), err))
 		}
 		w.results.WithLabelValues(result).Inc()
 	}

@@ -31,7 +31,8 @@ func PeerDigest(reports []v1alpha1.ClusterRoute, cluster string) string {
 func (r Report) Against(current []v1alpha1.ClusterRoute) v1alpha1.ClusterRoute {
 	status := r.ClusterRoute
 	if status.State == v1alpha1.RouteProven && r.Peers != "" && r.Peers != PeerDigest(current, r.Cluster) {
-		status.State, status.Reason, status.Message = v1alpha1.RoutePending, "PeerStarting", "the agent has not applied the new addresses of another cluster yet"
+		status.State, status.Reason, status.Message = v1alpha1.RoutePending, "PeerStarting", "this cluster's agent has not yet applied the new addresses for "+
+			"forwarding traffic to another cluster"
 	}
 	return status
 }

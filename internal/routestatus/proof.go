@@ -60,11 +60,11 @@ func Proof(g *v1alpha1.GlobalService) (state State, reasons []string) {
 	case len(reasons) > 0:
 		return state, reasons
 	case len(clusters) > 0 && !slices.ContainsFunc(clusters, func(c string) bool { return !g.Site(c).Lost }):
-		return Failed, []string{"every cluster of the route is lost: see `tripodctl clusters`"}
+		return Failed, []string{"traffic cannot be served, because every cluster of the route is lost. See `tripodctl clusters`"}
 	case g.Status.Epoch == 0:
-		return Pending, []string{"the hub has not chosen a cluster yet: see `tripodctl clusters` and `tripodctl apps`"}
+		return Pending, []string{"the hub has not chosen a cluster to receive the traffic yet. See `tripodctl clusters` and `tripodctl apps`"}
 	case g.Status.ObservedGeneration != g.Generation || switched == nil || switched.ObservedGeneration != g.Generation:
-		return Pending, []string{"the hub has not applied the latest change yet"}
+		return Pending, []string{"the hub has not applied the latest change to the GlobalService yet"}
 	case switched.Status == metav1.ConditionFalse:
 		return Pending, []string{switched.Message}
 	}
@@ -76,5 +76,6 @@ func whyUnproven(g *v1alpha1.GlobalService, cluster string) string {
 	if report.State == v1alpha1.RouteFailed {
 		return fmt.Sprintf("cluster %s cannot apply the route: %s", cluster, report.Message)
 	}
-	return fmt.Sprintf("cluster %s has not proven the current route: %s", cluster, cmp.Or(report.Message, "its agent has not reported on it yet"))
+	return fmt.Sprintf("cluster %s has not confirmed the current traffic route: %s",
+		cluster, cmp.Or(report.Message, "its agent has not reported on the route yet"))
 }

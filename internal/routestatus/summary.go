@@ -174,7 +174,8 @@ func flowProblems(g *v1alpha1.GlobalService, flows []Flow) (problems []string) {
 			continue
 		}
 		if f.Reason == v1alpha1.TargetNoDestination {
-			problems = append(problems, fmt.Sprintf("traffic that enters through %s has no destination", f.Entry))
+			problems = append(problems, fmt.Sprintf("requests that arrive through %s cannot be served, because no cluster is available to receive them",
+				f.Entry))
 		}
 		for _, d := range f.Destinations {
 			reason := Unavailable(g, d.Cluster)

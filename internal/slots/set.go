@@ -47,7 +47,7 @@ func Parse(text string) (Set, error) {
 		first, firstErr := strconv.ParseUint(strings.TrimSpace(from), 10, 16)
 		last, lastErr := strconv.ParseUint(strings.TrimSpace(to), 10, 16)
 		if firstErr != nil || lastErr != nil || first > last {
-			return nil, fmt.Errorf("%q is not a slot number or an ascending range: write slots like 0-399,512", part)
+			return nil, fmt.Errorf("%q is not a slot number or an ascending range: write the key slots like 0-399,512", part)
 		}
 		spans = append(spans, Span{int32(first), int32(last)})
 	}

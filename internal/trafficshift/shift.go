@@ -54,7 +54,8 @@ func ToWeights(g *v1alpha1.GlobalService, weights map[string][]int32, steps int)
 			return nil, s.noEndpoint(cluster)
 		}
 		if len(wanted) != 1 && len(wanted) != len(indexes) {
-			return nil, fmt.Errorf("%d weights were given for cluster %s, but its number of endpoints is %d", len(wanted), cluster, len(indexes))
+			return nil, fmt.Errorf("%d weights were given for cluster %s, but its number of endpoints is %d. Give one weight for the cluster, "+
+				"or one for each endpoint", len(wanted), cluster, len(indexes))
 		}
 		for n, i := range indexes {
 			s.Final[i] = wanted[n%len(wanted)]
@@ -85,9 +86,9 @@ func ToPercent(g *v1alpha1.GlobalService, cluster string, percent, steps int) (*
 	case percent > 0 && reason != "":
 		return nil, unhealthy(cluster, reason)
 	case percent < 100 && len(others) == 0:
-		return nil, fmt.Errorf("no other cluster can receive the remaining %d%%: see `tripodctl traffic %s`", 100-percent, s.name())
+		return nil, fmt.Errorf("no other cluster can receive the remaining %d%% of the traffic. See `tripodctl traffic %s`", 100-percent, s.name())
 	case percent < 100 && len(others) > 1 && !weighted:
-		return nil, fmt.Errorf("all other clusters have weight 0: use --weights to say which of them receives the remaining %d%%", 100-percent)
+		return nil, fmt.Errorf("all other clusters have weight 0. Use --weights to say which of them receives the remaining %d%% of the traffic", 100-percent)
 	}
 	s.Final = blend(outside, inside, float64(percent)/100)
 	s.divide(steps)

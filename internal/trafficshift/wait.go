@@ -57,7 +57,7 @@ func poll(ctx context.Context, api client.Reader, key client.ObjectKey, timeout 
 		defer cancel()
 		g := &v1alpha1.GlobalService{}
 		if err := api.Get(ctx, key, g); err != nil {
-			return isTerminal(err), fmt.Errorf("read GlobalService %s: %w", key, err)
+			return isTerminal(err), fmt.Errorf("cannot read GlobalService %s: %w", key, err)
 		}
 		return try(ctx, g)
 	}

@@ -36,7 +36,7 @@ func (c *comparison) compareTable(ctx context.Context, t table) error {
 	s := &tableScan{table: t}
 	for {
 		if err := c.ensureSnapshot(ctx, s); err != nil {
-			return fmt.Errorf("open a snapshot: %w", err)
+			return fmt.Errorf("cannot open a database snapshot for the comparison: %w", err)
 		}
 		finished, err := c.compareChunk(ctx, s)
 		switch {
@@ -118,7 +118,8 @@ func (c *comparison) compareChunk(ctx context.Context, s *tableScan) (finished b
 func unusable(read chunks) error {
 	switch {
 	case read.either(agentv1.ChunkState_CHUNK_STATE_UNSPECIFIED):
-		return permanent{errors.New("internal error: a guard returned no checksum for the requested rows")}
+		return permanent{errors.New("tripod-guard in the database pod returned no checksum for the requested rows. This is a bug or a version mismatch, " +
+			"so check that tripod-guard has the hub's version")}
 	case read.either(agentv1.ChunkState_CHUNK_STATE_SCHEMA_CHANGED):
 		return errSchemaChanged
 	case read.primary.GetState() == agentv1.ChunkState_CHUNK_STATE_CORRUPT:
@@ -188,5 +189,5 @@ func describeRows(primary, replica string) (keyRange, message string) {
 		return replica, "the row exists only on the replica"
 	}
 	return fmt.Sprintf("between (%s) and (%s)", primary, replica),
-		"a row is missing or extra on the replica: the first key shown is the primary's next row, and the second is the replica's"
+		"a row is missing or extra on the replica. At the same position in key order, the primary has the first key shown and the replica has the second"
 }

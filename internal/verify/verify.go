@@ -140,7 +140,7 @@ func (c *comparison) run(ctx context.Context) error {
 		c.vanished = nil
 		for _, t := range tables {
 			if err := c.compareTable(ctx, t); err != nil {
-				return fmt.Errorf("table %s: %w", t, err)
+				return fmt.Errorf("cannot compare table %s: %w", t, err)
 			}
 			compared[t.String()] = !slices.Contains(c.vanished, t.String())
 			c.done += t.GetSizeBytes()

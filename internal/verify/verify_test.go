@@ -109,10 +109,10 @@ func TestWhatWasNotComparedIsNeitherEqualNorDifferent(t *testing.T) {
 		}
 	}
 	for want, before := range map[string]func(*agentv1.VerifyRequest) error{
-		"table db.a: open a snapshot: lag": failing(agentv1.VerifyStep_VERIFY_STEP_IMPORT, errors.New("lag")),
-		"{db.a  timeout} {db.b  timeout}":  failing(agentv1.VerifyStep_VERIFY_STEP_READ, errors.New("timeout")),
-		"{db.*  denied}":                   failing(agentv1.VerifyStep_VERIFY_STEP_LIST_TABLES, errors.New("denied")),
-		"table db.a: refused":              failing(agentv1.VerifyStep_VERIFY_STEP_READ, ErrRefused),
+		"table db.a: cannot open a database snapshot for the comparison: lag": failing(agentv1.VerifyStep_VERIFY_STEP_IMPORT, errors.New("lag")),
+		"{db.a  timeout} {db.b  timeout}":                                     failing(agentv1.VerifyStep_VERIFY_STEP_READ, errors.New("timeout")),
+		"{db.*  denied}":                                                      failing(agentv1.VerifyStep_VERIFY_STEP_LIST_TABLES, errors.New("denied")),
+		"table db.a: refused":                                                 failing(agentv1.VerifyStep_VERIFY_STEP_READ, ErrRefused),
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			primary, replica := newCopies()

@@ -64,10 +64,10 @@ func (q *Queue[K]) Run(ctx context.Context, workers int, work func(context.Conte
 		}),
 	})
 	if err != nil {
-		return fmt.Errorf("create the controller %s: %w", q.name, err)
+		return fmt.Errorf("cannot create the controller %s: %w", q.name, err)
 	}
 	if err := c.Start(ctx); err != nil && ctx.Err() == nil {
-		return fmt.Errorf("run the controller %s: %w", q.name, err)
+		return fmt.Errorf("cannot run the controller %s: %w", q.name, err)
 	}
 	return nil
 }

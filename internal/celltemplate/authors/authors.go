@@ -62,7 +62,7 @@ func LoadKey(ctx context.Context, api corev1client.SecretsGetter) (Key, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read Secret %s/%s: %w", metav1.NamespaceSystem, keySecret, err)
+		return nil, fmt.Errorf("cannot read Secret %s/%s: %w", metav1.NamespaceSystem, keySecret, err)
 	}
 	return secret.Data["key"], nil
 }

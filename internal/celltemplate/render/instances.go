@@ -99,11 +99,13 @@ func chooseHome(k *v1alpha1.KeySpace, fleet Fleet, instance v1alpha1.CellInstanc
 	case err != nil:
 		return "", err
 	case len(cell.Dataset.Spec.Members) == 0 || cell.Dataset.Member("") != nil:
-		return "", fmt.Errorf("the hub cannot choose a home for cell %s: name a cluster in every entry of spec.members of the template's Dataset", cell.Name)
+		return "", fmt.Errorf("the hub cannot choose a cluster for the primary of cell (shard) %s. "+
+			"Name a cluster in every entry of spec.members of the template's Dataset", cell.Name)
 	case cell.Dataset.Member(instance.Home) != nil:
 		return instance.Home, nil
 	case spec.Home != "":
-		return "", fmt.Errorf("cell %s has the home %s, which is not in spec.members of the template's Dataset: add that cluster there, or change the cell's home",
+		return "", fmt.Errorf("cell (shard) %s should run its primary in cluster %s (its home), but the template's Dataset has no replica there. "+
+			"Add that cluster to the Dataset's spec.members, or change the cell's home",
 			cell.Name, spec.Home)
 	}
 	inCenter, inCluster := map[string]int{}, map[string]int{}

@@ -80,8 +80,8 @@ func Cells(k *v1alpha1.KeySpace, fleet Fleet) (cells []Cell, instances []v1alpha
 		}
 		for i, object := range cell.Objects {
 			if owner, taken := owners[IDOf(object)]; taken {
-				return nil, nil, fmt.Errorf("spec.template.objects[%d] renders %s for cell %s, but cell %s already has an object of that name: "+
-					"make the name unique with ${cell}, or create a shared object outside the template", i, IDOf(object), cell.Name, owner)
+				return nil, nil, fmt.Errorf("spec.template.objects[%d] renders %s for cell (shard) %s, but cell %s already has an object of that name. "+
+					"Make the name unique with ${cell}, or create a shared object outside the template", i, IDOf(object), cell.Name, owner)
 			}
 			owners[IDOf(object)] = cell.Name
 		}
@@ -102,7 +102,7 @@ func expandCell(k *v1alpha1.KeySpace, instance v1alpha1.CellInstance) (Cell, err
 			err = validateObject(object, k.Namespace)
 		}
 		if err != nil {
-			return cell, fmt.Errorf("for cell %s, spec.template.objects[%d] %w", cell.Name, i, err)
+			return cell, fmt.Errorf("the objects of cell (shard) %s cannot be generated, because spec.template.objects[%d] %w", cell.Name, i, err)
 		}
 		object.SetNamespace(k.Namespace)
 		object.SetLabels(labels.Merge(object.GetLabels(), labels.Set{v1alpha1.LabelKeySpace: k.Name, v1alpha1.LabelCell: cell.Name}))
@@ -138,7 +138,7 @@ func validateObject(object *unstructured.Unstructured, namespace string) error {
 	case object.GetNamespace() != "" && object.GetNamespace() != namespace:
 		return fmt.Errorf("is in namespace %s, but a cell's objects are in the KeySpace's namespace: remove metadata.namespace", object.GetNamespace())
 	case len(object.GetOwnerReferences()) > 0:
-		return errors.New("has an owner, whose deletion would delete the object: remove metadata.ownerReferences")
+		return errors.New("has an owner reference, so garbage collection could delete the object. Remove metadata.ownerReferences")
 	}
 	return nil
 }
@@ -146,7 +146,8 @@ func validateObject(object *unstructured.Unstructured, namespace string) error {
 func (c Cell) findDataset() (*v1alpha1.Dataset, error) {
 	object := c.Find(ObjectID{tripodKind("Application"), c.Name})
 	if object == nil {
-		return nil, fmt.Errorf("spec.template.objects has no Application for cell %s: add one with the name ${cell}, or set the cell's origin to Existing", c.Name)
+		return nil, fmt.Errorf("spec.template.objects has no Application for cell (shard) %s. Add one with the name ${cell}, "+
+			"or set the cell's origin to Existing", c.Name)
 	}
 	names, _, _ := unstructured.NestedStringSlice(object.Object, "spec", "datasets")
 	var found []*v1alpha1.Dataset
@@ -156,15 +157,16 @@ func (c Cell) findDataset() (*v1alpha1.Dataset, error) {
 		}
 		dataset, err := decode[v1alpha1.Dataset](object)
 		if err != nil {
-			return nil, fmt.Errorf("for cell %s, spec.template.objects[%d] is not a valid Dataset: %w", c.Name, i, err)
+			return nil, fmt.Errorf("the objects of cell (shard) %s cannot be generated, because spec.template.objects[%d] is not a valid Dataset: %w",
+				c.Name, i, err)
 		}
 		if dataset.Spec.Driver == driverPostgreSQL && slices.Contains(names, dataset.Name) {
 			found = append(found, dataset)
 		}
 	}
 	if len(found) != 1 {
-		return nil, fmt.Errorf("spec.template.objects gives cell %s %d PostgreSQL Datasets, but a cell needs exactly one: "+
-			"define one Dataset with the driver postgresql, and list it in the Application's spec.datasets", c.Name, len(found))
+		return nil, fmt.Errorf("cell (shard) %s needs exactly one PostgreSQL Dataset, but spec.template.objects gives it %d. "+
+			"Define one Dataset with the driver postgresql, and list it in the Application's spec.datasets", c.Name, len(found))
 	}
 	return found[0], nil
 }

@@ -111,14 +111,14 @@ func TestInvalidTemplates(t *testing.T) {
 		"has no Application":                  {"kind: Application", "kind: Other"},
 		"needs exactly one":                   {"postgresql", "mariadb"},
 		"remove metadata.namespace":           {`{name: "`, `{namespace: other, name: "`},
-		"remove metadata.ownerReferences":     {`{name: "`, `{ownerReferences: [{name: x}], name: "`},
+		"Remove metadata.ownerReferences":     {`{name: "`, `{ownerReferences: [{name: x}], name: "`},
 		"has invalid metadata":                {`{name: "`, `{labels: {a: 1}, name: "`},
 		"is not an integer":                   {"{{port}}", "{{cell}}"},
 		"inside a string":                     {":${port}", ":${{port}}"},
 		"only other cells define":             {"ledger-a", "a, values: {type: NodePort}", "NodePort", "${type}"},
 		"built-in names":                      {"port: 30440", "index: 1"},
 		"change the cell's home":              {"ledger-a", "a, home: west-1"},
-		"name a cluster in every entry":       {"members:", "members:\n        - null"},
+		"Name a cluster in every entry":       {"members:", "members:\n        - null"},
 	} {
 		if _, _, err := Cells(example(t, edits...), Fleet{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error that says %q", err, want)

@@ -35,8 +35,8 @@ func variablesOf(k *v1alpha1.KeySpace, instance v1alpha1.CellInstance) (variable
 	builtIn := map[string]string{"cell": instance.Name, "index": strconv.Itoa(int(instance.Index)), "home": instance.Home}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if _, reserved := builtIn[name]; reserved || !variableName.MatchString(name) {
-			return variables{}, fmt.Errorf("%q is not a valid name in spec.template.counters or in the values of cell %s: "+
-				"begin with a letter, use only letters, digits, - and _, and avoid the built-in names cell, index and home", name, instance.Name)
+			return variables{}, fmt.Errorf("%q is not a valid variable name in spec.template.counters or in the values of cell %s. Begin with a letter, "+
+				"use only letters, digits, - and _, and avoid the built-in names cell, index and home", name, instance.Name)
 		}
 	}
 	maps.Copy(values, builtIn)
@@ -80,7 +80,8 @@ func (v variables) expandScalar(text string) (any, error) {
 		if value, declared := v.values[match[1]]; declared {
 			number, err := strconv.ParseInt(value, 10, 64)
 			if err != nil {
-				return nil, fmt.Errorf("uses %s, but the value %q is not an integer: correct the value, or write ${%s} for text", text, value, match[1])
+				return nil, fmt.Errorf("uses the integer variable %s, but its value %q is not an integer. Correct the value, or write ${%s} for text",
+					text, value, match[1])
 			}
 			return number, nil
 		}
@@ -97,9 +98,9 @@ func (v variables) expandText(text string) (_ string, err error) {
 		case declared && match[1] == "":
 			return value
 		case declared:
-			err = fmt.Errorf("uses the number %s inside a string: write ${%s} there", found, name)
+			err = fmt.Errorf("uses the integer variable %s inside a string: write ${%s} there", found, name)
 		case slices.ContainsFunc(v.cells, func(c v1alpha1.Cell) bool { _, set := c.Values[name]; return set }):
-			err = fmt.Errorf("uses %s, which only other cells define: add %s to this cell's values", found, name)
+			err = fmt.Errorf("uses the variable %s, which only other cells define: add %s to this cell's values", found, name)
 		}
 		return found
 	})

@@ -84,7 +84,8 @@ func (l Local) validity() metav1.Condition {
 	case l.Excluded != "":
 		return condition(valid, false, "NamespaceNotOptedIn", l.Excluded)
 	case l.Service == nil:
-		return condition(valid, false, mcsv1.ServiceExportReasonNoService, fmt.Sprintf("namespace %s has no Service %s", l.Namespace, l.Name))
+		return condition(valid, false, mcsv1.ServiceExportReasonNoService, fmt.Sprintf("there is nothing to export, because namespace %s has no Service %s",
+			l.Namespace, l.Name))
 	case l.Service.Spec.Type == corev1.ServiceTypeExternalName || len(l.Service.Spec.IPFamilies) == 0:
 		return condition(valid, false, mcsv1.ServiceExportReasonInvalidServiceType, "a Service of type ExternalName cannot be exported")
 	case len(l.Service.Spec.Selector) == 0:

@@ -62,8 +62,10 @@ func conflicts(exports []Export) metav1.Condition {
 		}
 	}
 	if len(reasons) == 0 {
-		return condition(mcsv1.ServiceExportConditionConflict, false, mcsv1.ServiceExportReasonNoConflicts, "the exports of all clusters agree")
+		return condition(mcsv1.ServiceExportConditionConflict, false, mcsv1.ServiceExportReasonNoConflicts, "all clusters export this Service with "+
+			"matching settings")
 	}
 	return condition(mcsv1.ServiceExportConditionConflict, true, strings.Join(reasons, ","),
-		fmt.Sprintf("the oldest export, in cluster %s, takes precedence; %s", exports[0].Cluster, strings.Join(differences, "; ")))
+		fmt.Sprintf("the clusters export this Service with different settings. The oldest export, in cluster %s, takes precedence; %s",
+			exports[0].Cluster, strings.Join(differences, "; ")))
 }

@@ -130,5 +130,6 @@ func (p *Plan) ImportWrites() (writes []Write, err error) {
 }
 
 func nameTaken(service *corev1.Service) error {
-	return fmt.Errorf("Service %s already exists and was not created by Tripod: rename or delete it", service.Name)
+	return fmt.Errorf("the import needs the name of Service %s, which already exists and was not created by Tripod. Rename or delete that Service",
+		service.Name)
 }

@@ -42,7 +42,8 @@ func (p *Plan) exportReadiness(failure error) metav1.Condition {
 	case slices.ContainsFunc(p.local.Service.Spec.Ports, func(port corev1.ServicePort) bool {
 		return len(p.local.readyPods(Listener{p.own.Spec.IPFamilies[0], port.Protocol, port.Port})) > 0
 	}):
-		return condition(ready, false, mcsv1.ServiceExportReasonPending, "the Service has no load balancer IP, and no node port on a ready node")
+		return condition(ready, false, mcsv1.ServiceExportReasonPending, "other clusters cannot reach the Service yet, because it has no load balancer IP, "+
+			"and no node port on a ready node")
 	}
 	return condition(ready, false, "NoReadyEndpoints", "the Service has no ready pod in this cluster, so other clusters send it no traffic")
 }
@@ -72,11 +73,13 @@ func (p *Plan) importReadiness(failure error) metav1.Condition {
 	case p.spec.Type == mcsv1.Headless:
 		return condition(ready, false, "HeadlessLocalOnly", headlessLocalOnly)
 	case p.clusterSetIP() == "":
-		return condition(ready, false, mcsv1.ServiceImportReasonPending, "the cluster has not allocated the ClusterSetIP yet")
+		return condition(ready, false, mcsv1.ServiceImportReasonPending, "the imported Service is not reachable yet, "+
+			"because this cluster has not allocated its virtual IP (ClusterSetIP)")
 	case slices.ContainsFunc(p.spec.Ports, func(port mcsv1.ServicePort) bool { return p.servedLocally(port) || len(p.remoteSlices(port)) > 0 }):
-		return condition(ready, true, mcsv1.ServiceImportReasonReady, "the ClusterSetIP has endpoints")
+		return condition(ready, true, mcsv1.ServiceImportReasonReady, "the imported Service has endpoints behind its virtual IP (ClusterSetIP)")
 	}
-	return condition(ready, false, "NoReadyEndpoints", "every exporting cluster is lost or has no ready endpoint: check the ServiceExports in status.clusters")
+	return condition(ready, false, "NoReadyEndpoints", "the imported Service has no endpoints, "+
+		"because every exporting cluster is lost or has no ready endpoint. Check the ServiceExports in the clusters that status.clusters lists")
 }
 
 func condition[Type, Reason ~string](conditionType Type, holds bool, reason Reason, message string) metav1.Condition {

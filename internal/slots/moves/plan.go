@@ -22,7 +22,8 @@ func To(k *v1alpha1.KeySpace, wanted slots.Set, cell string) ([]v1alpha1.SlotMov
 	}
 	all := slots.Set{{Last: k.Spec.Slots + int32(len(k.Status.PinnedKeys)) - 1}}
 	if unknown := wanted.Without(all); len(unknown) > 0 {
-		return nil, fmt.Errorf("KeySpace %s/%s has only the slots %s, so it cannot move %s", k.Namespace, k.Name, all, unknown)
+		return nil, fmt.Errorf("KeySpace %s/%s divides its keys into the slots %s, so slots %s do not exist and cannot be moved",
+			k.Namespace, k.Name, all, unknown)
 	}
 	var transfers []slots.Transfer
 	owners := keyspaces.Map(k)
@@ -47,15 +48,16 @@ func Drain(k *v1alpha1.KeySpace, cell, target string) ([]v1alpha1.SlotMove, erro
 	case c == nil:
 		return nil, unknownCell(k, cell)
 	case c.Role == v1alpha1.CellGlobal:
-		return nil, fmt.Errorf("cell %s has the role Global and owns no slots, so it cannot be drained", cell)
+		return nil, fmt.Errorf("cell %s cannot be drained, because it has the role Global and stores no sharded data", cell)
 	case target == cell:
-		return nil, fmt.Errorf("cell %s cannot be drained into itself: name another cell as the target, or none", cell)
+		return nil, fmt.Errorf("cell (shard) %s cannot be drained into itself. Name another cell as the target, or omit the target", cell)
 	case target != "":
 		return To(k, owned, target)
 	}
 	receivers := slices.DeleteFunc(shares(k), func(s slots.Share) bool { return s.Weight == 0 || s.Cell == cell })
 	if len(receivers) == 0 {
-		return nil, fmt.Errorf("no other cell can receive the slots of cell %s: first add one with `tripodctl cells add %s/%s CELL`", cell, k.Namespace, k.Name)
+		return nil, fmt.Errorf("cell (shard) %s cannot be drained, because no other cell can receive its data. "+
+			"First add a cell with `tripodctl cells add %s/%s CELL`", cell, k.Namespace, k.Name)
 	}
 	// Pinned keys have the highest slots, so they join the last transfer and need no write pause of their own.
 	for {
@@ -93,7 +95,8 @@ func CheckTarget(k *v1alpha1.KeySpace, cell string) error {
 	case c == nil:
 		return unknownCell(k, cell)
 	case c.Role != v1alpha1.CellKeyed:
-		return fmt.Errorf("cell %s has the role %s, and only a cell with the role Keyed can receive slots", cell, c.Role)
+		return fmt.Errorf("data cannot be moved to cell (shard) %s, because it has the role %s. Choose a cell with the role Keyed in the KeySpace's spec.cells",
+			cell, c.Role)
 	}
 	return nil
 }
@@ -103,7 +106,7 @@ func unknownCell(k *v1alpha1.KeySpace, cell string) error {
 	for _, c := range k.Spec.Cells {
 		names = append(names, c.Name)
 	}
-	return fmt.Errorf("KeySpace %s/%s has no cell %q: its cells are %s", k.Namespace, k.Name, cell, strings.Join(names, ", "))
+	return fmt.Errorf("KeySpace %s/%s has no cell %q. Its cells (shards) are %s", k.Namespace, k.Name, cell, strings.Join(names, ", "))
 }
 
 // shares leaves out pinned keys, and gives the weight 0 to each cell that may not receive slots.
