@@ -49,7 +49,7 @@ func testCellOutput(t *testing.T) {
 		showCells + " -o jsonpath={.status.cells[*].slots}":    "^400 400 200",
 		"cells locate bank/accounts 4711":                      `4711 +711 +ledger-b +north-2 +north-2 +open`,
 		"cells locate bank/accounts -o jsonpath={.cell} -- -1": "^ledger-a$",
-		"preflight bank/ledger-a":                              `(?s)cell of KeySpace accounts.*Failover +south-1`,
+		"preflight bank/ledger-a":                              `(?s)cell \(shard\) of KeySpace accounts.*Failover +south-1`,
 		"preflight --key-space bank/accounts":                  `Failover +south-1`,
 		"__complete cells move b":                              "^bank/accounts\n",
 		"__complete cells drain bank/accounts l":               "^ledger-a\nledger-b\n",
@@ -65,12 +65,12 @@ func (f trafficFleet) testCellRefusals(t *testing.T) {
 	viewer := asUser(t, "vera")
 	awaitOutput(t, showCells+viewer, `ready +True`)
 	for line, pattern := range map[string]string{
-		"cells accounts":                                   "not NAMESPACE/KEYSPACE",
+		"cells accounts":                                   "does not have the form NAMESPACE/KEYSPACE",
 		"cells rebalance bank/nothing":                     "does not exist",
 		"cells locate bank/accounts alice":                 "not a 64-bit integer",
 		moveSlots + "9-1 --to ledger-b":                    "ascending range",
-		moveSlots + "990-1005 --to ledger-b":               "cannot move 1000-1005",
-		moveSlots + "1 --to ledger-x":                      "its cells are ledger-a, ledger-b, ledger-c",
+		moveSlots + "990-1005 --to ledger-b":               "slots 1000-1005 do not exist",
+		moveSlots + "1 --to ledger-x":                      "Its cells .shards. are ledger-a, ledger-b, ledger-c",
 		moveSlots + "1 --to ledger-b --pause-limit 1ms":    "whole seconds",
 		moveSlots + "1 --to ledger-b" + viewer:             "vera",
 		"cells drain bank/accounts ledger-a" + viewer:      "vera",
@@ -120,7 +120,7 @@ func (f trafficFleet) testAbortAndRetry(t *testing.T) {
 	expect(t, drain, 0, "already empty")
 	watch.await(t, `(?s)ledger-c +Draining +True +south-1 +south-1 +- +0%.*OLD-ROWS-IN`)
 	expect(t, "runs", 0, `MoveSlots +bank/accounts +ledger-c +ledger-b +Completed +- +- `)
-	awaitOutput(t, "report "+name, `(?s)verified; a move of slots.*digest`)
+	awaitOutput(t, "report "+name, `(?s)verified; this run moved rows between shards.*digest`)
 	awaitOutput(t, "evidence verify "+name, `yes +- +- `)
 	awaitOutput(t, "compliance -n bank -o json", `(?s)("moveCount": 0.*){3}`)
 }

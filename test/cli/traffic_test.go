@@ -66,14 +66,14 @@ func (f trafficFleet) testOutput(t *testing.T) {
 
 func (f trafficFleet) testRefusals(t *testing.T) {
 	for line, pattern := range map[string]string{
-		"traffic ledger":                        "not NAMESPACE/NAME",
+		"traffic ledger":                        "does not have the form NAMESPACE/NAME",
 		"traffic wait pay/nothing":              "does not exist",
 		"traffic shift pay/ledger --to north-2": "tripodctl switchover pay/books --to north-2",
 		shift:                                   "either --to",
 		shift + "--to east":                     "only in north-1, north-2, south-1",
 		shift + "--to north-1 --percent 101":    "from 0 to 100",
 		shift + "--weights north-1=-1":          "not CLUSTER=WEIGHT",
-		shift + "--weights north-1=0,north-2=0": "cannot be used to stop all traffic",
+		shift + "--weights north-1=0,north-2=0": "every healthy cluster would have weight 0",
 	} {
 		expect(t, line, 1, pattern)
 	}
@@ -104,7 +104,7 @@ func (f trafficFleet) testUnprovenStep(t *testing.T) {
 	expect(t, shift+"--to north-2 --timeout 1s", 1, "no weight was changed: timed out")
 	out := expect(t, shift+"--to north-2 --steps 1 --timeout 2s", 1, "stopped at step 1 of 1 .*timed out")
 	f.agents["south-1"].StalePod.Store(false)
-	expect(t, printedCommand(out, "to undo"), 0, "proven in 3 of 3 clusters")
+	expect(t, printedCommand(out, "to undo"), 0, "confirmed in 3 of 3 clusters")
 	f.expectWeights(t, "1 1 0")
 }
 
@@ -116,14 +116,14 @@ func (f trafficFleet) testUnhealthyReceiver(t *testing.T) {
 	t.Log(out)
 	f.expectWeights(t, "40 60 0")
 	expect(t, shift+"--to north-2", 1, "no ready backend")
-	expect(t, printedCommand(out, "to undo"), 0, "proven")
+	expect(t, printedCommand(out, "to undo"), 0, "confirmed in")
 	f.expectWeights(t, "1 1 0")
 }
 
 func (f trafficFleet) testConcurrentEdit(t *testing.T) {
 	c := start(t.Context(), shift+"--to north-2 --interval 1m")
 	c.await(t, "step 1/5")
-	expect(t, shift+"--weights south-1=7 --steps 1", 0, "proven")
+	expect(t, shift+"--weights south-1=7 --steps 1", 0, "confirmed in")
 	c.finish(t, 1, "someone else changed")
 	f.expectWeights(t, "40 60 7")
 }
@@ -149,13 +149,13 @@ func (f trafficFleet) testPermissions(t *testing.T) {
 		return tripodctl(ctx, new(buffer), shift+"--to north-2 --steps 1"+team)
 	})
 	expect(t, "traffic"+team, 0, "ledger-api .* north-2 100%")
-	expect(t, "traffic wait pay/ledger-api"+operator, 0, "proven")
+	expect(t, "traffic wait pay/ledger-api"+operator, 0, "confirmed in")
 	expect(t, shift+"--to north-1 --dry-run"+operator, 1, "cannot patch.*weights hook")
 }
 
 func (f trafficFleet) testLostCluster(t *testing.T) {
 	f.agents["south-1"].Stop()
-	expect(t, shift+"--to north-2 --steps 2 --interval 0s", 0, "step 2/2.*proven in 2 of 3 clusters; lost: south-1")
+	expect(t, shift+"--to north-2 --steps 2 --interval 0s", 0, "step 2/2.*confirmed in 2 of 3 clusters; lost clusters: south-1")
 	t.Log(expect(t, "traffic pay/ledger-api", 0, `(?s)south-1 \(lost\).*south-1 +Lost \(outdated report\)`))
 	expect(t, shift+"--to south-1", 1, `cannot receive traffic \(lost\)`)
 }

@@ -133,7 +133,7 @@ func TestPreflightFindsWhereTheDataReallyIs(t *testing.T) {
 		"WAL on a claim of its own":            {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal /mnt/wal/pg", volume: "/mnt/claim", walMount: "/mnt/wal"},
 		"WAL on an emptyDir": {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal /mnt/claim/scratch/wal",
 			want: "the WAL directory /mnt/claim/scratch/wal is on volume scratch"},
-		"a relative link to WAL":             {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal ../wal", want: "Point the link at the absolute path /mnt/claim/wal"},
+		"a relative link to WAL":             {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal ../wal", want: "link at the absolute path /mnt/claim/wal"},
 		"a link to WAL inside the directory": {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal $PWD/wal", want: "inside the data directory"},
 		"a tablespace on an emptyDir": {data: "/mnt/claim/pgdata", prepare: "ln -s /mnt/claim/scratch pg_tblspc/16400",
 			want: "the tablespace directory /mnt/claim/scratch is on volume scratch"},

@@ -110,11 +110,11 @@ func (f *Fleet) attests(t *testing.T, run string, people []string) {
 		return f.Tripodctl(t.Context(), append([]string{"attest", run, "--kubeconfig", person, "--hub", f.address("north-2")}, more...)...)
 	}
 	_, err := attest(people[0])
-	saysError(t, err, "nothing was attested")
+	saysError(t, err, "no confirmation was recorded")
 	_, err = attest(people[0], "--powered-off", remoteCenter)
 	saysError(t, err, "is waiting for the primary to stop in ["+archiveHome+"]", remoteCenter)
 	for range 2 {
-		says(t, must(t)(attest(people[0], "--powered-off", archiveHome, "--comment", "I stand in front of it")), "WITHOUT POWER", "s16:bob attests")
+		says(t, must(t)(attest(people[0], "--powered-off", archiveHome, "--comment", "I stand in front of it")), "WITHOUT POWER", "s16:bob confirms")
 	}
 	err = f.Throughout(t.Context(), 5*time.Second, "one person's word is not enough", func(ctx context.Context) (string, error) {
 		r, err := f.archiveRun(ctx)
@@ -126,7 +126,7 @@ func (f *Fleet) attests(t *testing.T, run string, people []string) {
 	if err != nil {
 		t.Error(err)
 	}
-	says(t, must(t)(attest(people[1], "--powered-off", archiveHome)), "s16:carol attests")
+	says(t, must(t)(attest(people[1], "--powered-off", archiveHome)), "s16:carol confirms")
 }
 
 // auditArchive counts what the promoted copy far away has. What it lacks was sent in

@@ -141,7 +141,7 @@ func TestS101ServicesReachTheDatabaseFromEveryCluster(t *testing.T) {
 		}
 	}
 	everyClusterWrites()
-	says(t, must(t)(c.Tripodctl(t.Context(), "remove", "protection", "debit/cardsdb")), "north-1 lose their connection to the database: deployment/issuing")
+	says(t, must(t)(c.Tripodctl(t.Context(), "remove", "protection", "debit/cardsdb")), "north-1 will lose their connection to the database: deployment/issuing")
 
 	// Pod networks overlap, so the start time identifies a server better than its address does.
 	c.query(t, "south-1", "127.0.0.1", "SELECT 'standby=' || pg_is_in_recovery()", "standby=true")

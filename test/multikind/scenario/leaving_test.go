@@ -25,7 +25,7 @@ func TestS48LeavingIsRefusedOrAnnounced(t *testing.T) {
 		"hub":                               "tripodctl remove protection pay/ledger-db",
 		"agent --context direct-" + primary: "runs a database that needs the agent",
 		"agent --context hub":               "to the hub",
-		"protection ledger-db":              "is not NAMESPACE/DATASET",
+		"protection ledger-db":              "does not have the form NAMESPACE/DATASET",
 	} {
 		_, err := f.Tripodctl(t.Context(), strings.Fields("remove "+command+" --yes")...)
 		saysError(t, err, refusal)
@@ -56,7 +56,7 @@ func TestS48EverythingLeaves(t *testing.T) {
 	noError(t, f.Lab.ReplaceHubMember(ctx, remoteCenter))
 	noError(t, f.Lab.AwaitHub(ctx))
 
-	for _, step := range []string{"scale StatefulSet", "restart pod", "remove the guard"} {
+	for _, step := range []string{"scale StatefulSet", "restart pod", "remove tripod-guard"} {
 		f.killsAt(t, step, "remove", "protection", "pay/ledger-db", "--yes")
 	}
 	f.follows(t, "leaving", "Remove protection from a database")

@@ -267,7 +267,7 @@ func TestS63BitnamisChartIsProtected(t *testing.T) {
 		noError(t, tag.Run())
 	}
 	_, err := s.Tripodctl(t.Context(), s.protection("--yes", "--guard-image", guardImage, "--restart-timeout", "15s")...)
-	saysError(t, err, "was rolled back", "container tripod-guard is in state")
+	saysError(t, err, "was rolled back", "container tripod-guard is waiting")
 	s.allWrite(t, o)
 	s.kubectl(t, "direct-north-2", "wait pod/postgres-0 --for delete --timeout 1m")
 	s.kubectl(t, "direct-south-1", "wait pod/postgres-0 --for delete --timeout 1m")

@@ -31,7 +31,7 @@ func TestS64ATakeoverIsKilledAtEveryStep(t *testing.T) {
 	o := s.order(t, 0, 1)
 	_, err := s.Tripodctl(t.Context(), "protect", "bitnami/postgres", "--cluster", "north-1", "--to", "south-1", "--tls-secret", "absent", "--yes")
 	saysError(t, err, "needs a second cluster in region north", "has the node port 30432", "no Secret bitnami/absent", "nothing was changed")
-	says(t, must(t)(s.Tripodctl(t.Context(), s.protection()...)), "restart pod postgres-0", "The guard overrides these settings",
+	says(t, must(t)(s.Tripodctl(t.Context(), s.protection()...)), "restart pod postgres-0", "Tripod will override these PostgreSQL settings",
 		"fsync", "label namespace bitnami", "Nothing was changed")
 	says(t, s.onATerminal(t, "east-1\nnorth-2, South-1\n", "protect bitnami/postgres --cluster north-1 --port 30441"),
 		"south-1 (region south, asynchronous)", `"east-1" is not in the list`, "next time, pass --to north-2,south-1.", "restart pod postgres-0")
