@@ -65,20 +65,21 @@ func (f trafficFleet) testCellRefusals(t *testing.T) {
 	viewer := asUser(t, "vera")
 	awaitOutput(t, showCells+viewer, `ready +True`)
 	for line, pattern := range map[string]string{
-		"cells accounts":                                   "does not have the form NAMESPACE/KEYSPACE",
-		"cells rebalance bank/nothing":                     "does not exist",
-		"cells locate bank/accounts alice":                 "not a 64-bit integer",
-		moveSlots + "9-1 --to ledger-b":                    "ascending range",
-		moveSlots + "990-1005 --to ledger-b":               "slots 1000-1005 do not exist",
-		moveSlots + "1 --to ledger-x":                      "Its cells .shards. are ledger-a, ledger-b, ledger-c",
-		moveSlots + "1 --to ledger-b --pause-limit 1ms":    "whole seconds",
-		moveSlots + "1 --to ledger-b" + viewer:             "vera",
-		"cells drain bank/accounts ledger-a" + viewer:      "vera",
-		"cells drain bank/accounts ledger-a --to ledger-a": "into itself",
-		"cells pin bank/accounts 7 --to ledger-x":          "has no cell",
-		"cells add bank/accounts ledger-a --home south-1":  "differ from --home",
-		"cells add bank/accounts Ledger":                   "Invalid value",
-		"remove protection bank/ledger-a-db":               "tripodctl cells drain bank/accounts ledger-a",
+		"cells accounts":                                            "does not have the form NAMESPACE/KEYSPACE",
+		"cells rebalance bank/nothing":                              "does not exist",
+		"cells locate bank/accounts alice":                          "not a 64-bit integer",
+		moveSlots + "9-1 --to ledger-b":                             "ascending range",
+		moveSlots + "990-1005 --to ledger-b":                        "slots 1000-1005 do not exist",
+		moveSlots + "1 --to ledger-x":                               "Its cells .shards. are ledger-a, ledger-b, ledger-c",
+		moveSlots + "1 --to ledger-b --pause-limit 1ms":             "whole seconds",
+		moveSlots + "1 --to ledger-b" + viewer:                      "vera",
+		"cells drain bank/accounts ledger-a" + viewer:               "vera",
+		"cells drain bank/accounts ledger-a --to ledger-a":          "into itself",
+		"cells pin bank/accounts 7 --to ledger-x":                   "has no cell",
+		"cells add bank/accounts ledger-a --home south-1":           "differ from --home",
+		"cells pin bank/accounts 7 --to ledger-b --pause-limit 1ms": "whole seconds",
+		"cells add bank/accounts Ledger":                            "Invalid value",
+		"remove protection bank/ledger-a-db":                        "tripodctl cells drain bank/accounts ledger-a",
 	} {
 		expect(t, line, 1, pattern)
 	}

@@ -60,7 +60,7 @@ func (o *operation) add(cell v1alpha1.Cell, rebalance bool) error {
 		return o.printPlan(nil)
 	}
 	o.printf("cell %s is part of KeySpace %s/%s, as one of its shards", cell.Name, o.keySpace.Namespace, o.keySpace.Name)
-	if err := o.await("cell "+cell.Name+" is ready", func(k *v1alpha1.KeySpace) string { return o.whyCannotReceive(k, cell.Name) }); err != nil {
+	if err := o.await("cell "+cell.Name+" is ready", func(k *v1alpha1.KeySpace) (string, error) { return o.whyCannotReceive(k, cell.Name) }); err != nil {
 		return err
 	}
 	o.printf("cell %s is ready, with its primary in cluster %s", cell.Name, statusOf(o.keySpace, cell.Name).Primary)

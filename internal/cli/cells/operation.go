@@ -1,6 +1,7 @@
 package cells
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -25,6 +26,8 @@ const repeatHelp = `
 
 You can safely repeat the command. It continues where it stopped, follows its run if that is
 still in progress, and succeeds if no slot has to move.`
+
+var errCellRemoved = errors.New("someone removed the cell (shard) from the KeySpace while this command was waiting for it")
 
 // operation is one invocation of a command that moves slots.
 type operation struct {
@@ -59,13 +62,17 @@ func (o *operation) printf(format string, values ...any) {
 	fmt.Fprintln(o.request.Progress(o.cmd), output.OneLine(fmt.Sprintf(format, values...)))
 }
 
+func (o *operation) keySpaceName() string {
+	return service.KeySpaceName(o.keySpace.Namespace, o.keySpace.Name)
+}
+
 func (o *operation) submit(selection *hubv1.MoveSlots) error {
-	selection.KeySpace = service.KeySpaceName(o.keySpace.Namespace, o.keySpace.Name)
+	selection.KeySpace = o.keySpaceName()
 	return o.request.Submit(o.cmd, o.api, selection)
 }
 
 func (o *operation) printPlan(plan []v1alpha1.SlotMove) error {
-	return o.request.PrintPlan(o.cmd, service.KeySpaceName(o.keySpace.Namespace, o.keySpace.Name), plan)
+	return o.request.PrintPlan(o.cmd, o.keySpaceName(), plan)
 }
 
 // edit changes the KeySpace's spec. In a dry run, the hub only validates the change.
@@ -74,20 +81,23 @@ func (o *operation) edit(change func(*v1alpha1.KeySpace) error) error {
 }
 
 // await rereads the KeySpace until the hub has processed its spec and obstacle returns nothing. It prints each new obstacle.
-func (o *operation) await(goal string, obstacle func(*v1alpha1.KeySpace) string) error {
+func (o *operation) await(goal string, obstacle func(*v1alpha1.KeySpace) (string, error)) error {
 	ctx, key := o.cmd.Context(), client.ObjectKeyFromObject(o.keySpace)
 	var printed string
 	var fatal error
 	err := procedure.Await(ctx, goal, func() (bool, error) {
 		k, waiting := &v1alpha1.KeySpace{}, "the hub has not processed the change yet"
-		switch err := o.objects.Get(ctx, key, k); {
-		case apierrors.IsNotFound(err), apierrors.IsForbidden(err):
+		err := o.objects.Get(ctx, key, k)
+		if err == nil && k.Status.ObservedGeneration == k.Generation {
+			o.keySpace = k
+			waiting, err = obstacle(k)
+		}
+		switch {
+		case apierrors.IsNotFound(err), apierrors.IsForbidden(err), apierrors.IsUnauthorized(err), errors.Is(err, errCellRemoved):
 			fatal = err
 			return true, nil
 		case err != nil:
 			waiting = err.Error()
-		case k.Status.ObservedGeneration == k.Generation:
-			o.keySpace, waiting = k, obstacle(k)
 		}
 		if waiting != "" && waiting != printed && ctx.Err() == nil {
 			o.printf("%s  waiting: %s", time.Now().Format("15:04:05.000"), waiting)
@@ -103,34 +113,36 @@ func (o *operation) await(goal string, obstacle func(*v1alpha1.KeySpace) string)
 }
 
 // whyCannotReceive explains why the hub would refuse a move to a cell now. It is empty for a cell that is ready.
-func (o *operation) whyCannotReceive(k *v1alpha1.KeySpace, cell string) string {
+func (o *operation) whyCannotReceive(k *v1alpha1.KeySpace, cell string) (string, error) {
 	status := statusOf(k, cell)
 	template := meta.FindStatusCondition(k.Status.Conditions, v1alpha1.ConditionTemplateApplied)
 	switch {
+	case k.Cell(cell) == nil:
+		return "", errCellRemoved
 	case status.Primary == "" && template != nil && template.Status == metav1.ConditionFalse:
-		return template.Message
+		return template.Message, nil
 	case status.Message != "":
-		return status.Message
+		return status.Message, nil
 	case status.Epoch == 0:
-		return "the database of cell (shard) " + cell + " has not confirmed which keys it owns yet"
+		return "the database of cell (shard) " + cell + " has not confirmed which keys it owns yet", nil
 	}
 	var app v1alpha1.Application
 	if err := o.objects.Get(o.cmd.Context(), client.ObjectKey{Namespace: k.Namespace, Name: cell}, &app); err != nil {
-		return err.Error()
+		return "", err
 	}
 	for _, name := range app.DatasetNames() {
 		var dataset v1alpha1.Dataset
 		if err := o.objects.Get(o.cmd.Context(), client.ObjectKey{Namespace: k.Namespace, Name: name}, &dataset); err != nil {
-			return err.Error()
+			return "", err
 		}
 		for _, m := range dataset.Status.Members {
 			if dataset.Spec.Driver == "postgresql" && m.Cluster != dataset.Status.Primary && m.State != v1alpha1.StateStreaming {
-				return fmt.Sprintf("the replica of cell %s in cluster %s is not streaming yet", cell, m.Cluster)
+				return fmt.Sprintf("the replica of cell %s in cluster %s is not streaming yet", cell, m.Cluster), nil
 			}
 		}
 	}
 	if available := meta.FindStatusCondition(app.Status.Conditions, v1alpha1.ConditionAvailable); available != nil && available.Status != metav1.ConditionTrue {
-		return fmt.Sprintf("application %s/%s is not available (%s)", k.Namespace, cell, available.Message)
+		return fmt.Sprintf("application %s/%s is not available (%s)", k.Namespace, cell, available.Message), nil
 	}
-	return ""
+	return "", nil
 }

@@ -9,7 +9,6 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cli/hubconn"
-	"tripod.dev/tripod/internal/slots/moves"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
@@ -42,7 +41,12 @@ func (o *operation) pin(key, cell string) error {
 		return err
 	}
 	if !at.Pinned {
-		if at.Slot, err = o.appendPin(key, cell); err != nil {
+		// A pin cannot be removed, so the hub first validates a move of the slot that has the key now.
+		if err := o.request.Validate(o.cmd, o.api, &hubv1.MoveSlots{KeySpace: o.keySpaceName(), ToCell: cell,
+			Selection: &hubv1.MoveSlots_Slots{Slots: fmt.Sprint(at.Slot)}}); err != nil {
+			return err
+		}
+		if at.Slot, err = o.appendPin(key); err != nil {
 			return err
 		}
 	}
@@ -55,11 +59,11 @@ func (o *operation) pin(key, cell string) error {
 		}
 		return o.printPlan([]v1alpha1.SlotMove{{Slots: slot, From: at.Cell, To: cell}})
 	}
-	if err := o.await("key "+key+" has its own slot", func(k *v1alpha1.KeySpace) string {
+	if err := o.await("key "+key+" has its own slot", func(k *v1alpha1.KeySpace) (string, error) {
 		if slices.Contains(k.Status.PinnedKeys, key) {
-			return ""
+			return "", nil
 		}
-		return "the hub has not pinned the key yet (status.pinnedKeys of the KeySpace)"
+		return "the hub has not pinned the key yet (status.pinnedKeys of the KeySpace)", nil
 	}); err != nil {
 		return err
 	}
@@ -67,15 +71,15 @@ func (o *operation) pin(key, cell string) error {
 	return o.submit(&hubv1.MoveSlots{Selection: &hubv1.MoveSlots_Slots{Slots: slot}, ToCell: cell})
 }
 
-// appendPin returns the slot that the key will have. It checks the target cell first, because a pin cannot be removed.
-func (o *operation) appendPin(key, cell string) (slot int32, err error) {
+// appendPin returns the slot that the key will have.
+func (o *operation) appendPin(key string) (slot int32, err error) {
 	err = o.edit(func(k *v1alpha1.KeySpace) error {
 		i := slices.IndexFunc(k.Spec.PinnedKeys, func(p v1alpha1.PinnedKey) bool { return p.Key == key })
 		if i < 0 {
 			i, k.Spec.PinnedKeys = len(k.Spec.PinnedKeys), append(k.Spec.PinnedKeys, v1alpha1.PinnedKey{Key: key})
 		}
 		slot = k.Spec.Slots + int32(i)
-		return moves.CheckTarget(k, cell)
+		return nil
 	})
 	return slot, err
 }

@@ -8,7 +8,10 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
 
+	"tripod.dev/tripod/automation/hubclient"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
@@ -43,6 +46,16 @@ func (o *SlotRequest) Progress(cmd *cobra.Command) io.Writer { return o.progress
 func (o *SlotRequest) Submit(cmd *cobra.Command, api hubconn.API, selection *hubv1.MoveSlots) error {
 	o.spec.MoveSlots = selection
 	return o.run(cmd, api, nil)
+}
+
+// Validate returns the error with which the hub would refuse the moves. It prints and changes nothing.
+func (o *SlotRequest) Validate(cmd *cobra.Command, api hubconn.API, selection *hubv1.MoveSlots) error {
+	request := proto.CloneOf(o.spec)
+	request.MoveSlots, request.PauseLimit, request.ValidateOnly = selection, durationpb.New(*o.pauseLimit), true
+	if _, err := api.StartRun(cmd.Context(), request); hubclient.Cause(err).GetReason() != hubv1.ReasonNothingToDo {
+		return err
+	}
+	return nil
 }
 
 // PrintPlan prints moves that the hub cannot plan, because they depend on a change that a dry run has not made.
