@@ -32,7 +32,7 @@ func (s *Store) admit(ctx context.Context, r *raftlogv1.AdmitRequest) (answer *r
 		i := slices.IndexFunc(servers, func(m raft.Server) bool { return string(m.ID) == r.GetMember() })
 		switch {
 		case i < 0:
-			answer = &raftlogv1.AdmitResponse{Waits: fmt.Sprintf("the hub has no member %q: add it with tripodctl hub add", r.GetMember())}
+			answer = &raftlogv1.AdmitResponse{Waits: fmt.Sprintf("the hub has no member %q. Add it with tripodctl hub add", r.GetMember())}
 		case r.GetCaughtUp():
 			answer, err = s.settle(ctx, servers[i], r.GetAppliedIndex())
 		default:
@@ -51,14 +51,14 @@ func (s *Store) letIn(ctx context.Context, member raft.Server) (*raftlogv1.Admit
 	record := commandset.PutRecord(commandset.AdmissionPrefix+name, &raftlogv1.AdmissionRecord{Voted: voter || s.book.Admission(name).GetVoted()})
 	result, err := s.Propose(ctx, record)
 	if err == nil && voter {
-		s.log.Warn("a member has lost its data and cannot vote until it has caught up", "peer", name)
+		s.log.Warn("a hub member has lost its data, and does not count toward quorum until it has caught up with the leader", "peer", name)
 		err = s.configure(ctx, func(timeout time.Duration) raft.Future { return s.raft.DemoteVoter(member.ID, 0, timeout) })
 		if err == nil {
 			result, err = s.Propose(ctx, record)
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("admit member %q: %w", name, err)
+		return nil, fmt.Errorf("cannot admit member %q: %w", name, err)
 	}
 	return &raftlogv1.AdmitResponse{Term: result.Term, Index: result.Index}, nil
 }
@@ -73,12 +73,12 @@ func (s *Store) settle(ctx context.Context, member raft.Server, applied uint64) 
 		if err := s.configure(ctx, func(timeout time.Duration) raft.Future {
 			return s.raft.AddVoter(member.ID, member.Address, 0, timeout)
 		}); err != nil {
-			return nil, fmt.Errorf("give member %q its vote again: %w", name, err)
+			return nil, fmt.Errorf("cannot make hub member %q a voter again: %w", name, err)
 		}
-		s.log.Info("a member that had lost its data has caught up and votes again", "peer", name)
+		s.log.Info("a hub member that had lost its data has caught up and counts toward quorum again", "peer", name)
 	}
 	if _, err := s.Propose(ctx, commandset.DropRecord(commandset.AdmissionPrefix+name)); err != nil {
-		return nil, fmt.Errorf("end the admission of member %q: %w", name, err)
+		return nil, fmt.Errorf("cannot record that hub member %q has caught up: %w", name, err)
 	}
 	return &raftlogv1.AdmitResponse{Settled: true}, nil
 }

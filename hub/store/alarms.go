@@ -30,7 +30,7 @@ func (s *Store) keepQuota(ctx context.Context) {
 			continue
 		}
 		if err := s.alignAlarm(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, ErrNotLeader) && !said.Lately(err.Error()) {
-			s.log.Warn("cannot update the quota alarm yet", "error", err)
+			s.log.Warn("cannot raise or clear the alarm for the size quota of the hub's database yet", "error", err)
 		}
 	}
 }
@@ -55,11 +55,11 @@ func (s *Store) alignAlarm(ctx context.Context) error {
 		if _, err := s.Propose(ctx, commandset.Alarmed(&pb.AlarmRequest{
 			Action: pb.AlarmRequest_ACTIVATE, MemberID: s.Membership().SelfID(), Alarm: pb.AlarmType_NOSPACE,
 		})); err != nil {
-			return fmt.Errorf("raise the alarm: %w", err)
+			return fmt.Errorf("cannot raise the database quota alarm: %w", err)
 		}
-		s.log.Error("the database exceeds its quota; writes that add data are rejected", "error", s.space.OverText())
+		s.log.Error("the hub's database exceeds its size quota, so writes that add data are rejected", "error", s.space.OverText())
 	case raised && s.space.Relieved():
-		s.log.Info("the database is below its quota again; writes are accepted", "bytes", s.space.Used.Load())
+		s.log.Info("the hub's database is below its size quota again, so writes are accepted", "bytes", s.space.Used.Load())
 		return s.disarm(ctx, s.machine.Alarms.Load().Get(pb.AlarmType_NOSPACE))
 	}
 	return nil
@@ -68,7 +68,7 @@ func (s *Store) alignAlarm(ctx context.Context) error {
 func (s *Store) disarm(ctx context.Context, alarms []*pb.AlarmMember) error {
 	for _, a := range alarms {
 		if _, err := s.Propose(ctx, commandset.Alarmed(&pb.AlarmRequest{Action: pb.AlarmRequest_DEACTIVATE, MemberID: a.MemberID, Alarm: a.Alarm})); err != nil {
-			return fmt.Errorf("clear an alarm: %w", err)
+			return fmt.Errorf("cannot clear an alarm: %w", err)
 		}
 	}
 	return nil

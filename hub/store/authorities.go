@@ -28,27 +28,27 @@ func (a *Authorities) Applied() (*raftlogv1.AuthoritiesRecord, error) {
 	}
 	record := &raftlogv1.AuthoritiesRecord{}
 	if err := proto.Unmarshal(values[0], record); err != nil {
-		return nil, fmt.Errorf("read the record of the hub's CAs: %w", err)
+		return nil, fmt.Errorf("cannot read the record of the hub's CAs: %w", err)
 	}
 	return record, nil
 }
 
 // ErrAuthoritiesChanged says that somebody else has changed the record meanwhile.
-var ErrAuthoritiesChanged = errors.New("another request changed the hub's CAs at the same time: check the state of the CA rotation and try again")
+var ErrAuthoritiesChanged = errors.New("another request changed the hub's CAs at the same time. Check the state of the CA rotation and try again")
 
 // Commit replaces the record that was read, nil if there was none, by the next one.
 // On return it is committed and applied here.
 func (a *Authorities) Commit(ctx context.Context, read, next *raftlogv1.AuthoritiesRecord) error {
 	value, err := proto.MarshalOptions{Deterministic: true}.Marshal(next)
 	if err != nil {
-		return fmt.Errorf("encode the record of the hub's CAs: %w", err)
+		return fmt.Errorf("cannot encode the record of the hub's CAs: %w", err)
 	}
 	unchanged := &pb.Compare{Key: []byte(authoritiesKey), Target: pb.Compare_CREATE, Result: pb.Compare_EQUAL,
 		TargetUnion: &pb.Compare_CreateRevision{CreateRevision: 0}}
 	if read != nil {
 		before, err := proto.MarshalOptions{Deterministic: true}.Marshal(read)
 		if err != nil {
-			return fmt.Errorf("encode the record of the hub's CAs: %w", err)
+			return fmt.Errorf("cannot encode the record of the hub's CAs: %w", err)
 		}
 		unchanged = &pb.Compare{Key: []byte(authoritiesKey), Target: pb.Compare_VALUE, Result: pb.Compare_EQUAL,
 			TargetUnion: &pb.Compare_Value{Value: before}}
@@ -58,7 +58,7 @@ func (a *Authorities) Commit(ctx context.Context, read, next *raftlogv1.Authorit
 		Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte(authoritiesKey), Value: value}}}},
 	}))
 	if err != nil {
-		return fmt.Errorf("commit the hub's CAs: %w", err)
+		return fmt.Errorf("cannot commit the hub's CAs: %w", err)
 	}
 	if response, ok := result.Response.(*pb.TxnResponse); !ok || !response.Succeeded {
 		return ErrAuthoritiesChanged

@@ -33,9 +33,9 @@ func (s *Store) retire(ctx context.Context) {
 		case <-tick.C:
 		}
 		if err := s.intro.LeftBehind(); err != nil {
-			s.log.Error("this member is read-only from now on", "error", err)
+			s.log.Error("this hub member is permanently read-only, because the hub was recovered or restored without it", "error", err)
 			if err := s.shutdownRaft(); err != nil {
-				s.log.Error("cannot stop raft", "error", err)
+				s.log.Error("cannot stop Raft replication on this obsolete hub member", "error", err)
 			}
 			return
 		}

@@ -101,9 +101,9 @@ func (c *compactor) run(ctx context.Context) {
 		if due > max(c.compacted(), 0) && c.leading() { // -1: never compacted
 			switch err := c.compact(ctx, due); {
 			case err == nil:
-				c.log.Info("compacted old revisions", "revision", due)
+				c.log.Info("compacted old revisions of the hub's database", "revision", due)
 			case ctx.Err() == nil && !errors.Is(err, mvcc.ErrCompacted):
-				c.log.Warn("cannot compact old revisions yet", "revision", due, "error", err)
+				c.log.Warn("cannot compact old revisions of the hub's database yet", "revision", due, "error", err)
 			}
 		}
 		select {

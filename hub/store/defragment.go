@@ -27,21 +27,21 @@ func (m *Maintenance) Defragment() error {
 	defer machine.Copying.Unlock()
 	before, used := m.Size()
 	if err := m.store.space.Check(m.store.space.Reserve + uint64(max(used, 0))); err != nil {
-		return fmt.Errorf("defragment %s, of which %d MiB are in use: %w", machine.Path, used>>20, err)
+		return fmt.Errorf("cannot defragment %s, of which %d MiB are in use: %w", machine.Path, used>>20, err)
 	}
 	if err := machine.Fail.At(failpoint.BeforeDefragment); err != nil {
-		return fmt.Errorf("defragment %s: %w", machine.Path, err)
+		return fmt.Errorf("cannot defragment %s: %w", machine.Path, err)
 	}
 	start := time.Now()
 	var err error
 	machine.Use(func(b backend.Backend) { err = b.Defrag() })
 	if err != nil {
-		return fmt.Errorf("defragment %s: %w", machine.Path, err)
+		return fmt.Errorf("cannot defragment %s: %w", machine.Path, err)
 	}
 	took := time.Since(start)
 	machine.Metrics.Defragmentations.Observe(took.Seconds())
 	after, _ := m.Size()
-	m.store.log.Info("database defragmented", "before", before, "after", after, "took", took)
+	m.store.log.Info("defragmented this hub member's database", "before", before, "after", after, "took", took)
 	return machine.Fail.At(failpoint.AfterDefragment)
 }
 
@@ -56,7 +56,7 @@ func (m *Membership) Defragment(ctx context.Context, name string) error {
 		_, err = pb.NewMaintenanceClient(conn).Defragment(ctx, &pb.DefragmentRequest{})
 	}
 	if err != nil {
-		return fmt.Errorf("defragment member %q: %w", name, err)
+		return fmt.Errorf("cannot defragment member %q: %w", name, err)
 	}
 	return nil
 }

@@ -85,7 +85,7 @@ func TestAMemberThatHangsUpIsNotCalledForeign(t *testing.T) {
 		}
 	}()
 	c.Eventually("the member that hangs up is named", func() bool {
-		return strings.Contains(logs["m0"].String(), `greet member`)
+		return strings.Contains(logs["m0"].String(), `the handshake with hub member`)
 	})
 	if strings.Contains(logs["m0"].String(), "give it a certificate") {
 		t.Fatal("a certificate is asked for, which would not help")

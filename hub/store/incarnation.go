@@ -43,11 +43,11 @@ func (i *Incarnations) Approve(ctx context.Context, incarnation uint64, by strin
 		return err
 	}
 	if !i.Sealed() {
-		return errors.New("this hub is not waiting for the approval of a restore: there is nothing to approve")
+		return errors.New("there is nothing to approve, because this hub has no restore from a backup that awaits approval")
 	}
 	if current := i.store.Incarnation(); current != incarnation {
-		return fmt.Errorf("the approval is for another restore (the hub is at incarnation %d, not %d): run `tripodctl hub restore diff` again, "+
-			"and approve the incarnation that it shows", current, incarnation)
+		return fmt.Errorf("the approval is for another restore (the hub is at generation %d, not %d). Review `tripodctl hub restore diff` again, "+
+			"then approve with --incarnation %[1]d", current, incarnation)
 	}
 	record := i.Begun()
 	if record == nil {
@@ -56,7 +56,7 @@ func (i *Incarnations) Approve(ctx context.Context, incarnation uint64, by strin
 	record.ApprovedBy = by
 	value, err := proto.MarshalOptions{Deterministic: true}.Marshal(record)
 	if err != nil {
-		return fmt.Errorf("encode the record of incarnation %d: %w", incarnation, err)
+		return fmt.Errorf("cannot encode the record of hub generation %d: %w", incarnation, err)
 	}
 	result, err := i.store.Propose(ctx, commandset.Txn(&pb.TxnRequest{
 		Compare: []*pb.Compare{{
@@ -69,10 +69,10 @@ func (i *Incarnations) Approve(ctx context.Context, incarnation uint64, by strin
 		},
 	}))
 	if err != nil {
-		return fmt.Errorf("approve incarnation %d: %w", incarnation, err)
+		return fmt.Errorf("cannot approve the restore (hub generation %d): %w", incarnation, err)
 	}
 	if response, ok := result.Response.(*pb.TxnResponse); !ok || !response.Succeeded {
-		return errors.New("another user has already approved the restored hub")
+		return errors.New("another user has already approved the hub's restore from a backup. No action is needed")
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func (i *Incarnations) Register(ctx context.Context, operator string, key ed2551
 	}
 	_, err := i.store.Propose(ctx, commandset.PutRecord(commandset.OperatorsPrefix+operator, &raftlogv1.OperatorKey{Operator: operator, PublicKey: key}))
 	if err != nil {
-		return fmt.Errorf("register the key of operator %q: %w", operator, err)
+		return fmt.Errorf("cannot register the key of operator %q: %w", operator, err)
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func (l *Leases) revoke(ctx context.Context, id lease.LeaseID) {
 	op := commandset.LeaseRevoke(&pb.LeaseRevokeRequest{ID: int64(id)})
 	data, err := op.At(l.machine.Level(), l.machine.Incarnation.Load())
 	if err != nil {
-		l.log.Error("encode revocation", "lease", int64(id), "error", err)
+		l.log.Error("cannot encode the request to revoke an expired etcd lease", "lease", int64(id), "error", err)
 		return
 	}
 	if err := l.reader.verify(ctx); err != nil {
@@ -66,7 +66,7 @@ func (l *Leases) revoke(ctx context.Context, id lease.LeaseID) {
 	ctx, cancel := context.WithTimeoutCause(ctx, l.timeout, ErrTimeout)
 	defer cancel()
 	if _, _, err := l.local(ctx, data, op.Command); err != nil {
-		l.log.Warn("expired lease not revoked yet", "lease", int64(id), "error", err)
+		l.log.Warn("cannot revoke an expired etcd lease yet, so its keys remain for now", "lease", int64(id), "error", err)
 	}
 }
 
@@ -131,7 +131,7 @@ func (l *Leases) renewHere(ctx context.Context, id int64) (ttl int64, leading bo
 	case errors.Is(err, lease.ErrNotPrimary):
 		return 0, false, nil
 	default:
-		return 0, false, fmt.Errorf("renew lease %x: %w", id, err)
+		return 0, false, fmt.Errorf("cannot renew lease %x: %w", id, err)
 	}
 }
 

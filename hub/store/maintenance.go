@@ -58,7 +58,7 @@ func (m *Maintenance) Compact(ctx context.Context, keep int64) (int64, error) {
 		return m.store.machine.KV.FirstRev(), nil // somebody else was faster
 	}
 	if err != nil {
-		return 0, fmt.Errorf("compact to revision %d: %w", revision, err)
+		return 0, fmt.Errorf("cannot compact to revision %d: %w", revision, err)
 	}
 	return revision, m.Compacted(ctx, result)
 }
@@ -91,7 +91,7 @@ func (m *Maintenance) Differs() bool { return len(m.store.auditor.Differences())
 // Snapshot makes Raft write a snapshot now and drop the log before it.
 func (m *Maintenance) Snapshot() error {
 	if err := m.store.raft.Snapshot().Error(); err != nil {
-		return fmt.Errorf("write snapshot: %w", err)
+		return fmt.Errorf("cannot write snapshot: %w", err)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func (m *Membership) Standing(ctx context.Context, name string) (Standing, error
 	if name != m.Self() {
 		var err error
 		if answer, err = m.store.peers.Standing(ctx, name); err != nil {
-			return Standing{}, fmt.Errorf("ask hub member %q for its replication progress: %w", name, err)
+			return Standing{}, fmt.Errorf("cannot ask hub member %q for its replication progress: %w", name, err)
 		}
 	}
 	return Standing{
@@ -71,7 +71,7 @@ func (m *Membership) Knows(name string) bool {
 func (m *Membership) Add(ctx context.Context, member Member, replaces string) error {
 	return m.change(func() error {
 		if _, err := m.store.Propose(ctx, commandset.PutRecord(commandset.MembersPrefix+member.Name, fsm.RecordOf(member, replaces))); err != nil {
-			return fmt.Errorf("record member %q: %w", member.Name, err)
+			return fmt.Errorf("cannot record member %q: %w", member.Name, err)
 		}
 		return m.store.configure(ctx, func(timeout time.Duration) raft.Future {
 			return m.store.raft.AddNonvoter(raft.ServerID(member.Name), raft.ServerAddress(member.RaftAddress), 0, timeout)
@@ -83,7 +83,7 @@ func (m *Membership) Add(ctx context.Context, member Member, replaces string) er
 func (m *Membership) Promote(ctx context.Context, name string) error {
 	member, ok := m.store.book.Lookup(name)
 	if !ok {
-		return fmt.Errorf("the hub has no address for member %q: add it first with tripodctl hub add", name)
+		return fmt.Errorf("the hub has no address for member %q. Add it first with tripodctl hub add", name)
 	}
 	return m.change(func() error {
 		return m.store.configure(ctx, func(timeout time.Duration) raft.Future {
@@ -96,7 +96,7 @@ func (m *Membership) Promote(ctx context.Context, name string) error {
 // book. Leader only, and not the leader itself: hand the leadership over first.
 func (m *Membership) Remove(ctx context.Context, name string) error {
 	if name == m.Self() {
-		return fmt.Errorf("hub member %q is the leader and cannot remove itself: transfer the leadership first", name)
+		return fmt.Errorf("hub member %q is the leader and cannot remove itself. Transfer the leadership first", name)
 	}
 	return m.change(func() error {
 		if err := m.store.configure(ctx, func(timeout time.Duration) raft.Future {
@@ -106,7 +106,7 @@ func (m *Membership) Remove(ctx context.Context, name string) error {
 		}
 		for _, key := range []string{commandset.AdmissionPrefix + name, commandset.MembersPrefix + name} {
 			if _, err := m.store.Propose(ctx, commandset.DropRecord(key)); err != nil {
-				return fmt.Errorf("drop the record of member %q: %w", name, err)
+				return fmt.Errorf("cannot drop the record of member %q: %w", name, err)
 			}
 		}
 		return nil
@@ -139,7 +139,7 @@ func (m *Membership) Reconcile(ctx context.Context) error {
 			}
 		}
 		if err := errors.Join(errs...); err != nil {
-			return fmt.Errorf("reconcile the hub members' addresses: %w", err)
+			return fmt.Errorf("cannot reconcile the hub members' addresses: %w", err)
 		}
 		return nil
 	})
@@ -167,10 +167,10 @@ func (s *Store) configure(ctx context.Context, request func(timeout time.Duratio
 	select {
 	case err := <-done:
 		if err != nil {
-			return fmt.Errorf("change the members of the hub: %w", s.proposer.explain(err))
+			return fmt.Errorf("cannot change the members of the hub: %w", s.proposer.explain(err))
 		}
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("change the members of the hub: %w", storeerr.OfContext(ctx))
+		return fmt.Errorf("cannot change the members of the hub: %w", storeerr.OfContext(ctx))
 	}
 }

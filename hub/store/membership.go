@@ -125,7 +125,7 @@ func (m *Membership) Transfer(ctx context.Context, to string) error {
 	all := m.List()
 	i := slices.IndexFunc(all, func(info MemberInfo) bool { return info.Name == to })
 	if to != "" && i < 0 {
-		return fmt.Errorf("the hub has no member %q: `tripodctl hub members` lists them", to)
+		return fmt.Errorf("the hub has no member %q. To list the members, run `tripodctl hub members`", to)
 	}
 	if !m.store.IsLeader() {
 		return ErrNotLeader
@@ -144,7 +144,7 @@ func (m *Membership) Transfer(ctx context.Context, to string) error {
 	select {
 	case err := <-done:
 		if err != nil {
-			return fmt.Errorf("transfer leadership to member %q: %w", cmp.Or(to, "with the newest data"), err)
+			return fmt.Errorf("the hub member %s did not take over as leader: %w", cmp.Or(to, "with the newest data"), err)
 		}
 		return nil
 	case <-ctx.Done():

@@ -135,7 +135,8 @@ func (n *newcomer) step(ctx context.Context) (changed bool, err error) {
 			return false, err
 		}
 		changed, err = true, n.admission.Enters(answer.GetTerm(), answer.GetIndex())
-		s.log.Info("the hub has admitted this member and is replicating data to it", "term", answer.GetTerm(), "index", answer.GetIndex())
+		s.log.Info("the hub leader has accepted this member and is replicating the hub's database to it",
+			"term", answer.GetTerm(), "index", answer.GetIndex())
 	case admission.CatchingUp:
 		n.note("the member is catching up with the leader")
 		if changed, err = n.admission.Reaches(s.raft.LastIndex()); !changed {
@@ -167,7 +168,7 @@ func (n *newcomer) discard(now *admission.Record) error {
 	if err := n.admission.Become(admission.Record{Stage: admission.Discarded, Why: now.Why}); err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: %s", ErrStartAgain, now.Why)
+	return fmt.Errorf("%w. Cause: %s", ErrStartAgain, now.Why)
 }
 
 // settle asks for the vote that this member had, while a record says that it is being
@@ -181,7 +182,7 @@ func (n *newcomer) settle(ctx context.Context, now *admission.Record) (changed b
 		return n.ask(ctx, &raftlogv1.AdmitRequest{Member: s.cfg.Name, CaughtUp: true, AppliedIndex: s.AppliedIndex()}).GetSettled()
 	}
 	if err := os.RemoveAll(filepath.Join(s.cfg.DataDir, admission.AsideDir)); err != nil {
-		s.log.Warn("cannot remove the data that was moved aside", "error", err)
+		s.log.Warn("cannot remove the old data that this hub member moved aside before it resynchronized", "error", err)
 	}
 	return false
 }
@@ -202,7 +203,7 @@ func (s *Store) others() []string {
 
 func (n *newcomer) note(waits string) {
 	if before := n.waits.Swap(&waits); (before == nil || *before != waits) && time.Now().After(n.quiet) {
-		n.store.log.Warn("this member does not count toward quorum", "why", n.store.Unadmitted())
+		n.store.log.Warn("this hub member does not count toward quorum until it has resynchronized", "why", n.store.Unadmitted())
 	}
 }
 
@@ -261,9 +262,9 @@ func (s *Store) Unadmitted() string {
 		why = "its data directory was empty"
 	}
 	if w := s.newcomer.waits.Load(); w != nil && *w != "" {
-		waits = ": " + *w
+		waits = ". Current state: " + *w
 	}
 	return fmt.Sprintf(
-		"hub member %s does not count toward quorum (%s) until the hub readmits it, which happens automatically when a majority of the other members is available%s",
+		"hub member %s does not count toward quorum yet, because %s. It resynchronizes automatically when a majority of the other members is available%s",
 		s.cfg.Name, why, waits)
 }

@@ -138,7 +138,8 @@ func (p *proposer) append(ctx context.Context, data []byte, command *raftlogv1.C
 	}
 	result, ok := future.Response().(*Result)
 	if !ok {
-		return nil, true, fmt.Errorf("internal error: applying Raft entry %d returned no result", future.Index())
+		return nil, true, fmt.Errorf("internal error: the outcome of a write to the hub's database is unknown, because Raft entry %d returned no result. "+
+			"Report this as a bug", future.Index())
 	}
 	if errors.Is(result.Err, ErrHalted) {
 		return nil, true, ErrHalted
@@ -174,7 +175,7 @@ func (p *proposer) explain(err error) error {
 	case errors.Is(err, raft.ErrRaftShutdown), errors.Is(err, ErrStopped):
 		return ErrStopped
 	default:
-		return fmt.Errorf("store: the write may or may not have been committed: %w", err)
+		return fmt.Errorf("the write to the hub's database may or may not have been committed: %w", err)
 	}
 }
 
@@ -192,7 +193,7 @@ func (p *proposer) renewal(ctx context.Context, r *raftlogv1.LeaseRenewal) (Rene
 	defer cancel()
 	result, _, err := p.local(ctx, data, op.Command)
 	if err != nil {
-		return RenewalApplied{}, fmt.Errorf("propose lease renewal: %w", err)
+		return RenewalApplied{}, fmt.Errorf("cannot commit the renewal of the clusters' leases: %w", err)
 	}
 	if result.Err != nil {
 		return RenewalApplied{}, result.Err

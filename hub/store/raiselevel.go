@@ -76,7 +76,8 @@ func (r *raiser) step(ctx context.Context) bool {
 func (r *raiser) note(waits string) {
 	before := r.waits.Swap(&waits)
 	if waits != "" && (before == nil || *before != waits) {
-		r.log.Info("the hub keeps its current replication format for now, and will upgrade it automatically", "currentLevel", r.store.Level(), "reason", waits)
+		r.log.Info("the automatic upgrade of the hub's replication format is postponed until all hub members confirm that they support it",
+			"currentLevel", r.store.Level(), "reason", waits)
 	}
 }
 
@@ -119,10 +120,11 @@ func waitsFor(next uint32, incarnation uint64, members []MemberInfo, announced m
 		case said == nil:
 			waits = append(waits, m.Name+" does not answer")
 		case said.GetIncarnation() != 0 && said.GetIncarnation() != incarnation:
-			waits = append(waits, fmt.Sprintf("hub member %s has data that does not come from the hub's latest recovery or restore (incarnation %d)",
+			waits = append(waits, fmt.Sprintf("hub member %s has data that does not come from the hub's latest recovery or restore (the data has "+
+				"hub generation %d)",
 				m.Name, said.GetIncarnation()))
 		case said.GetCommandVersion() < next:
-			waits = append(waits, fmt.Sprintf("hub member %s runs %s, which supports only an older replication format (Raft command set level %d)",
+			waits = append(waits, fmt.Sprintf("hub member %s runs %s, which supports only an older replication format (level %d)",
 				m.Name, versionText(said.GetVersion()), said.GetCommandVersion()))
 		}
 	}
@@ -164,7 +166,7 @@ func (r *raiser) raise(ctx context.Context, next uint32, asked []MemberInfo, ann
 		defer cancel()
 		result, _, err := s.proposer.append(ctx, data, op.Command)
 		if err != nil {
-			return fmt.Errorf("raise the level to %d: %w", next, err)
+			return fmt.Errorf("cannot upgrade the replication format to level %d: %w", next, err)
 		}
 		return result.Err
 	})

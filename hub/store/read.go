@@ -225,7 +225,7 @@ func (r *reader) visible(index uint64) uint64 {
 // verify fails unless this member leads now.
 func (r *reader) verify(ctx context.Context) error {
 	if _, ok := r.lead(ctx); !ok {
-		return fmt.Errorf("verify leadership: %w", ErrNotLeader)
+		return fmt.Errorf("cannot confirm that this hub member is the leader: %w", ErrNotLeader)
 	}
 	return nil
 }

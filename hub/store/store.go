@@ -70,7 +70,8 @@ func New(cfg Config) (*Store, error) {
 	if !errors.Is(err, datadir.ErrLostLog) || len(cfg.Members) <= 2 {
 		return s, err
 	}
-	cfg.WithDefaults().Logger.Error("the data was moved aside; this member will resynchronize from the other members", "member", cfg.Name, "error", err)
+	cfg.WithDefaults().Logger.Error("this hub member's data is unusable and was moved aside. The member will resynchronize from the other members",
+		"member", cfg.Name, "error", err)
 	if _, err := admission.Create(cfg.DataDir, admission.Record{Stage: admission.Discarded, Why: datadir.ErrLostLog.Error()}); err != nil {
 		return nil, err
 	}
@@ -189,7 +190,7 @@ func (s *Store) Run(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 	case failure = <-s.machine.HaltErr:
-		s.log.Error("the store stops", "error", failure)
+		s.log.Error("this hub member's database is stopping because of an error", "error", failure)
 	}
 	s.handOver()
 	// Raft first: what waits for it returns then.
@@ -225,7 +226,7 @@ func (s *Store) handOver() {
 	select {
 	case err := <-done:
 		if err != nil {
-			s.log.Info("cannot transfer leadership", "error", err)
+			s.log.Info("cannot transfer the hub leadership before shutdown, so the other members must elect a new leader", "error", err)
 		}
 	case <-time.After(handOver):
 	}

@@ -45,19 +45,19 @@ func (a Record) Contradiction(k Known) string {
 	oldest, newest := a.Starts[0].Number, a.Starts[len(a.Starts)-1].Number
 	switch {
 	case k.Disk > a.Index:
-		return "the hub member's data is stale: it was restored from a copy of an earlier disk"
+		return "the member's data was restored from a copy of an earlier disk and is stale"
 	case k.Start < oldest:
 		return ""
 	case k.Start > newest, a.Starts[k.Start-oldest].Mark != k.Mark:
-		return "the hub member's disk was restored from a copy and is stale: other members have seen a restart of this member that the disk does not record"
+		return "the member's disk was restored from a copy that predates one of its restarts"
 	case k.Start == newest:
 		return "" // it is the present one
 	}
 	found := a.Starts[k.Start+1-oldest]
 	if found.Term < k.Term || found.Term == k.Term && found.Last < k.Index {
 		return fmt.Sprintf(
-			"the hub member's disk was restored from a copy or lost its latest writes: it started in Raft term %d with entry %d, "+
-				"but had already reached term %d with entry %d",
+			"the member's disk was restored from a copy or lost recent writes (it started at Raft term %d, entry %d, "+
+				"but had already reached term %d, entry %d)",
 			found.Term, found.Last, k.Term, k.Index)
 	}
 	return ""
@@ -84,7 +84,7 @@ func OpenAcquaintances(dataDir string, log *slog.Logger) *Acquaintances {
 		err = json.Unmarshal(text, &a.known)
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		log.Warn("this member's records about the other members are lost", "error", err)
+		log.Warn("cannot read the saved state of the other hub members, so this member may not notice if one of them starts from a stale disk", "error", err)
 	}
 	return a
 }
@@ -130,7 +130,7 @@ func (a *Acquaintances) save() error {
 		err = durable.WriteFile(a.path, text, 0o600)
 	}
 	if err != nil {
-		return fmt.Errorf("store: save the last known state of the other hub members: %w", err)
+		return fmt.Errorf("cannot save the last known state of the other hub members: %w", err)
 	}
 	a.saved = true
 	return nil
@@ -155,7 +155,7 @@ func (a *Acquaintances) Run(ctx context.Context) {
 			continue
 		}
 		if err := a.save(); err != nil {
-			a.log.Warn("a stale copy of another member's disk may go undetected", "error", err)
+			a.log.Warn("cannot save the state of the other hub members, so this member may not notice if one of them starts from a stale disk", "error", err)
 		}
 	}
 }

@@ -58,7 +58,8 @@ type Record struct {
 }
 
 // ErrUnadmitted is what a member answers that takes no part in majorities.
-var ErrUnadmitted = errors.New("this hub member has lost its data, or is new, and does not vote until the hub has admitted it")
+var ErrUnadmitted = errors.New("this hub member is new or has lost its data, so it does not vote in leader elections until it has resynchronized from " +
+	"the other members")
 
 // Refusal is why a member does not do what another asks by Raft; nil if it may. It is a
 // pure function.
@@ -134,7 +135,7 @@ func Read(dataDir string) (*Record, error) {
 		err = json.Unmarshal(text, now)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("store: read whether this member was admitted: %s: %w: %s", path, err, storeerr.StartAfresh)
+		return nil, fmt.Errorf("cannot read file %s, which records whether this hub member may vote: %w. %s", path, err, storeerr.StartAfresh)
 	}
 	return now, nil
 }
@@ -170,7 +171,7 @@ func (a *File) Become(next Record) error {
 		err = durable.WriteFile(a.path, append(text, '\n'), 0o600)
 	}
 	if err != nil {
-		return fmt.Errorf("store: record whether this member was admitted: %w", err)
+		return fmt.Errorf("cannot record whether this hub member may vote: %w", err)
 	}
 	a.Now.Store(&next)
 	return nil

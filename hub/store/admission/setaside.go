@@ -47,15 +47,15 @@ func SetAside(dataDir string) error {
 	}
 	aside := filepath.Join(dataDir, AsideDir)
 	if err := os.RemoveAll(aside); err != nil {
-		return fmt.Errorf("store: remove what was set aside before: %w", err)
+		return fmt.Errorf("cannot remove the old data that was moved aside earlier: %w", err)
 	}
 	if err := os.Mkdir(aside, 0o700); err != nil {
-		return fmt.Errorf("store: set the data aside: %w", err)
+		return fmt.Errorf("cannot move this hub member's unusable data aside: %w", err)
 	}
 	for _, name := range []string{"db", "raft"} {
 		err := os.Rename(filepath.Join(dataDir, name), filepath.Join(aside, name))
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("store: set the data aside: %w", err)
+			return fmt.Errorf("cannot move this hub member's unusable data aside: %w", err)
 		}
 	}
 	_, err = Create(dataDir, Record{Stage: Unadmitted, Why: now.Why})
@@ -79,7 +79,7 @@ func DoubtAltered(dir string) error {
 		err = os.Remove(alteredFile(dir))
 	}
 	if err != nil {
-		return fmt.Errorf("store: apply the result of an earlier consistency check: %w", err)
+		return fmt.Errorf("cannot apply the result of an earlier consistency check: %w", err)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ type marshaler interface{ Marshal() ([]byte, error) }
 func newOp(request marshaler, wrap func([]byte) *raftlogv1.Command) Op {
 	data, err := request.Marshal()
 	if err != nil {
-		return Op{err: fmt.Errorf("encode command: %w", err)}
+		return Op{err: fmt.Errorf("cannot encode command: %w", err)}
 	}
 	command := wrap(data)
 	command.Version = 1
@@ -125,7 +125,7 @@ func EncodeOp(op Op) ([]byte, error) { return op.At(FirstLevel, 0) }
 func Encode(command *raftlogv1.Command) ([]byte, error) {
 	data, err := proto.MarshalOptions{Deterministic: true}.Marshal(command)
 	if err != nil {
-		return nil, fmt.Errorf("encode command: %w", err)
+		return nil, fmt.Errorf("cannot encode command: %w", err)
 	}
 	return data, nil
 }

@@ -35,7 +35,7 @@ const (
 
 // ErrTooOld is matched by the error of a member whose program does not understand
 // what the hub writes.
-var ErrTooOld = errors.New("this tripod-hub is too old for the hub: install the version that the other hub members run")
+var ErrTooOld = errors.New("this tripod-hub is too old for the hub. Install the version that the other hub members run")
 
 // TooOldError says which member, what it understands, and what it met.
 type TooOldError struct {
@@ -53,9 +53,8 @@ func (e *TooOldError) Error() string {
 	if versions := versionsOf(e.Members, e.Level); len(versions) > 0 {
 		ran = fmt.Sprintf(" (the members ran %s then)", strings.Join(versions, " and "))
 	}
-	return fmt.Sprintf("hub member %q is too old: it supports the Raft command set (the hub's replication format) up to level %d, but %s requires level %d%s. "+
-		"The level cannot be lowered, so install the tripod-hub that the other members run (see tripodctl hub members) and start it on the same data: "+
-		"no data is lost",
+	return fmt.Sprintf("hub member %q is too old. It supports the replication format up to level %d, but %s requires level %d%s. Keep its data, "+
+		"and install the tripod-hub that the other members run (see tripodctl hub members)",
 		e.Member, e.Understands, e.Met, e.Level, ran)
 }
 
@@ -75,6 +74,6 @@ func versionsOf(members []*raftlogv1.Announcement, level uint32) []string {
 }
 
 func AboveLevel(wanted, level uint32) error {
-	return fmt.Errorf("this operation requires a newer replication format (Raft command set level %d), but the hub is at level %d: "+
-		"upgrade every member of the hub first (tripodctl hub members shows their versions)", wanted, level)
+	return fmt.Errorf("this operation requires level %d of the hub's replication format, but the hub is at level %d. "+
+		"First upgrade every member of the hub (`tripodctl hub members` shows their versions)", wanted, level)
 }

@@ -20,7 +20,7 @@ const (
 func PutRecord(key string, record proto.Message) Op {
 	value, err := proto.MarshalOptions{Deterministic: true}.Marshal(record)
 	if err != nil {
-		return Op{err: fmt.Errorf("encode record %s: %w", key, err)}
+		return Op{err: fmt.Errorf("cannot encode record %s: %w", key, err)}
 	}
 	return Put(&pb.PutRequest{Key: []byte(key), Value: value})
 }

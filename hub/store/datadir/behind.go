@@ -20,7 +20,7 @@ func RecallBehind(dir string) (uint64, error) {
 		return 0, nil
 	}
 	if err != nil {
-		return 0, fmt.Errorf("store: read whether the hub has gone on without this member: %w", err)
+		return 0, fmt.Errorf("cannot check whether the hub was recovered without this member: %w", err)
 	}
 	newer, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
 	if err != nil {

@@ -51,7 +51,7 @@ type Dir struct {
 func Open(cfg settings.Config) (_ *Dir, err error) {
 	d := &Dir{dir: cfg.DataDir, slog: cfg.Logger}
 	if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
-		return nil, fmt.Errorf("store: create data directory: %w", err)
+		return nil, fmt.Errorf("cannot create data directory: %w", err)
 	}
 	if d.lock, err = lockDir(cfg.DataDir); err != nil {
 		return nil, err
@@ -86,7 +86,7 @@ func Open(cfg settings.Config) (_ *Dir, err error) {
 // openLog opens the Raft log and reads it whole.
 func (d *Dir) openLog(cfg settings.Config, dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("store: create the directory of the Raft log: %w", err)
+		return fmt.Errorf("cannot create the directory of the Raft log: %w", err)
 	}
 	if err := dbfile.Check(filepath.Join(dir, "wal-meta.db")); err != nil {
 		return err
@@ -105,7 +105,7 @@ func (d *Dir) openLog(cfg settings.Config, dir string) error {
 		return d.Log.Verify()
 	})
 	if err != nil {
-		return fmt.Errorf("store: open the Raft log in %s: %w: %s", dir, err, storeerr.StartAfresh)
+		return fmt.Errorf("cannot open the Raft log in %s: %w. %s", dir, err, storeerr.StartAfresh)
 	}
 	return nil
 }
@@ -113,11 +113,11 @@ func (d *Dir) openLog(cfg settings.Config, dir string) error {
 func lockDir(dir string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, "LOCK"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("store: lock data directory: %w", err)
+		return nil, fmt.Errorf("cannot lock data directory: %w", err)
 	}
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		_ = f.Close()
-		return nil, fmt.Errorf("store: data directory %s is in use by another process: stop that process or choose another directory: %w", dir, err)
+		return nil, fmt.Errorf("data directory %s is in use by another process (%w). Stop that process, or choose another directory", dir, err)
 	}
 	return f, nil
 }
@@ -130,12 +130,13 @@ func claimName(dir, name string) error {
 	case errors.Is(err, os.ErrNotExist):
 		return os.WriteFile(path, []byte(name+"\n"), 0o600)
 	case err != nil:
-		return fmt.Errorf("store: read member name: %w", err)
+		return fmt.Errorf("cannot read member name: %w", err)
 	case len(have) == 0:
 		// A crash between creating and writing it.
 		return os.WriteFile(path, []byte(name+"\n"), 0o600)
 	case strings.TrimSpace(string(have)) != name:
-		return fmt.Errorf("data directory %s belongs to member %q, not to %q: start it with that name, or give %q an empty directory",
+		return fmt.Errorf("data directory %s belongs to member %q, not to %q. Correct \"name\" in the configuration file, "+
+			"or give hub member %q an empty directory",
 			dir, strings.TrimSpace(string(have)), name, name)
 	}
 	return nil
@@ -147,11 +148,11 @@ func claimName(dir, name string) error {
 func (d *Dir) Reconcile(m *fsm.Machine) error {
 	snapshots, err := d.snapshots.List()
 	if err != nil {
-		return fmt.Errorf("store: list snapshots: %w", err)
+		return fmt.Errorf("cannot list snapshots: %w", err)
 	}
 	last, err := d.Log.LastIndex()
 	if err != nil {
-		return fmt.Errorf("store: read the Raft log: %w", err)
+		return fmt.Errorf("cannot read the Raft log: %w", err)
 	}
 	applied := m.Applied.Load()
 	m.Replayed = last
@@ -171,7 +172,7 @@ func (d *Dir) Reconcile(m *fsm.Machine) error {
 		}
 	}
 	if applied > last {
-		return fmt.Errorf("store: the database in %s has applied entry %d but the Raft log ends at %d, so %w: %s",
+		return fmt.Errorf("the database in %s has applied entry %d but the Raft log ends at %d, so %w. %s",
 			d.dir, applied, last, ErrLostLog, storeerr.StartAfresh)
 	}
 	return nil
@@ -194,7 +195,7 @@ func (d *Dir) forgetBefore(snapshot, last uint64) (uint64, error) {
 			err = d.Log.DeleteRange(first, last)
 		}
 		if err != nil {
-			return 0, fmt.Errorf("store: drop the Raft log before entry %d: %w", snapshot, err)
+			return 0, fmt.Errorf("cannot drop the Raft log before entry %d: %w", snapshot, err)
 		}
 	}
 	return snapshot, nil
@@ -204,14 +205,14 @@ func (d *Dir) forgetBefore(snapshot, last uint64) (uint64, error) {
 func (d *Dir) continuous(snapshots []*raft.SnapshotMeta) error {
 	first, err := d.Log.FirstIndex()
 	if err != nil {
-		return fmt.Errorf("store: read the Raft log: %w", err)
+		return fmt.Errorf("cannot read the Raft log: %w", err)
 	}
 	end := uint64(0)
 	if len(snapshots) > 0 {
 		end = snapshots[0].Index
 	}
 	if first > end+1 {
-		return fmt.Errorf("the Raft log in %s begins at entry %d and the newest snapshot ends at %d, so the entries in between are lost: %s",
+		return fmt.Errorf("this hub member's data is incomplete, because the Raft log in %s begins at entry %d but the newest snapshot ends at entry %d. %s",
 			d.dir, first, end, storeerr.StartAfresh)
 	}
 	return nil
@@ -240,10 +241,10 @@ func (d *Dir) restore(m *fsm.Machine, meta *raft.SnapshotMeta) error {
 		err = m.Restore(source)
 	}
 	if errors.Is(err, commandset.ErrTooOld) {
-		return fmt.Errorf("store: refusing to start: %w", err)
+		return fmt.Errorf("refusing to start: %w", err)
 	}
 	if err != nil {
-		return fmt.Errorf("store: snapshot %s is newer than the database and cannot be used: %w: %s", path, err, storeerr.StartAfresh)
+		return fmt.Errorf("snapshot %s is newer than the database and cannot be used: %w. %s", path, err, storeerr.StartAfresh)
 	}
 	return nil
 }
@@ -272,10 +273,10 @@ func (d *Dir) Start(cfg settings.Config, m *fsm.Machine, transport raft.Transpor
 	start := time.Now()
 	r, err := raft.NewRaft(c, m, d.Recent, d.Log, d.snapshots, transport)
 	if err != nil {
-		return nil, fmt.Errorf("store: start Raft: %w", err)
+		return nil, fmt.Errorf("cannot start Raft: %w", err)
 	}
 	d.Recent.Early.RaftState.Store(raftlog.RaftStateOf(r))
-	d.slog.Info("store opened", "index", m.Applied.Load(), "took", time.Since(start))
+	d.slog.Info("opened the hub's database", "index", m.Applied.Load(), "took", time.Since(start))
 	return r, nil
 }
 
@@ -291,7 +292,7 @@ func (d *Dir) bootstrap(cfg settings.Config, c *raft.Config, transport raft.Tran
 		})
 	}
 	if err := raft.BootstrapCluster(c, d.Log, d.Log, d.snapshots, transport, first); err != nil {
-		return fmt.Errorf("store: write the first configuration: %w", err)
+		return fmt.Errorf("cannot write the initial Raft configuration: %w", err)
 	}
 	if len(first.Servers) == 1 {
 		return d.Admission.Founds() // it elects itself
@@ -309,7 +310,7 @@ func (d *Dir) Recall() error {
 	last, err2 := d.Log.LastIndex()
 	snapshots, err3 := d.snapshots.List()
 	if err := errors.Join(err1, err2, err3); err != nil {
-		return fmt.Errorf("store: read what Raft has: %w", err)
+		return fmt.Errorf("cannot read the stored Raft state: %w", err)
 	}
 	if len(snapshots) > 0 {
 		last = max(last, snapshots[0].Index)
@@ -322,7 +323,7 @@ func (d *Dir) Recall() error {
 func (d *Dir) hasState() (bool, error) {
 	exists, err := raft.HasExistingState(d.Log, d.Log, d.snapshots)
 	if err != nil {
-		return false, fmt.Errorf("store: look for existing state: %w", err)
+		return false, fmt.Errorf("cannot look for existing state: %w", err)
 	}
 	return exists, nil
 }

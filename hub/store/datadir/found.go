@@ -109,8 +109,8 @@ func (f Founding) authorize(b *base, text []byte, signatures []statement.Signatu
 			return nil // it comes up sealed, and a person approves
 		}
 		return fmt.Errorf(
-			"only %d operators have registered a key in this hub, but %d must sign a recovery: restore a backup instead (tripod-hub backup, tripod-hub restore); "+
-				"the restored hub is read-only until you approve it",
+			"the hub cannot be recovered this way, because only %d operators have registered a signing key and %d must sign. Instead, "+
+				"run `tripod-hub backup` and then `tripod-hub restore`",
 			len(keys), statement.Required)
 	}
 	_, err := statement.Verify(text, signatures, keys)
@@ -128,7 +128,7 @@ func (f Founding) statement(b *base) (statement.Statement, error) {
 		s.Incarnation = present + 1
 	}
 	if s.Incarnation <= present {
-		return s, fmt.Errorf("incarnation %d (the hub's recovery counter) is not above %d, the value in the existing data: choose a higher one",
+		return s, fmt.Errorf("the new hub generation %d is not above %d, the generation of the existing data. Pass a higher number with --incarnation",
 			s.Incarnation, present)
 	}
 	if f.restores() {
@@ -139,8 +139,8 @@ func (f Founding) statement(b *base) (statement.Statement, error) {
 	slices.Sort(lost)
 	if f.Lost != nil && !slices.Equal(lost, b.others) {
 		return s, fmt.Errorf(
-			"the other members of this hub are %v, but you listed %v as lost: list all of them; any that are still running must be stopped, "+
-				"and must rejoin as new members",
+			"the other members of this hub are %v, but --lost names %v. You must list all of them. Stop any that are still running, "+
+				"and add them as new members after the recovery",
 			b.others, lost)
 	}
 	return s, nil
@@ -155,10 +155,10 @@ func (f Founding) open() (_ *base, err error) {
 	copied := f.Config
 	copied.DataDir = f.Config.DataDir + ".founding"
 	if err := os.RemoveAll(copied.DataDir); err != nil { // of an earlier attempt
-		return nil, fmt.Errorf("store: remove an earlier attempt: %w", err)
+		return nil, fmt.Errorf("cannot remove the files of an earlier recovery attempt: %w", err)
 	}
 	if err := os.MkdirAll(copied.DataDir, 0o700); err != nil {
-		return nil, fmt.Errorf("store: %w", err)
+		return nil, fmt.Errorf("cannot create the working directory for the recovery: %w", err)
 	}
 	b := &base{config: copied}
 	defer func() {
@@ -177,7 +177,8 @@ func (f Founding) open() (_ *base, err error) {
 // fromBackup takes the database out of a backup.
 func (b *base) fromBackup(file, dataDir string) (err error) {
 	if entries, err := os.ReadDir(dataDir); err == nil && len(entries) > 0 {
-		return fmt.Errorf("directory %s already contains a hub member's data, which a restore never overwrites: stop the member and move the directory away", dataDir)
+		return fmt.Errorf("directory %s already contains a hub member's data, which a restore never overwrites. Stop the member and move the directory away",
+			dataDir)
 	}
 	if b.backup, err = backup.Verify(file); err != nil {
 		return err
@@ -187,7 +188,7 @@ func (b *base) fromBackup(file, dataDir string) (err error) {
 		return err
 	}
 	if err := fsm.JumpAhead(path); err != nil {
-		return fmt.Errorf("store: move the restored revision ahead: %w", err)
+		return fmt.Errorf("cannot increase the revision of the restored database: %w", err)
 	}
 	if err := b.openCopy(); err != nil {
 		return err
@@ -202,19 +203,19 @@ func (b *base) fromBackup(file, dataDir string) (err error) {
 // member may be missing.
 func (b *base) fromSurvivor(config settings.Config) (err error) {
 	if _, err := os.Stat(filepath.Join(config.DataDir, "db")); err != nil {
-		return fmt.Errorf("directory %s contains no hub data: run the recovery on a hub member that survived: %w", config.DataDir, err)
+		return fmt.Errorf("directory %s contains no hub data (%w). Run the recovery on a hub member that survived", config.DataDir, err)
 	}
 	newer, err := RecallBehind(config.DataDir)
 	if err != nil {
 		return err
 	}
 	if newer != 0 {
-		return fmt.Errorf("%w: the data in %s predates a later recovery of the hub (incarnation %d): recover on a member of the recovered hub, "+
+		return fmt.Errorf("%w (directory %s predates hub generation %d). Run the recovery on a member of the newer hub, "+
 			"or empty the directory and add this member again with tripodctl hub add", storeerr.ErrLeftBehind, config.DataDir, newer)
 	}
 	if now, err := admission.Read(config.DataDir); err != nil || now != nil && now.Stage == admission.Discarded {
 		return errors.Join(err,
-			fmt.Errorf("the data in %s is obsolete because the hub continued without this member: recover on another member that survived", config.DataDir))
+			fmt.Errorf("the data in %s is obsolete because the hub continued without this member. Recover on another member that survived", config.DataDir))
 	}
 	old, err := Open(config)
 	if err != nil {
@@ -235,7 +236,7 @@ func (b *base) fromSurvivor(config settings.Config) (err error) {
 	}
 	term, err := old.Log.GetUint64([]byte("CurrentTerm"))
 	if err != nil {
-		return fmt.Errorf("store: read the term: %w", err)
+		return fmt.Errorf("cannot read the Raft term: %w", err)
 	}
 	b.term = term + 1
 	b.others, err = old.others(config)
@@ -267,12 +268,12 @@ func replay(d *Dir, m *fsm.Machine) (last uint64, err error) {
 	first, err1 := d.Log.FirstIndex()
 	last, err2 := d.Log.LastIndex()
 	if err := errors.Join(err1, err2); err != nil {
-		return 0, fmt.Errorf("store: read the Raft log: %w", err)
+		return 0, fmt.Errorf("cannot read the Raft log: %w", err)
 	}
 	for index := max(first, m.Applied.Load()+1); index <= last; index++ {
 		var entry raft.Log
 		if err := d.Log.GetLog(index, &entry); err != nil {
-			return 0, fmt.Errorf("store: read entry %d of the Raft log: %w", index, err)
+			return 0, fmt.Errorf("cannot read entry %d of the Raft log: %w", index, err)
 		}
 		if entry.Type != raft.LogCommand {
 			continue
@@ -294,7 +295,7 @@ func (d *Dir) others(config settings.Config) ([]string, error) {
 	_, transport := raft.NewInmemTransport("")
 	configuration, err := raft.GetConfiguration(c, nobody{}, d.Log, d.Log, d.snapshots, transport)
 	if err != nil {
-		return nil, fmt.Errorf("store: read the members from the Raft log: %w", err)
+		return nil, fmt.Errorf("cannot read the members from the Raft log: %w", err)
 	}
 	names := []string{}
 	for _, server := range configuration.Servers {
@@ -311,7 +312,7 @@ type nobody struct{}
 
 func (nobody) Apply(*raft.Log) any { return nil }
 func (nobody) Snapshot() (raft.FSMSnapshot, error) {
-	return nil, errors.New("internal error: this placeholder state machine cannot take snapshots")
+	return nil, errors.New("internal error: a Raft snapshot was requested while the hub recovery was only reading the member list. Report this as a bug")
 }
 func (nobody) Restore(io.ReadCloser) error { return nil }
 
@@ -342,11 +343,11 @@ func (b *base) begin(sealed bool, s statement.Statement, text []byte, signatures
 		b.last++
 		result, ok := b.machine.Apply(&raft.Log{Index: b.last, Term: b.term, Type: raft.LogCommand, Data: data}).(*fsm.Result)
 		if !ok || result == nil {
-			return fmt.Errorf("the hub's recovery (incarnation %d) cannot be recorded, because the database has stopped applying Raft entries: see the log",
+			return fmt.Errorf("the hub's recovery (generation %d) failed, because the database has stopped applying Raft entries. See the log for the cause",
 				s.Incarnation)
 		}
 		if result.Err != nil {
-			return fmt.Errorf("store: begin incarnation %d: %w", s.Incarnation, result.Err)
+			return fmt.Errorf("cannot record the new hub generation %d: %w", s.Incarnation, result.Err)
 		}
 	}
 	return b.snapshot(self)
@@ -359,18 +360,18 @@ func (b *base) snapshot(self settings.Member) error {
 	}}}
 	sink, err := b.disk.snapshots.Create(raft.SnapshotVersionMax, b.last, b.term, alone, b.last, transport)
 	if err != nil {
-		return fmt.Errorf("store: make the first snapshot: %w", err)
+		return fmt.Errorf("cannot create the first snapshot: %w", err)
 	}
 	state, err := b.machine.Snapshot()
 	if err != nil {
-		return fmt.Errorf("store: make the first snapshot: %w", err)
+		return fmt.Errorf("cannot create the first snapshot: %w", err)
 	}
 	defer state.Release()
 	if err := state.Persist(sink); err != nil {
-		return fmt.Errorf("store: make the first snapshot: %w", err)
+		return fmt.Errorf("cannot create the first snapshot: %w", err)
 	}
 	if err := b.disk.Log.SetUint64([]byte("CurrentTerm"), b.term); err != nil {
-		return fmt.Errorf("store: write the term: %w", err)
+		return fmt.Errorf("cannot write the Raft term: %w", err)
 	}
 	return nil
 }
@@ -393,7 +394,7 @@ func (b *base) install(dataDir string) error {
 		return durable.Rename(b.config.DataDir, kept)
 	}
 	if err := os.Rename(dataDir, kept); err != nil {
-		return fmt.Errorf("store: keep the old data: %w", err)
+		return fmt.Errorf("cannot keep the old data: %w", err)
 	}
 	return durable.Rename(b.config.DataDir, dataDir)
 }
@@ -414,7 +415,7 @@ func (b *base) close() error {
 // discard removes the copy, unless it was put in place.
 func (b *base) discard() {
 	if err := b.close(); err != nil {
-		b.config.Logger.Warn("close the copy", "error", err)
+		b.config.Logger.Warn("cannot close the temporary copy of the hub's database", "error", err)
 	}
 	if !b.installed {
 		_ = os.RemoveAll(b.config.DataDir) // the next attempt removes it too
@@ -424,19 +425,19 @@ func (b *base) discard() {
 func copyFile(from, to string) error {
 	in, err := os.Open(from)
 	if err != nil {
-		return fmt.Errorf("store: copy the database: %w", err)
+		return fmt.Errorf("cannot copy the database: %w", err)
 	}
 	defer func() { _ = in.Close() }() // only read
 	out, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
-		return fmt.Errorf("store: copy the database: %w", err)
+		return fmt.Errorf("cannot copy the database: %w", err)
 	}
 	_, err = io.Copy(out, in)
 	if err == nil {
 		err = out.Sync()
 	}
 	if err = errors.Join(err, out.Close()); err != nil {
-		return fmt.Errorf("store: copy the database: %w", err)
+		return fmt.Errorf("cannot copy the database: %w", err)
 	}
 	return nil
 }

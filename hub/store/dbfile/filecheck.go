@@ -28,7 +28,7 @@ func Check(path string) error {
 		return nil
 	}
 	if err := WithoutPanic(func() error { return inspect(path) }); err != nil {
-		return fmt.Errorf("store: the database %s cannot be used: %w: %s", path, err, storeerr.StartAfresh)
+		return fmt.Errorf("the database %s cannot be used: %w. %s", path, err, storeerr.StartAfresh)
 	}
 	return nil
 }
@@ -50,7 +50,7 @@ func inspect(path string) error {
 	// six times as long as the file at once, as etcd's backend maps it, too.
 	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second, MmapFlags: kernel.MapPopulate})
 	if err != nil {
-		return fmt.Errorf("open: %w", err)
+		return fmt.Errorf("cannot open the file: %w", err)
 	}
 	defer func() { _ = db.Close() }()
 	return SideBySide(

@@ -18,7 +18,7 @@ import (
 func LiveKeys(path, prefix string) ([]string, error) {
 	db, err := bolt.Open(path, 0o400, &bolt.Options{ReadOnly: true, Timeout: time.Second})
 	if err != nil {
-		return nil, fmt.Errorf("read the database %s: %w", path, err)
+		return nil, fmt.Errorf("cannot read the database %s: %w", path, err)
 	}
 	defer func() { _ = db.Close() }() // only read
 	live := map[string]bool{}

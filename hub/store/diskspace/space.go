@@ -47,7 +47,7 @@ func New(path string, reserve uint64, quota int64, log *slog.Logger) (*Space, er
 		return nil, err
 	}
 	if err := s.Check(reserve / 2); err != nil {
-		return nil, fmt.Errorf("store: refusing to start: %w", err)
+		return nil, fmt.Errorf("refusing to start: %w", err)
 	}
 	return s, nil
 }
@@ -55,7 +55,7 @@ func New(path string, reserve uint64, quota int64, log *slog.Logger) (*Space, er
 func freeSpace(path string) (uint64, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(path, &st); err != nil {
-		return 0, fmt.Errorf("read free space of %s: %w", path, err)
+		return 0, fmt.Errorf("cannot read free space of %s: %w", path, err)
 	}
 	return st.Bavail * uint64(st.Bsize), nil
 }
@@ -71,9 +71,9 @@ func (s *Space) measure() error {
 	s.Free.Store(int64(free))
 	if low := free < s.Reserve; low != s.Low.Swap(low) {
 		if low {
-			s.log.Error("disk space is low; key-value writes are rejected", "error", s.Check(s.Reserve))
+			s.log.Error("disk space is low, so this hub member rejects writes that add data", "error", s.Check(s.Reserve))
 		} else {
-			s.log.Info("disk space has recovered; key-value writes are accepted", "path", s.Path)
+			s.log.Info("this hub member has enough disk space again, so writes are accepted", "path", s.Path)
 		}
 	}
 	return nil
@@ -120,7 +120,7 @@ func (s *Space) Run(ctx context.Context) {
 			return
 		case <-tick.C:
 			if err := s.measure(); err != nil {
-				s.log.Warn("free space is unknown", "error", err)
+				s.log.Warn("cannot determine the free disk space of this hub member's data directory", "error", err)
 			}
 		}
 	}
@@ -129,8 +129,7 @@ func (s *Space) Run(ctx context.Context) {
 // OverText is what an operator is told about the quota.
 func (s *Space) OverText() string {
 	return fmt.Sprintf(
-		"no space left in the hub's database: %d of %d MiB of its quota are in use, so writes that add data are rejected; reads, "+
-			"deletions and leases still work. Delete unneeded objects and run `tripodctl hub compact`, or raise storeQuota on every member; "+
-			"the alarm clears automatically below %d MiB",
+		"no space left in the hub's database (%d of %d MiB used), so writes that add data are rejected. Delete unneeded objects and run `tripodctl hub "+
+			"compact`, or raise storeQuota on every hub member; the alarm clears automatically below %d MiB",
 		s.Used.Load()>>20, s.quota>>20, relief(s.quota)>>20)
 }

@@ -139,10 +139,11 @@ func (a *Auditor) audit(ctx context.Context) bool {
 		return true
 	}
 	if len(members) > 1 {
-		text := fmt.Sprintf("the hub members' data differs at revision %d and no majority agrees (%v): compare each member's data with a backup",
+		text := fmt.Sprintf("the hub members' data differs at revision %d, and no majority agrees on which is correct (%v). "+
+			"Compare each member's data with a backup",
 			own.Revision, members)
 		if a.alarm.Swap(&text) == nil {
-			a.log.Error("the members' data differ", "error", text)
+			a.log.Error("the hub members' data differs, so at least one member's database may be corrupt", "error", text)
 		}
 	}
 	return false
@@ -229,7 +230,7 @@ func (a *Auditor) stop(own, theirs held, members []string) {
 		levels = fmt.Sprintf(", and the members disagree about when the replication format was upgraded to level %d", a.machine.Level())
 	}
 	a.machine.Forget(fmt.Sprintf(
-		"the data of hub member %q in directory %s differs from that of members %s and is treated as corrupt: its hash is %08x at revision %d instead of %08x%s",
+		"the data of hub member %q in %s is treated as corrupt, because it differs from that of members %s (checksum %08x at revision %d instead of %08x)%s",
 		a.self, a.dir, strings.Join(members, " and "), own.Hash, own.Revision, theirs.Hash, levels))
 }
 

@@ -75,19 +75,19 @@ func (c *comparer) compare(ctx context.Context) {
 	case agree:
 		c.agreed = own
 		if c.alarm.Swap(nil) != nil {
-			c.log.Info("a majority of the members has identical data again", "index", own.Index)
+			c.log.Info("a majority of the hub members has identical data again, so the inconsistency alarm is cleared", "index", own.Index)
 		}
 	case len(holders) > 1:
-		text := fmt.Sprintf("the hub members' data differs, and no majority of them agrees: %s: %s", describe(holders), noMajorityAgrees)
+		text := fmt.Sprintf("the hub members' data differs, and no majority of them agrees (%s). %s", describe(holders), noMajorityAgrees)
 		if c.alarm.Swap(&text) == nil {
-			c.log.Error("the members' data differ", "error", text)
+			c.log.Error("the hub members' data differs, so at least one member's database may be corrupt", "error", text)
 		}
 	}
 }
 
 // noMajorityAgrees is the remedy when nobody can say which data are right.
-const noMajorityAgrees = "start any stopped hub members; if that does not help, find out which member's data is correct (tripodctl hub backup --hub " +
-	"MEMBER) and recover the hub from that one (tripod-hub recover)"
+const noMajorityAgrees = "Start any stopped hub members. Otherwise, compare their backups (tripodctl hub backup --hub MEMBER) and run `tripod-hub " +
+	"recover` on the correct member"
 
 // judge gives what a majority of the voters holds; false if there is no such thing.
 func judge[T comparable](holders map[T][]string, voters int) (right T, agree bool) {

@@ -105,11 +105,11 @@ const GreetPatience = time.Second
 
 func (w *LeaderWatch) Elected(ctx context.Context) {
 	if err := w.knowsTheHub(ctx); err != nil {
-		w.log.Error("cannot begin the leadership term", "term", w.Raft.CurrentTerm(), "error", err)
+		w.log.Error("this hub member was elected leader, but cannot start working as the leader", "term", w.Raft.CurrentTerm(), "error", err)
 		return
 	}
 	if err := w.Queue.Answer(ctx, func() raft.Future { return w.Raft.Barrier(0) }); err != nil {
-		w.log.Info("leadership was lost before it began", "term", w.Raft.CurrentTerm(), "error", err)
+		w.log.Info("this hub member was elected leader, but lost the leadership before it could start working", "term", w.Raft.CurrentTerm(), "error", err)
 		return
 	}
 	if w.Raft.State() != raft.Leader {
@@ -146,7 +146,7 @@ func (w *LeaderWatch) knowsTheHub(ctx context.Context) error {
 func (w *LeaderWatch) openFirstIncarnation(ctx context.Context) {
 	op := commandset.StartIncarnation(&raftlogv1.StartIncarnation{Incarnation: 1, ClusterId: rand.Uint64() | 1, Reason: "bootstrap"})
 	if _, err := w.Propose(ctx, op); err != nil {
-		w.log.Warn("first incarnation not opened", "error", err)
+		w.log.Warn("the leader cannot initialize the new hub's generation number", "error", err)
 	}
 }
 

@@ -76,7 +76,7 @@ func SetTimeouts(r *raft.Raft, t settings.Timing, sleeps bool) error {
 	c := r.ReloadableConfig()
 	c.HeartbeatTimeout, c.ElectionTimeout = Timeouts(t, sleeps)
 	if err := r.ReloadConfig(c); err != nil {
-		return fmt.Errorf("store: set Raft's time-outs: %w", err)
+		return fmt.Errorf("cannot set Raft's timeouts: %w", err)
 	}
 	return nil
 }
@@ -93,7 +93,8 @@ func (p *Patience) look(now time.Time, luck float64) time.Duration {
 		return left
 	}
 	if err := p.end(); err != nil {
-		p.Log.Error("the leader is unresponsive, and Raft's timer cannot be set", "error", err)
+		p.Log.Error("the hub leader is unresponsive, and the election of a new leader may be delayed because the Raft timeout cannot be changed",
+			"error", err)
 	}
 	return p.Heartbeat
 }
@@ -108,7 +109,7 @@ func (p *Patience) end() error {
 		c := p.Raft.ReloadableConfig()
 		c.HeartbeatTimeout = heartbeat
 		if err := p.Raft.ReloadConfig(c); err != nil {
-			return fmt.Errorf("set Raft's heartbeat time-out to %s: %w", heartbeat, err)
+			return fmt.Errorf("cannot set Raft's heartbeat timeout to %s: %w", heartbeat, err)
 		}
 	}
 	return nil

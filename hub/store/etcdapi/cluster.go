@@ -59,4 +59,4 @@ func (s *clusterServer) MemberPromote(context.Context, *pb.MemberPromoteRequest)
 	return nil, errMembership
 }
 
-var errMembership = status.Error(codes.Unimplemented, "hub members cannot be changed through etcd's API: use tripodctl hub")
+var errMembership = status.Error(codes.Unimplemented, "hub members cannot be changed through the etcd API. Use `tripodctl hub add` or `tripodctl hub remove`")

@@ -69,7 +69,7 @@ func (s *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.
 		}
 		return &pb.AlarmResponse{Header: s.header.new(0), Alarms: taken}, nil
 	default:
-		return nil, status.Error(codes.InvalidArgument, "alarms can only be raised by the hub")
+		return nil, status.Error(codes.InvalidArgument, "the hub's etcd API does not let clients raise alarms. Only the hub itself raises them")
 	}
 }
 
@@ -134,7 +134,7 @@ func (s *maintenanceServer) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequ
 
 // Downgrade implements pb.MaintenanceServer; there is nothing to downgrade to.
 func (s *maintenanceServer) Downgrade(context.Context, *pb.DowngradeRequest) (*pb.DowngradeResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "the hub's store cannot be downgraded")
+	return nil, status.Error(codes.Unimplemented, "the hub's database cannot be downgraded, so etcd's downgrade API is not supported")
 }
 
 // snapshotPart is the size of the pieces in which a snapshot is streamed.
@@ -146,7 +146,7 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 	size, write, release := s.store.Maintenance().Copy()
 	defer func() {
 		if err := release(); err != nil {
-			s.log.Warn("close snapshot", "error", err)
+			s.log.Warn("cannot close the database snapshot that an etcd client requested", "error", err)
 		}
 	}()
 	sender := &pieces.Writer{Size: snapshotPart, Send: func(piece []byte) error {

@@ -106,7 +106,7 @@ type Server struct {
 func New(s *store.Store, cfg Config) (*Server, error) {
 	cfg = cfg.withDefaults()
 	if len(cfg.Listen) == 0 {
-		return nil, fmt.Errorf("etcdapi: no listen address is configured: set at least one address")
+		return nil, fmt.Errorf("the hub's etcd API has no listen address. Configure at least one address")
 	}
 	a := &Server{cfg: cfg, store: s, leaders: newLeaderStreams(s, cfg.LeaderLoss), http: newHandedOver()}
 	for _, address := range cfg.Listen {
@@ -125,19 +125,19 @@ func (a *Server) listen(address string) error {
 		network, address = "unix", path
 		// A socket left by a killed process refuses the next listener.
 		if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("etcdapi: remove old socket: %w", err)
+			return fmt.Errorf("cannot remove old socket: %w", err)
 		}
 	} else if a.cfg.TLS == nil {
-		return fmt.Errorf("etcdapi: address %s has no TLS configuration: only a Unix socket may be served without TLS", address)
+		return fmt.Errorf("address %s has no TLS configuration: only a Unix socket may be served without TLS", address)
 	}
 	listener, err := net.Listen(network, address)
 	if err != nil {
-		return fmt.Errorf("etcdapi: listen: %w", err)
+		return fmt.Errorf("cannot listen for etcd clients: %w", err)
 	}
 	a.listeners = append(a.listeners, listener)
 	if isUnix {
 		if err := os.Chmod(path, 0o600); err != nil {
-			return fmt.Errorf("etcdapi: protect socket: %w", err)
+			return fmt.Errorf("cannot set the permissions of the etcd API's socket: %w", err)
 		}
 	}
 	a.servers = append(a.servers, a.newServer(!isUnix))
@@ -271,12 +271,14 @@ func (a *Server) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerIn
 func authorize(ctx context.Context, method string) error {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
-		return status.Error(codes.Unauthenticated, "internal error: the gRPC call has no information about its client")
+		return status.Error(codes.Unauthenticated, "internal error: the hub cannot authenticate a gRPC call that has no client information. "+
+			"Report this as a bug")
 	}
 	info, ok := p.AuthInfo.(credentials.TLSInfo)
 	if !ok {
 		if strings.HasPrefix(method, memberService) {
-			return status.Error(codes.PermissionDenied, "only hub members may make this call: it requires a hub member's certificate")
+			return status.Error(codes.PermissionDenied, "only hub members may call this internal API, "+
+				"and the client did not present a hub member's certificate")
 		}
 		return nil
 	}
@@ -295,7 +297,7 @@ func authorizeCertificate(chain []*x509.Certificate, method string) error {
 	case slices.Contains(organizations, AdminsOrganization) && !strings.HasPrefix(method, memberService):
 		return nil
 	}
-	return status.Errorf(codes.PermissionDenied, "certificate %q may not use the hub's etcd API: use a certificate with organization %s or %s",
+	return status.Errorf(codes.PermissionDenied, "certificate %q may not use the hub's etcd API. Use a certificate with organization %s or %s",
 		subject.Subject.CommonName, store.MembersOrganization, AdminsOrganization)
 }
 

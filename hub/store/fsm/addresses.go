@@ -94,7 +94,7 @@ func (b *Book) read(key string, end []byte) []*raftlogv1.MemberRecord {
 		record := &raftlogv1.MemberRecord{}
 		if err := proto.Unmarshal(value, record); err != nil {
 			// Only this package writes them; a newer build may have changed them.
-			b.Machine.log.Error("a member's record cannot be read", "key", key, "error", err)
+			b.Machine.log.Error("cannot read a hub member's addresses from the hub's database", "key", key, "error", err)
 			continue
 		}
 		out = append(out, record)
@@ -110,7 +110,7 @@ func (s *Machine) Values(key string, end []byte) [][]byte {
 	defer s.Readers.Leave()
 	result, err := s.KV.Range(context.Background(), []byte(key), end, mvcc.RangeOptions{})
 	if err != nil {
-		s.log.Error("the hub's own records cannot be read", "key", key, "error", err)
+		s.log.Error("cannot read internal metadata from the hub's database", "key", key, "error", err)
 		return nil
 	}
 	out := make([][]byte, 0, len(result.KVs))
@@ -142,7 +142,7 @@ func (b *Book) Admission(name string) *raftlogv1.AdmissionRecord {
 	}
 	record := &raftlogv1.AdmissionRecord{}
 	if err := proto.Unmarshal(values[0], record); err != nil {
-		b.Machine.log.Error("the record of an admission cannot be read", "peer", name, "error", err)
+		b.Machine.log.Error("cannot read the resynchronization state of a hub member from the hub's database", "peer", name, "error", err)
 	}
 	return record
 }
@@ -155,7 +155,7 @@ func (s *Machine) Operators() map[string]ed25519.PublicKey {
 	for _, value := range s.Values(commandset.OperatorsPrefix, prefixEnd(commandset.OperatorsPrefix)) {
 		record := &raftlogv1.OperatorKey{}
 		if err := proto.Unmarshal(value, record); err != nil || len(record.GetPublicKey()) != ed25519.PublicKeySize {
-			s.log.Error("skipping an operator's key that cannot be read", "operator", record.GetOperator(), "error", err)
+			s.log.Error("an operator's public key for signing hub recoveries is unreadable and is ignored", "operator", record.GetOperator(), "error", err)
 			continue
 		}
 		keys[record.GetOperator()] = record.GetPublicKey()

@@ -14,7 +14,7 @@ import (
 func (s *Machine) loadAlarms(be backend.Backend) error {
 	alarms, err := v3alarm.NewAlarmStore(s.zap, schema.NewAlarmBackend(s.zap, be))
 	if err != nil {
-		return fmt.Errorf("read the alarms: %w", err)
+		return fmt.Errorf("cannot read the alarms: %w", err)
 	}
 	s.Alarms.Store(alarms)
 	s.Full.Store(len(s.Alarms.Load().Get(pb.AlarmType_NOSPACE)) > 0)

@@ -121,7 +121,7 @@ func (s *Machine) applyEntry(entry *raft.Log) *Result {
 
 // stop ends applying at entry for good.
 func (s *Machine) stop(entry *raft.Log, err error) *Result {
-	s.Halt(fmt.Errorf("store: Raft entry %d of term %d cannot be applied: %w", entry.Index, entry.Term, err))
+	s.Halt(fmt.Errorf("Raft entry %d of term %d cannot be applied: %w", entry.Index, entry.Term, err))
 	return &Result{Index: entry.Index, Term: entry.Term, Err: storeerr.ErrHalted}
 }
 
@@ -198,7 +198,7 @@ func (s *Machine) compact(revision int64) (*pb.CompactionResponse, error) {
 // request that does not decode was refused by every member alike.
 func run[Req interface{ Unmarshal([]byte) error }, Resp Response](data []byte, request Req, result *Result, f func(Req) (Resp, error)) {
 	if err := request.Unmarshal(data); err != nil {
-		result.Err = fmt.Errorf("decode request: %w", err)
+		result.Err = fmt.Errorf("cannot decode request: %w", err)
 		return
 	}
 	response, err := f(request)
@@ -213,7 +213,8 @@ func (s *Machine) header() *pb.ResponseHeader { return &pb.ResponseHeader{Revisi
 
 func (s *Machine) renew(r *raftlogv1.LeaseRenewal, result *Result) {
 	if current := s.Incarnation.Load(); r.GetIncarnation() != current {
-		result.Err = fmt.Errorf("the lease renewal was refused because it does not come from the hub's latest recovery or restore (incarnation %d instead of %d)",
+		result.Err = fmt.Errorf("the clusters' leases (permission to run primaries) were not renewed, "+
+			"because the request is from hub generation %d and the hub's latest recovery or restore started generation %d",
 			r.GetIncarnation(), current)
 		return
 	}
@@ -230,7 +231,8 @@ func (s *Machine) renew(r *raftlogv1.LeaseRenewal, result *Result) {
 
 func (s *Machine) startIncarnation(r *raftlogv1.StartIncarnation) error {
 	if current := s.Incarnation.Load(); r.GetIncarnation() <= current {
-		return fmt.Errorf("the hub's recovery counter cannot be set to incarnation %d, because the hub is in incarnation %d already", r.GetIncarnation(), current)
+		return fmt.Errorf("the hub generation cannot be set to %d, because each recovery must increase it and the hub is at generation %d already",
+			r.GetIncarnation(), current)
 	}
 	clusterID := s.ClusterID.Load()
 	if clusterID == 0 {

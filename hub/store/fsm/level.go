@@ -18,7 +18,7 @@ import (
 func (s *Machine) Decode(data []byte, met string) (*raftlogv1.Command, error) {
 	var command raftlogv1.Command
 	if err := proto.Unmarshal(data, &command); err != nil {
-		return nil, fmt.Errorf("decode command: %w", err)
+		return nil, fmt.Errorf("cannot decode command: %w", err)
 	}
 	if command.GetVersion() > s.understands || command.GetOp() == nil {
 		return nil, &commandset.TooOldError{
@@ -73,11 +73,12 @@ func readLevels(tx backend.UnsafeReader) (levels, error) {
 func decodeLevels(data []byte) (levels, error) {
 	record := &raftlogv1.RaisedLevels{}
 	if err := proto.Unmarshal(data, record); err != nil {
-		return nil, fmt.Errorf("decode the level of the command set: %w", err)
+		return nil, fmt.Errorf("cannot decode the version of the replication format: %w", err)
 	}
 	for i, raised := range record.GetLevels() {
 		if raised.GetLevel() != commandset.FirstLevel+1+uint32(i) {
-			return nil, fmt.Errorf("internal error: the stored history of Raft command set levels has level %d where level %d is expected",
+			return nil, fmt.Errorf("internal error: the history of replication format upgrades in the hub's database is inconsistent (level %d where "+
+				"level %d is expected). Report this as a bug",
 				raised.GetLevel(), commandset.FirstLevel+1+i)
 		}
 	}
@@ -114,7 +115,7 @@ func (s *Machine) raiseLevel(index uint64, r *raftlogv1.RaiseLevel) error {
 	next := append(slices.Clone(now), &raftlogv1.RaisedLevel{Level: r.GetLevel(), Index: index, Members: r.GetMembers()})
 	data, err := proto.Marshal(&raftlogv1.RaisedLevels{Levels: next})
 	if err != nil {
-		return fmt.Errorf("encode the level of the command set: %w", err)
+		return fmt.Errorf("cannot encode the version of the replication format: %w", err)
 	}
 	tx := s.be.BatchTx()
 	tx.LockInsideApply()
@@ -124,7 +125,7 @@ func (s *Machine) raiseLevel(index uint64, r *raftlogv1.RaiseLevel) error {
 	if r.GetLevel() == commandset.LevelChain {
 		s.Chain.begin(link{}, next, s.KV.Rev())
 	}
-	s.log.Info("the level of the command set was raised", "level", r.GetLevel(), "index", index)
+	s.log.Info("the hub upgraded the format in which its members replicate data", "level", r.GetLevel(), "index", index)
 	return nil
 }
 
@@ -139,7 +140,7 @@ func (s *Machine) admitted(command *raftlogv1.Command) error {
 		return commandset.AboveLevel(command.GetVersion(), level)
 	}
 	if of := command.GetIncarnation(); of != 0 && of != s.Incarnation.Load() {
-		return fmt.Errorf("%w: the write belongs to another recovery of the hub (incarnation %d; the hub is in incarnation %d)",
+		return fmt.Errorf("%w (the rejected write is from hub generation %d, and the hub is at generation %d)",
 			storeerr.ErrLeftBehind, of, s.Incarnation.Load())
 	}
 	return nil

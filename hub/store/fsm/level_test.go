@@ -197,7 +197,7 @@ func TestADowngradeIsRefusedAtTheStart(t *testing.T) {
 	if !errors.Is(err, commandset.ErrTooOld) {
 		t.Fatalf("an older program opens the data: %v", err)
 	}
-	for _, text := range []string{"refusing to start", `member "m1" is too old: it supports the Raft command set (the hub's replication format) up to level 1`,
+	for _, text := range []string{"refusing to start", `member "m1" is too old. It supports the replication format up to level 1`,
 		"requires level 2", "the members ran v0.2 then", dir, "install the tripod-hub"} {
 		if !strings.Contains(err.Error(), text) {
 			t.Errorf("refused with %q, want %q in it", err, text)

@@ -122,10 +122,10 @@ func Open(cfg settings.Config, m *Metrics) (*Machine, error) {
 		return nil, err
 	}
 	if err := dbfile.WithoutPanic(func() error { return s.open(cfg) }); err != nil {
-		return nil, fmt.Errorf("store: open the database %s: %w: %s", path, err, storeerr.StartAfresh)
+		return nil, fmt.Errorf("cannot open the database %s: %w. %s", path, err, storeerr.StartAfresh)
 	}
 	if err := s.loadMeta(); err != nil {
-		return nil, errors.Join(fmt.Errorf("store: refusing to start: %w", err), s.Close())
+		return nil, errors.Join(fmt.Errorf("refusing to start: %w", err), s.Close())
 	}
 	return s, nil
 }
@@ -269,7 +269,7 @@ func (s *Machine) Close() error {
 	}
 	s.closing.Wait()
 	if err != nil {
-		return fmt.Errorf("close %s: %w", s.Path, err)
+		return fmt.Errorf("cannot close %s: %w", s.Path, err)
 	}
 	return nil
 }
@@ -280,11 +280,11 @@ func removeLeftovers(path string) error {
 	for _, pattern := range []string{path + ".restore-*", path + ".tmp.*"} {
 		leftovers, err := filepath.Glob(pattern)
 		if err != nil {
-			return fmt.Errorf("list %s: %w", pattern, err)
+			return fmt.Errorf("cannot list %s: %w", pattern, err)
 		}
 		for _, f := range leftovers {
 			if err := os.Remove(f); err != nil {
-				return fmt.Errorf("remove a half-written database: %w", err)
+				return fmt.Errorf("cannot remove a half-written database: %w", err)
 			}
 		}
 	}
@@ -307,7 +307,7 @@ type Lineage struct{ ClusterID, Incarnation uint64 }
 // was wrong.
 func (s *Machine) Forget(why string) {
 	if err := s.Admission.Doubts(why); err != nil {
-		s.log.Error("cannot mark the data as unusable", "error", err)
+		s.log.Error("cannot record on disk that this hub member's data is unusable and must be resynchronized", "error", err)
 	}
-	s.Halt(fmt.Errorf("%w: %s", storeerr.ErrStartAgain, why))
+	s.Halt(fmt.Errorf("%w. Cause: %s", storeerr.ErrStartAgain, why))
 }

@@ -30,19 +30,25 @@ func NewMetrics() *Metrics {
 	}
 	seconds := prometheus.ExponentialBuckets(0.0001, 2, 18)
 	return &Metrics{
-		Proposals: prometheus.NewCounterVec(prometheus.CounterOpts(opts("proposals_total", "Raft proposals of this hub member, by outcome.")),
+		Proposals: prometheus.NewCounterVec(prometheus.CounterOpts(opts("proposals_total", "Number of writes (Raft proposals) that this hub member "+
+			"submitted to the hub's database, by outcome.")),
 			[]string{"outcome"}),
-		Latency: histogram("proposal_seconds", "Time from a Raft proposal to its result.", seconds),
-		apply:   histogram("apply_seconds", "Time to apply one batch of Raft entries.", seconds),
-		batch:   histogram("apply_batch_entries", "Raft entries per applied batch.", prometheus.ExponentialBuckets(1, 2, 11)),
-		Reads:   histogram("read_batch_size", "Linearizable reads per leadership check.", prometheus.ExponentialBuckets(1, 2, 11)),
+		Latency: histogram("proposal_seconds", "Latency of writes (Raft proposals) to the hub's database, in seconds.", seconds),
+		apply:   histogram("apply_seconds", "Time taken to apply one batch of Raft log entries to the hub's database, in seconds.", seconds),
+		batch: histogram("apply_batch_entries", "Number of Raft log entries in each batch applied to the hub's database.",
+			prometheus.ExponentialBuckets(1, 2, 11)),
+		Reads: histogram("read_batch_size", "Number of consistent (linearizable) reads of the hub's database that shared one check of the Raft leader.",
+			prometheus.ExponentialBuckets(1, 2, 11)),
 		Confirmations: prometheus.NewCounterVec(prometheus.CounterOpts(opts("read_confirmations_total",
-			"Leadership checks for linearizable reads. The label says whether the followers or the requesting member confirmed the leader.")), []string{"by"}),
-		applies: counter("entries_applied_total", "Raft entries that were applied to the hub's database."),
-		skipped: counter("entries_skipped_total", "Raft entries that were skipped after a restart, because the database already contained them."),
-		Defragmentations: histogram("defragmentation_seconds", "Time spent defragmenting the database, during which this member's clients waited.",
+			"Number of times that the Raft leader was confirmed before consistent (linearizable) reads. "+
+				"The label says whether the followers or the requesting hub member confirmed it.")), []string{"by"}),
+		applies: counter("entries_applied_total", "Number of Raft log entries applied to this hub member's database."),
+		skipped: counter("entries_skipped_total", "Number of Raft log entries skipped after a restart, "+
+			"because this hub member's database already contained them."),
+		Defragmentations: histogram("defragmentation_seconds", "Duration of each defragmentation of this hub member's database, in seconds. "+
+			"Client requests wait during that time.",
 			seconds),
-		restores: counter("snapshots_restored_total", "Snapshots restored into the state machine."),
+		restores: counter("snapshots_restored_total", "Number of times that this hub member loaded its database from a Raft snapshot."),
 	}
 }
 

@@ -39,7 +39,7 @@ func (p *pages) run(ctx context.Context) {
 			return
 		case <-tick.C:
 			if err := p.machine.letGoOfPages(); err != nil {
-				p.log.Debug("pages of the database stay in memory", "error", err)
+				p.log.Debug("cannot release cached pages of the hub's database, so memory usage stays higher", "error", err)
 			}
 		}
 	}
@@ -52,7 +52,7 @@ func (s *Machine) letGoOfPages() error {
 		path, err = filepath.Abs(path)
 	}
 	if err != nil {
-		return fmt.Errorf("find %s: %w", s.Path, err)
+		return fmt.Errorf("cannot find %s: %w", s.Path, err)
 	}
 	var failed error
 	s.Use(func(b backend.Backend) {
@@ -70,7 +70,7 @@ func (s *Machine) letGoOfPages() error {
 func letGo(path string) error {
 	maps, err := os.Open("/proc/self/maps")
 	if err != nil {
-		return fmt.Errorf("read the process's memory mappings: %w", err)
+		return fmt.Errorf("cannot read the process's memory mappings: %w", err)
 	}
 	defer func() { _ = maps.Close() }() // it was read
 	mapped, err := mappingsOf(path, maps)
@@ -80,7 +80,7 @@ func letGo(path string) error {
 	for _, m := range mapped {
 		// The mapping is shared and never written through, so nothing is lost.
 		if _, _, errno := unix.Syscall(unix.SYS_MADVISE, m.start, m.end-m.start, unix.MADV_DONTNEED); errno != 0 {
-			return fmt.Errorf("release the memory pages of %s: %w", path, errno)
+			return fmt.Errorf("cannot release the memory pages of %s: %w", path, errno)
 		}
 	}
 	return nil
@@ -104,12 +104,12 @@ func mappingsOf(path string, maps io.Reader) ([]mapping, error) {
 		start, err1 := strconv.ParseUint(from, 16, 64)
 		end, err2 := strconv.ParseUint(to, 16, 64)
 		if err1 != nil || err2 != nil || end <= start {
-			return nil, fmt.Errorf("internal error: the memory mapping of file %s has the invalid address range %q", path, fields[0])
+			return nil, fmt.Errorf("internal error: the memory mapping of file %s has the invalid address range %q. Report this as a bug", path, fields[0])
 		}
 		found = append(found, mapping{uintptr(start), uintptr(end)})
 	}
 	if err := lines.Err(); err != nil {
-		return nil, fmt.Errorf("read the process's memory mappings: %w", err)
+		return nil, fmt.Errorf("cannot read the process's memory mappings: %w", err)
 	}
 	return found, nil
 }

@@ -30,13 +30,13 @@ const aheadPrefix = commandset.RecordsPrefix + "restored/"
 func JumpAhead(path string) (err error) {
 	db, err := bolt.Open(path, 0o600, &bolt.Options{Timeout: time.Second})
 	if err != nil {
-		return fmt.Errorf("open %s: %w", path, err)
+		return fmt.Errorf("cannot open %s: %w", path, err)
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
 	return db.Update(func(tx *bolt.Tx) error {
 		keys, meta := tx.Bucket(schema.Key.Name()), tx.Bucket(schema.Meta.Name())
 		if keys == nil || meta == nil {
-			return fmt.Errorf("file %s is not a hub database: its key bucket or metadata bucket is missing", path)
+			return fmt.Errorf("file %s is not a hub database, because the expected data or metadata section (bbolt bucket) is missing", path)
 		}
 		last, _ := keys.Cursor().Last()
 		if last == nil {
@@ -49,10 +49,10 @@ func JumpAhead(path string) (err error) {
 			Key: fmt.Appendf(nil, "%s%020d", aheadPrefix, main), CreateRevision: main, ModRevision: main, Version: 1,
 		}).Marshal()
 		if err != nil {
-			return fmt.Errorf("encode the record of the revision increase: %w", err)
+			return fmt.Errorf("cannot encode the record of the revision increase: %w", err)
 		}
 		if err := keys.Put(ahead, record); err != nil {
-			return fmt.Errorf("write the record of the revision increase: %w", err)
+			return fmt.Errorf("cannot write the record of the revision increase: %w", err)
 		}
 		return meta.Put(schema.ScheduledCompactKeyName, ahead)
 	})

@@ -50,7 +50,7 @@ func (s *Machine) Snapshot() (raft.FSMSnapshot, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return &machineSnapshot{snap: s.be.Snapshot(), fail: s.Fail, copied: s.Copying.RUnlock, log: func(n int64, took time.Duration) {
-		s.log.Info("snapshot written", "bytes", n, "took", took)
+		s.log.Info("wrote a Raft snapshot of the hub's database", "bytes", n, "took", took)
 	}}, nil
 }
 
@@ -58,10 +58,10 @@ func (s *Machine) Snapshot() (raft.FSMSnapshot, error) {
 func (m *machineSnapshot) Persist(sink raft.SnapshotSink) error {
 	start := time.Now()
 	if err := m.write(sink); err != nil {
-		return errors.Join(fmt.Errorf("write snapshot: %w", err), sink.Cancel())
+		return errors.Join(fmt.Errorf("cannot write snapshot: %w", err), sink.Cancel())
 	}
 	if err := sink.Close(); err != nil {
-		return fmt.Errorf("close snapshot: %w", err)
+		return fmt.Errorf("cannot close snapshot: %w", err)
 	}
 	m.log(m.snap.Size(), time.Since(start))
 	return m.fail.At(failpoint.AfterSnapshotSave)
@@ -94,7 +94,7 @@ func writeSnapshot(w io.Writer, snap backend.Snapshot) error {
 		return err
 	}
 	if n != snap.Size() {
-		return fmt.Errorf("only %d of the snapshot's %d bytes were written", n, snap.Size())
+		return fmt.Errorf("the snapshot of the hub's database is incomplete, because only %d of %d bytes were written", n, snap.Size())
 	}
 	_, err = w.Write(hash.Sum(nil))
 	return err
@@ -116,7 +116,7 @@ func (s *Machine) Restore(source io.ReadCloser) error {
 	if index <= s.Index.ConsistentIndex() {
 		// Raft counts from its last snapshot; the file may be ahead of it. What the
 		// file holds is committed, so going back would only unlearn it.
-		s.log.Info("snapshot is not newer than the state and is not needed", "index", index)
+		s.log.Info("skipped a Raft snapshot, because this hub member's database already contains its data", "index", index)
 		return os.Remove(received)
 	}
 	if err := s.Fail.At(failpoint.DuringRestore); err != nil {
@@ -135,7 +135,7 @@ func (s *Machine) Restore(source io.ReadCloser) error {
 	s.Index.SetBackend(fresh)
 	s.Lessor.Recover(fresh, func() lease.TxnDelete { return s.KV.Write(traceutil.TODO()) })
 	if err := s.KV.Restore(fresh); err != nil {
-		err = fmt.Errorf("read snapshot into memory: %w", err)
+		err = fmt.Errorf("cannot read snapshot into memory: %w", err)
 		s.Halt(err)
 		return err
 	}
@@ -158,10 +158,10 @@ func (s *Machine) Restore(source io.ReadCloser) error {
 	// Closing waits for the readers of the old file.
 	s.closing.Go(func() {
 		if err := old.Close(); err != nil {
-			s.log.Error("close replaced database", "error", err)
+			s.log.Error("cannot close the old database file that a Raft snapshot replaces", "error", err)
 		}
 	})
-	s.log.Info("snapshot restored", "index", s.Index.ConsistentIndex(), "took", time.Since(start))
+	s.log.Info("restored this hub member's database from a Raft snapshot", "index", s.Index.ConsistentIndex(), "took", time.Since(start))
 	return nil
 }
 
@@ -171,7 +171,7 @@ func (s *Machine) Restore(source io.ReadCloser) error {
 func (s *Machine) receiveSnapshot(source io.Reader) (name string, index uint64, err error) {
 	f, err := os.CreateTemp(filepath.Dir(s.Path), filepath.Base(s.Path)+".restore-*")
 	if err != nil {
-		return "", 0, fmt.Errorf("create file for snapshot: %w", err)
+		return "", 0, fmt.Errorf("cannot create file for snapshot: %w", err)
 	}
 	defer func() {
 		_ = f.Close()
@@ -183,7 +183,7 @@ func (s *Machine) receiveSnapshot(source io.Reader) (name string, index uint64, 
 		return "", 0, err
 	}
 	if err := f.Sync(); err != nil {
-		return "", 0, fmt.Errorf("sync snapshot: %w", err)
+		return "", 0, fmt.Errorf("cannot sync snapshot: %w", err)
 	}
 	index, raised, err := fileMeta(f.Name())
 	if err != nil {
@@ -199,7 +199,7 @@ func (s *Machine) receiveSnapshot(source io.Reader) (name string, index uint64, 
 func copySnapshot(w io.Writer, source io.Reader) error {
 	var header [16]byte
 	if _, err := io.ReadFull(source, header[:]); err != nil {
-		return fmt.Errorf("%w: no header: %w", ErrBadSnapshot, err)
+		return fmt.Errorf("%w: cannot read its header: %w", ErrBadSnapshot, err)
 	}
 	if [8]byte(header[:8]) != snapshotMagic {
 		return fmt.Errorf("%w: it does not start with %q", ErrBadSnapshot, snapshotMagic)
@@ -212,11 +212,11 @@ func copySnapshot(w io.Writer, source io.Reader) error {
 		return fmt.Errorf("%w: only %d of %d bytes could be read: %w", ErrBadSnapshot, n, size, err)
 	}
 	if err := buffered.Flush(); err != nil {
-		return fmt.Errorf("write snapshot: %w", err)
+		return fmt.Errorf("cannot write snapshot: %w", err)
 	}
 	var want [sha256.Size]byte
 	if _, err := io.ReadFull(source, want[:]); err != nil {
-		return fmt.Errorf("%w: no checksum: %w", ErrBadSnapshot, err)
+		return fmt.Errorf("%w: cannot read its checksum: %w", ErrBadSnapshot, err)
 	}
 	if got := [sha256.Size]byte(hash.Sum(nil)); got != want {
 		return fmt.Errorf("%w: its checksum is %x instead of %x", ErrBadSnapshot, got[:8], want[:8])
@@ -229,7 +229,7 @@ func copySnapshot(w io.Writer, source io.Reader) error {
 func fileMeta(path string) (index uint64, raised levels, err error) {
 	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second})
 	if err != nil {
-		return 0, nil, fmt.Errorf("open %s: %w", path, err)
+		return 0, nil, fmt.Errorf("cannot open %s: %w", path, err)
 	}
 	defer db.Close()
 	err = db.View(func(tx *bolt.Tx) (err error) {

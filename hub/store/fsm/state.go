@@ -30,7 +30,7 @@ func (s *State) Range(ctx context.Context, prefix string) ([]mvccpb.KeyValue, in
 	defer s.machine.Readers.Leave()
 	result, err := s.machine.KV.Range(ctx, []byte(prefix), end, mvcc.RangeOptions{})
 	if err != nil {
-		return nil, 0, fmt.Errorf("read range %q: %w", prefix, err)
+		return nil, 0, fmt.Errorf("cannot read range %q: %w", prefix, err)
 	}
 	return result.KVs, result.Rev, nil
 }
@@ -45,7 +45,7 @@ func (s *State) Each(ctx context.Context, prefix string, f func(mvccpb.KeyValue)
 	for {
 		result, err := s.page(ctx, key, end)
 		if err != nil {
-			return fmt.Errorf("read range %q: %w", prefix, err)
+			return fmt.Errorf("cannot read range %q: %w", prefix, err)
 		}
 		for _, kv := range result.KVs {
 			if err := f(kv); err != nil {

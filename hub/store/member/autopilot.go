@@ -97,7 +97,7 @@ func (a *Autopilot) round(ctx context.Context, term uint64) {
 	a.acting.Lock()
 	defer a.acting.Unlock()
 	if err := a.members.Reconcile(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, store.ErrNotLeader) {
-		a.config.Logger.Warn("cannot update the members' addresses yet", "error", err)
+		a.config.Logger.Warn("cannot update the hub members' addresses in the hub's database yet", "error", err)
 	}
 	for range stepsPerRound {
 		peers := a.peers(time.Now())
@@ -110,7 +110,8 @@ func (a *Autopilot) round(ctx context.Context, term uint64) {
 		}
 		if err := a.take(ctx, step); err != nil {
 			if ctx.Err() == nil && !errors.Is(err, store.ErrNotLeader) {
-				a.config.Logger.Warn("a membership change has not succeeded yet", "promote", step.Promote, "remove", step.Remove, "error", err)
+				a.config.Logger.Warn("the automatic promotion or removal of a hub member has not succeeded yet",
+					"promote", step.Promote, "remove", step.Remove, "error", err)
 			}
 			return
 		}
@@ -124,16 +125,16 @@ func (a *Autopilot) take(ctx context.Context, step Step) error {
 		if err := a.members.Promote(ctx, step.Promote); err != nil {
 			return err
 		}
-		a.config.Logger.Info("member promoted to voter", "peer", step.Promote, "why", step.Why)
+		a.config.Logger.Info("a hub member was promoted to voter and now counts toward quorum", "peer", step.Promote, "why", step.Why)
 	case step.Remove == a.members.Self():
 		// The next leader sees the same and goes on.
-		a.config.Logger.Info("transferring leadership so that this member can be removed", "why", step.Why)
+		a.config.Logger.Info("transferring the hub leadership, so that this member can be removed from the hub", "why", step.Why)
 		return a.members.Transfer(ctx, "")
 	default:
 		if err := a.members.Remove(ctx, step.Remove); err != nil {
 			return err
 		}
-		a.config.Logger.Info("member removed", "peer", step.Remove, "why", step.Why)
+		a.config.Logger.Info("a member was automatically removed from the hub", "peer", step.Remove, "why", step.Why)
 	}
 	return nil
 }
@@ -225,11 +226,10 @@ func unable(m store.MemberInfo, h *health, incarnation uint64, level uint32) str
 	case h.standing.Unadmitted != "":
 		return h.standing.Unadmitted
 	case h.standing.CommandVersion < level:
-		return fmt.Sprintf("the member's tripod-hub is too old for the hub: it supports the Raft command set (the hub's replication format) up to level %d, "+
-			"and the hub uses level %d; upgrade %s",
+		return fmt.Sprintf("the member's tripod-hub is too old. It supports the replication format up to level %d, and the hub uses level %d, so upgrade %s",
 			h.standing.CommandVersion, level, m.Name)
 	case h.standing.Incarnation != 0 && h.standing.Incarnation != incarnation:
-		return fmt.Sprintf("the member's data does not come from the hub's latest recovery or restore (incarnation %d instead of %d): stop the member, "+
+		return fmt.Sprintf("the member's data does not come from the hub's latest recovery or restore (hub generation %d instead of %d). Stop the member, "+
 			"empty its data directory, and start it again", h.standing.Incarnation, incarnation)
 	}
 	return ""
@@ -280,7 +280,7 @@ func (a *Autopilot) Remove(ctx context.Context, name string, force bool) error {
 var (
 	// ErrIsLeader is returned when the member to be removed leads: another one must
 	// remove it.
-	ErrIsLeader = errors.New("the hub leader cannot remove itself: transfer the leadership first (tripodctl hub transfer)")
+	ErrIsLeader = errors.New("the hub leader cannot remove itself. Transfer the leadership first (tripodctl hub transfer)")
 	// ErrRefused is matched by the refusal of a change; the message says what to do
 	// instead.
 	ErrRefused = errors.New("refused")

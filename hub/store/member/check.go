@@ -35,14 +35,16 @@ func refused(err error) error {
 
 func checkAdd(peers []Peer, name, center, replaces string) error {
 	if find(peers, name) != nil {
-		return fmt.Errorf("member %q is in the hub already: give the new one another name, or remove the old one first (tripodctl hub remove %s)", name, name)
+		return fmt.Errorf("member %q is in the hub already. Give the new member another name, or first run `tripodctl hub remove %s`", name, name)
 	}
 	for _, p := range peers {
 		if p.Replaces == name {
-			return fmt.Errorf("hub member %q is currently replacing %q: wait until tripodctl hub status shows that it is done", p.Name, name)
+			return fmt.Errorf("hub member %q is currently replacing member %q. Wait until `tripodctl hub status` shows that the replacement has finished",
+				p.Name, name)
 		}
 		if !p.Voter && replaces != "" && p.Replaces == replaces {
-			return fmt.Errorf("hub member %q is already replacing %q: wait for it to finish, or remove it (tripodctl hub remove %s)", p.Name, replaces, p.Name)
+			return fmt.Errorf("hub member %q is already replacing %q. Wait for it to finish, or remove it (tripodctl hub remove %s)",
+				p.Name, replaces, p.Name)
 		}
 	}
 	if replaces == "" {
@@ -50,14 +52,15 @@ func checkAdd(peers []Peer, name, center, replaces string) error {
 	}
 	old := find(peers, replaces)
 	if old == nil {
-		return fmt.Errorf("member %q, which %q is to replace, is not in the hub: the members are %s", replaces, name, list(peers))
+		return fmt.Errorf("member %q is not in the hub, so %q cannot replace it. The members are %s", replaces, name, list(peers))
 	}
 	if other := silentElsewhere(peers, old.Center, replaces); other != nil {
 		return twoCenters(replaces, old.Center, *other)
 	}
 	after := append(without(votersOf(peers), replaces), Peer{Name: name, Center: center, Voter: true, Alive: true})
 	if old.Voter && SurvivesCenter(votersOf(peers)) && !SurvivesCenter(after) {
-		return fmt.Errorf("if hub member %q in center %s replaces %q, the loss of center %s would break quorum: put the new member into center %s",
+		return fmt.Errorf("if hub member %q in data center %s replaced %q, the loss of data center %s would break the hub's quorum. "+
+			"Put the new member into data center %s",
 			name, center, replaces, strings.Join(fatalCenters(after), " or "), old.Center)
 	}
 	return nil
@@ -69,25 +72,27 @@ func checkPromote(peers []Peer, name string, policy Policy) error {
 	case p == nil:
 		return fmt.Errorf("member %q is not in the hub: the members are %s", name, list(peers))
 	case p.Voter:
-		return fmt.Errorf("hub member %q is already a voter", name)
+		return fmt.Errorf("hub member %q is already a voter and needs no promotion", name)
 	case p.Unable != "":
 		return fmt.Errorf("hub member %q cannot vote: %s", name, p.Unable)
 	case !p.Alive:
-		return fmt.Errorf("hub member %q does not answer: start it, and check tripodctl hub status", name)
+		return fmt.Errorf("hub member %q cannot become a voter, because it does not answer. Start the member, and check `tripodctl hub status`", name)
 	case p.Behind > policy.WithDefaults().MaxBehind:
-		return fmt.Errorf("hub member %q is %d entries behind the leader: wait until tripodctl hub status shows that it has caught up", name, p.Behind)
+		return fmt.Errorf("hub member %q cannot become a voter yet, because its Raft log is %d entries behind the leader. "+
+			"Wait until `tripodctl hub status` shows that it has caught up", name, p.Behind)
 	}
 	voters := votersOf(peers)
 	promoted := *p
 	promoted.Voter = true
 	after := append(slices.Clone(voters), promoted)
 	if !Quorate(after) {
-		return fmt.Errorf("promoting hub member %q would give the hub %d voters, of which no majority is reachable: bring the unreachable members back first",
+		return fmt.Errorf("if hub member %q became a voter, the hub would lose quorum, because no majority of its %d voters would be reachable. "+
+			"Bring the unreachable members back first",
 			name, len(after))
 	}
 	if SurvivesCenter(voters) && !SurvivesCenter(after) {
-		return fmt.Errorf("with hub member %q as a voter, the loss of center %s would break quorum: "+
-			"let it replace a member of its center (tripodctl hub replace), or add members in other centers first",
+		return fmt.Errorf("if hub member %q became a voter, the loss of data center %s would break quorum. "+
+			"Let it replace a member in its own data center (tripodctl hub replace), or first add members in other data centers",
 			name, strings.Join(fatalCenters(after), " or "))
 	}
 	return nil
@@ -105,10 +110,10 @@ func checkRemove(peers []Peer, name string, force bool) error {
 	after := without(voters, name)
 	switch {
 	case len(after) == 0:
-		return fmt.Errorf("member %q is the last voter: a hub needs at least one; to shut the hub down, stop the process and keep a backup", name)
+		return fmt.Errorf("hub member %q cannot be removed, because it is the last voter. To shut the hub down, take a backup and stop tripod-hub", name)
 	case !Quorate(after):
-		return fmt.Errorf("removing member %q would break quorum: the hub would have %d voters, of which %d are reachable and %d are required; bring %s back, "+
-			"or add a member and wait until it votes",
+		return fmt.Errorf("removing member %q would break quorum. The hub would have %d voters, of which %d are reachable and %d are required. "+
+			"First bring %s back, or add a member and wait until it becomes a voter",
 			name, len(after), alive(after, ""), quorum(len(after)), silentOnes(after))
 	}
 	if force {
@@ -119,8 +124,8 @@ func checkRemove(peers []Peer, name string, force bool) error {
 	}
 	if SurvivesCenter(voters) && !SurvivesCenter(after) {
 		return fmt.Errorf(
-			"without hub member %q, the loss of center %s would break quorum: replace it instead (tripodctl hub replace %s NEW --address ADDRESS), "+
-				"or repeat with --force",
+			"if hub member %q were removed, the loss of data center %s would break quorum. "+
+				"Either replace it instead (tripodctl hub replace %s NEW --address ADDRESS), or accept the risk with --force",
 			name, strings.Join(fatalCenters(after), " or "), name)
 	}
 	return nil
@@ -128,8 +133,8 @@ func checkRemove(peers []Peer, name string, force bool) error {
 
 func twoCenters(name, center string, other Peer) error {
 	return fmt.Errorf(
-		"hub member %q in center %s is unreachable, so member %q in center %s cannot be changed now, because the hub would be weakened in two centers at once: "+
-			"bring %q back or remove it first",
+		"hub member %q in data center %s is unreachable. Changing member %q in data center %s now would reduce the hub's redundancy in two data centers "+
+			"at once. First bring %q back, or remove it",
 		other.Name, other.Center, name, center, other.Name)
 }
 

@@ -72,9 +72,11 @@ func complete(files []File) error {
 	for _, f := range files {
 		switch {
 		case !f.Answers:
-			return refused(fmt.Errorf("hub member %s does not answer, and defragmentation does not run while a member is missing: bring it back, or remove it", f.Name))
+			return refused(fmt.Errorf("the hub's database cannot be defragmented while hub member %s does not answer. Bring that member back, or remove it",
+				f.Name))
 		case f.Behind > lag:
-			return refused(fmt.Errorf("hub member %s is catching up (%d entries behind), so defragmentation cannot run yet: try again later", f.Name, f.Behind))
+			return refused(fmt.Errorf("the hub's database cannot be defragmented while hub member %s is catching up (%d entries behind the leader). "+
+				"Try again later", f.Name, f.Behind))
 		}
 	}
 	return nil
@@ -182,7 +184,7 @@ func (d *Defragmenter) Run(ctx context.Context) error {
 			continue
 		}
 		if err := d.round(ctx); err != nil && ctx.Err() == nil {
-			d.config.Logger.Warn("a database is fragmented and cannot be defragmented yet", "error", err)
+			d.config.Logger.Warn("a hub member's database is fragmented, and its automatic defragmentation is postponed", "error", err)
 		}
 	}
 }
@@ -224,9 +226,8 @@ func (d *Defragmenter) alone(files []File) {
 	}
 	files[0].Quiet = before > 0 && now-before <= policy.Quiet
 	if f := files[0]; f.Answers && policy.worth(f) && f.Used > policy.Alone {
-		why := fmt.Sprintf("the database file has %d MiB, of which %d MiB are in use, and a single-member hub does not defragment a file of that size "+
-			"automatically. "+
-			"Defragment it at a quiet time, because that blocks all clients for about %d s (tripodctl hub defragment %s)",
+		why := fmt.Sprintf("the hub's database file (%d MiB, %d MiB in use) needs manual defragmentation, "+
+			"which blocks all clients of this single-member hub for about %d s. At a quiet time, run: tripodctl hub defragment %s",
 			f.Bytes>>20, f.Used>>20, max(f.Used>>30, 1), f.Name)
 		d.waiting.Store(&why)
 	}
@@ -244,7 +245,7 @@ func (d *Defragmenter) Defragment(ctx context.Context, name string) error {
 	}
 	files := d.look(ctx)
 	if !slices.ContainsFunc(files, func(f File) bool { return f.Name == name }) {
-		return refused(fmt.Errorf("%q is not a member of this hub: `tripodctl hub members` lists them", name))
+		return refused(fmt.Errorf("%q is not a member of this hub. To list the members, run `tripodctl hub members`", name))
 	}
 	if err := complete(files); err != nil {
 		return err
@@ -260,9 +261,9 @@ func (d *Defragmenter) rewrite(ctx context.Context, name string) error {
 	defer cancel()
 	start := time.Now()
 	if err := d.members.Defragment(ctx, name); err != nil {
-		return fmt.Errorf("rewrite the database of member %s: %w", name, err)
+		return fmt.Errorf("cannot rewrite the database file of hub member %s: %w", name, err)
 	}
-	d.config.Logger.Info("a member's database was defragmented", "peer", name, "took", time.Since(start))
+	d.config.Logger.Info("a hub member's database was defragmented", "peer", name, "took", time.Since(start))
 	return nil
 }
 

@@ -85,10 +85,11 @@ func (v *View) Status(now time.Time) Status {
 	case leadership.Leader != "":
 	case len(s.Members) > 0 && !inHub:
 		s.Problems = append(s.Problems, fmt.Sprintf(
-			"member %s is not in the hub any more: stop it and empty its data directory; to let it rejoin, run tripodctl hub add", s.Name))
+			"member %s is not in the hub any more. Stop the member and empty its data directory. To let it rejoin, run tripodctl hub add", s.Name))
 	default:
 		s.Problems = append(s.Problems, fmt.Sprintf(
-			"hub member %s knows no leader: a majority of the %d voters must be running and able to reach each other on their Raft addresses",
+			"hub member %s knows no leader. To elect a leader, a majority of the %d voters must be running and able to reach each other on "+
+				"their Raft addresses",
 			s.Name, voters(s.Members)))
 	}
 	return s

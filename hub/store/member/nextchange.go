@@ -69,7 +69,7 @@ func Next(peers []Peer, policy Policy) (step Step, waiting map[string]string) {
 	voters, ready := split(peers, policy, waiting)
 	if !Quorate(voters) {
 		for _, p := range ready {
-			waiting[p.Name] = "a majority of the hub's voters is unreachable: membership cannot change until quorum is restored"
+			waiting[p.Name] = "a majority of the hub's voters is unreachable, so no member can be promoted or removed until quorum is restored"
 		}
 		return Step{}, waiting
 	}
@@ -91,7 +91,7 @@ func Next(peers []Peer, policy Policy) (step Step, waiting map[string]string) {
 		}
 	}
 	if len(best) > 0 {
-		return Step{Promote: best[0], Why: "the hub member has caught up"}, waiting
+		return Step{Promote: best[0], Why: "the hub member has caught up with the leader"}, waiting
 	}
 	return nextRemoval(peers, voters, leaving, found), waiting
 }
@@ -105,11 +105,12 @@ func split(peers []Peer, policy Policy, waiting map[string]string) (voters, read
 		case p.Unable != "":
 			waiting[p.Name] = p.Unable
 		case !p.Alive:
-			waiting[p.Name] = "the hub member does not answer: start it with the hub token and the addresses of the members"
+			waiting[p.Name] = "the hub member does not answer, so it cannot become a voter. " +
+				"Start tripod-hub on it with the shared hub token and the list of members"
 		case p.Behind > policy.MaxBehind:
-			waiting[p.Name] = fmt.Sprintf("the hub member is catching up and is %d entries behind the leader", p.Behind)
+			waiting[p.Name] = fmt.Sprintf("the hub member cannot vote yet, because it is still catching up (%d entries behind the leader)", p.Behind)
 		case p.Steady < policy.SteadyFor:
-			waiting[p.Name] = fmt.Sprintf("the hub member has caught up, and must keep up for %v before it can vote", policy.SteadyFor)
+			waiting[p.Name] = fmt.Sprintf("the hub member has caught up with the leader, and must keep up for %v before it becomes a voter", policy.SteadyFor)
 		default:
 			ready = append(ready, p)
 		}
@@ -188,15 +189,16 @@ func refusal(voters []Peer, p Peer, leaving map[string]string) string {
 	after := append(remaining(voters, leaving), p)
 	switch {
 	case !Quorate(after):
-		return fmt.Sprintf("promoting this member would give the hub %d voters, and fewer than the required %d are reachable: "+
-			"bring the unreachable members back first", len(after), quorum(len(after)))
+		return fmt.Sprintf("this member stays a non-voter, because the hub would have %d voters and fewer than the required %d are reachable. "+
+			"Bring the unreachable members back first", len(after), quorum(len(after)))
 	case len(after)%2 == 0:
-		return fmt.Sprintf("this member stays a non-voter, because %d voters tolerate no more failures than %d: add one more hub member, "+
+		return fmt.Sprintf("this member stays a non-voter, because %d voters tolerate no more failures than %d. Add one more hub member, "+
 			"or let this member replace a voter (tripodctl hub replace)",
 			len(after), len(after)-1)
 	default:
 		return fmt.Sprintf(
-			"with this hub member as a voter, the loss of center %s would break quorum: add members in other centers, or let it replace one (tripodctl hub replace)",
+			"this hub member stays a non-voter. If it voted, the loss of data center %s would break quorum. Add members in other data centers, "+
+				"or let it replace a voter (tripodctl hub replace)",
 			strings.Join(fatalCenters(after), " or "))
 	}
 }

@@ -148,16 +148,16 @@ func TestChecksRefuseWithARemedy(t *testing.T) {
 		"a name that is taken":                        {CheckAdd(three(), "a", "1", ""), "another name"},
 		"a new member":                                {CheckAdd(three(), "d", "1", ""), ""},
 		"a replacement in the same center":            {CheckAdd(three(), "d", "1", "a"), ""},
-		"a replacement in another center":             {CheckAdd(three(), "d", "2", "a"), "put the new member into center 1"},
+		"a replacement in another center":             {CheckAdd(three(), "d", "2", "a"), "Put the new member into data center 1"},
 		"a replacement of nobody":                     {CheckAdd(three(), "d", "1", "x"), "not in the hub"},
-		"a replacement while another center is short": {CheckAdd(silent(three(), "b"), "d", "1", "a"), "two centers"},
+		"a replacement while another center is short": {CheckAdd(silent(three(), "b"), "d", "1", "a"), "two data centers"},
 		"a replacement of the one that is down":       {CheckAdd(silent(three(), "a"), "d", "1", "a"), ""},
 		"removing one of three":                       {CheckRemove(three(), "a", false), "replace it instead"},
 		"removing one of three by force":              {CheckRemove(three(), "a", true), ""},
 		"removing the one that is down":               {CheckRemove(silent(three(), "a"), "a", false), ""},
 		"removing one while another is down":          {CheckRemove(silent(three(), "a"), "b", true), "2 are required"},
 		"removing one of five while another center is short": {
-			CheckRemove(silent(votes("a:1", "b:2", "c:3", "d:1", "e:2"), "d"), "e", false), "two centers",
+			CheckRemove(silent(votes("a:1", "b:2", "c:3", "d:1", "e:2"), "d"), "e", false), "two data centers",
 		},
 		"removing a non-voter":    {CheckRemove(append(three(), newcomer("d", "1")), "d", false), ""},
 		"removing the last voter": {CheckRemove(votes("a:1"), "a", true), "last voter"},
@@ -165,7 +165,7 @@ func TestChecksRefuseWithARemedy(t *testing.T) {
 		"promoting one that lags": {
 			CheckPromote(append(three(), newcomer("d", "1", func(p *Peer) { p.Behind = 9999 })), "d", Policy{}), "9999 entries",
 		},
-		"promoting one that makes a center fatal": {CheckPromote(append(three(), newcomer("d", "1")), "d", Policy{}), "loss of center 1"},
+		"promoting one that makes a center fatal": {CheckPromote(append(three(), newcomer("d", "1")), "d", Policy{}), "loss of data center 1"},
 		"promoting the second of a hub of one":    {CheckPromote(append(votes("a:1"), newcomer("b", "2")), "b", Policy{}), ""},
 		"promoting a voter":                       {CheckPromote(three(), "a", Policy{}), "is already a voter"},
 	}

@@ -39,8 +39,8 @@ func (a *Autopilot) prefer(ctx context.Context) {
 	if to == "" || a.config.Maintenance != nil && a.config.Maintenance.UnderMaintenance(ctx, a.config.PreferredCenter) {
 		return
 	}
-	a.config.Logger.Info("handing the leadership over to the preferred center", "peer", to, "center", a.config.PreferredCenter)
+	a.config.Logger.Info("transferring the hub leadership to a member in the preferred data center", "peer", to, "center", a.config.PreferredCenter)
 	if err := a.members.Transfer(ctx, to); err != nil {
-		a.config.Logger.Warn("leadership was not transferred", "peer", to, "error", err)
+		a.config.Logger.Warn("cannot transfer the hub leadership to the preferred data center", "peer", to, "error", err)
 	}
 }

@@ -27,11 +27,11 @@ func (i *Introduction) compareLives(conn net.Conn, peer string, deadline time.Ti
 		hello = binary.BigEndian.AppendUint64(hello, n)
 	}
 	if _, err := conn.Write(hello); err != nil {
-		return fmt.Errorf("tell member %q of this member's start: %w", peer, err)
+		return fmt.Errorf("cannot send this member's restart history to hub member %q: %w", peer, err)
 	}
 	var answer [64]byte
 	if _, err := io.ReadFull(conn, answer[:]); err != nil {
-		return fmt.Errorf("read the start record of member %q: %w", peer, err)
+		return fmt.Errorf("cannot read the restart history of hub member %q: %w", peer, err)
 	}
 	n := func(at int) uint64 { return binary.BigEndian.Uint64(answer[8*at:]) }
 	why := own.Contradiction(admission.Known{Disk: n(3), Start: n(4), Mark: n(5), Term: n(6), Index: n(7)})
@@ -41,13 +41,13 @@ func (i *Introduction) compareLives(conn net.Conn, peer string, deadline time.Ti
 		i.Forget(fmt.Sprintf("%s, according to hub member %s", why, peer))
 	}
 	if _, err := conn.Write(verdict); err != nil {
-		return fmt.Errorf("send the result of the stale-disk check to hub member %q: %w", peer, err)
+		return fmt.Errorf("cannot send the result of the stale-disk check to hub member %q: %w", peer, err)
 	}
 	if why != "" {
 		return admission.ErrUnadmitted
 	}
 	if _, err := io.ReadFull(conn, verdict); err != nil {
-		return fmt.Errorf("read the result of the stale-disk check from hub member %q: %w", peer, err)
+		return fmt.Errorf("cannot read the result of the stale-disk check from hub member %q: %w", peer, err)
 	}
 	if verdict[0] == 0 {
 		return fmt.Errorf("hub member %q has lost writes that it had acknowledged, so it starts again without its data and resynchronizes from the other members",

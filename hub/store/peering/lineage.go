@@ -28,15 +28,16 @@ func (e *lineageError) Error() string {
 	switch {
 	case e.mine.ClusterID != e.theirs.ClusterID:
 		return fmt.Sprintf(
-			"member %q belongs to another hub (its cluster ID is %x, and this hub's is %x): stop whichever member is in the wrong hub and empty its data directory",
+			"member %q belongs to another hub (its cluster ID is %x, and this hub's is %x). "+
+				"Stop whichever member is in the wrong hub and empty its data directory",
 			e.peer, e.theirs.ClusterID, e.mine.ClusterID)
 	case e.theirs.Incarnation > e.mine.Incarnation:
-		return fmt.Sprintf("the hub was recovered or restored without this member (its recovery counter is at incarnation %d, and that of member %q at %d): "+
-			"stop this member, empty its data directory, and add it again with tripodctl hub add",
+		return fmt.Sprintf("the hub was recovered or restored without this member, which has hub generation %d while member %q has %d. Stop this member, "+
+			"empty its data directory, and add it again with tripodctl hub add",
 			e.mine.Incarnation, e.peer, e.theirs.Incarnation)
 	default:
-		return fmt.Sprintf("the hub was recovered or restored without member %q (its recovery counter is at incarnation %d, and the hub's at %d): "+
-			"stop that member, empty its data directory, and add it again with tripodctl hub add",
+		return fmt.Sprintf("the hub was recovered or restored without member %q, whose data is obsolete (hub generation %d instead of %d). "+
+			"Stop that member, empty its data directory, and add it again with tripodctl hub add",
 			e.peer, e.theirs.Incarnation, e.mine.Incarnation)
 	}
 }
@@ -119,14 +120,14 @@ func (i *Introduction) greet(conn net.Conn, peer string, extended bool, deadline
 	hello = binary.BigEndian.AppendUint64(hello, mine.ClusterID)
 	hello = binary.BigEndian.AppendUint64(hello, mine.Incarnation)
 	if _, err := conn.Write(hello); err != nil {
-		return fmt.Errorf("send this hub's ID to member %q: %w", peer, err)
+		return fmt.Errorf("cannot send this hub's ID to member %q: %w", peer, err)
 	}
 	var answer [24]byte
 	if _, err := io.ReadFull(conn, answer[:]); err != nil {
-		return fmt.Errorf("read the hub ID of member %q: %w", peer, err)
+		return fmt.Errorf("cannot read the hub ID of member %q: %w", peer, err)
 	}
 	if [8]byte(answer[:8]) != lineageMagic {
-		return fmt.Errorf("hub member %q did not identify its hub, because it runs another version of tripod-hub: upgrade it", peer)
+		return fmt.Errorf("cannot replicate with hub member %q, because it runs an incompatible version of tripod-hub. Upgrade that member", peer)
 	}
 	theirs := fsm.Lineage{ClusterID: binary.BigEndian.Uint64(answer[8:]), Incarnation: binary.BigEndian.Uint64(answer[16:])}
 	if err := compare(mine, theirs, peer); err != nil {
@@ -149,7 +150,6 @@ func (i *Introduction) LeftBehind() error {
 	if newer == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: this member's recovery counter is at incarnation %d, and the hub's at %d: stop this member, empty its data directory, "+
-		"and add it again with tripodctl hub add",
+	return fmt.Errorf("%w (hub generation %d instead of %d). Stop this member, empty its data directory, and add it again with tripodctl hub add",
 		storeerr.ErrLeftBehind, i.self().Incarnation, newer)
 }

@@ -97,9 +97,10 @@ func (m *linkMonitor) use(ctx context.Context, via *link, grace time.Duration) b
 	}
 	m.link.route.Store(newRoute(via))
 	if via == nil {
-		m.router.log.Info("connections to a hub member use the direct path again", "peer", m.link.member.Name)
+		m.router.log.Info("another hub member is directly reachable again, so its Raft traffic is no longer relayed", "peer", m.link.member.Name)
 	} else {
-		m.router.log.Warn("a hub member is not reachable directly; relaying through another member", "peer", m.link.member.Name, "via", via.member.Name)
+		m.router.log.Warn("a hub member is not reachable directly, so its Raft traffic is relayed through another member",
+			"peer", m.link.member.Name, "via", via.member.Name)
 	}
 	m.changed(m.link.member.Name)
 	sleep(ctx, grace)

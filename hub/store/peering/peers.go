@@ -96,7 +96,7 @@ func (p *Peers) conn(name string) (*grpc.ClientConn, error) {
 		return conn, nil
 	}
 	if !known {
-		return nil, fmt.Errorf("the hub has no address for member %q: add it with tripodctl hub add", name)
+		return nil, fmt.Errorf("the hub has no address for member %q. Add it with tripodctl hub add", name)
 	}
 	if ok {
 		// A member of that name has joined at another address.
@@ -113,7 +113,7 @@ func (p *Peers) conn(name string) (*grpc.ClientConn, error) {
 		grpc.WithKeepaliveParams(keepaliveParams),
 	)
 	if err != nil {
-		return nil, fmt.Errorf("connect to member %q: %w", name, err)
+		return nil, fmt.Errorf("cannot connect to member %q: %w", name, err)
 	}
 	p.conns[name], p.addresses[name] = conn, address
 	return conn, nil
@@ -177,7 +177,7 @@ func decodeResult(data []byte, resp *raftlogv1.ProposeResponse, failure error) (
 	}
 	var command raftlogv1.Command
 	if err := proto.Unmarshal(data, &command); err != nil {
-		return nil, fmt.Errorf("decode own command: %w", err)
+		return nil, fmt.Errorf("cannot decode the write that is forwarded to the hub leader: %w", err)
 	}
 	switch command.GetOp().(type) {
 	case *raftlogv1.Command_Put:
@@ -200,7 +200,7 @@ func decodeResult(data []byte, resp *raftlogv1.ProposeResponse, failure error) (
 		return result, nil
 	}
 	if err := result.Response.Unmarshal(resp.GetResponse()); err != nil {
-		return nil, fmt.Errorf("decode the leader's response: %w", err)
+		return nil, fmt.Errorf("cannot decode the leader's response: %w", err)
 	}
 	return result, nil
 }
@@ -235,7 +235,7 @@ func (p *Peers) AdmitOlder(ctx context.Context, name string, r *raftlogv1.AdmitR
 	}
 	list, err := pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
 	if err != nil {
-		return nil, fmt.Errorf("ask member %q for the members: %w", name, err)
+		return nil, fmt.Errorf("cannot ask member %q for the members: %w", name, err)
 	}
 	for _, m := range list.Members {
 		if m.Name != r.GetMember() {
@@ -243,16 +243,16 @@ func (p *Peers) AdmitOlder(ctx context.Context, name string, r *raftlogv1.AdmitR
 		}
 		if !m.IsLearner {
 			return &raftlogv1.AdmitResponse{Waits: fmt.Sprintf(
-				"the hub leader %s runs an older tripod-hub, which cannot readmit members: upgrade it, "+
+				"this member cannot rejoin, because the hub leader %s runs an older tripod-hub. Upgrade the leader, "+
 					"or transfer the leadership to an upgraded member (tripodctl hub transfer)", name)}, nil
 		}
 		now, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
 		if err != nil {
-			return nil, fmt.Errorf("ask member %q for the hub's replication progress: %w", name, err)
+			return nil, fmt.Errorf("cannot ask member %q for the hub's replication progress: %w", name, err)
 		}
 		return &raftlogv1.AdmitResponse{Term: now.RaftTerm, Index: now.RaftIndex}, nil
 	}
-	return &raftlogv1.AdmitResponse{Waits: fmt.Sprintf("the hub has no member %q: add it with tripodctl hub add", r.GetMember())}, nil
+	return &raftlogv1.AdmitResponse{Waits: fmt.Sprintf("the hub has no member %q. Add it with tripodctl hub add", r.GetMember())}, nil
 }
 
 // Admit asks a member to be let into the hub.

@@ -27,7 +27,7 @@ const (
 const relayIdleTimeout = time.Minute
 
 // errNoRelayProtocol means that a member answered, but is too old for the relay protocol.
-var errNoRelayProtocol = errors.New("the hub member's version does not support relaying Raft traffic: upgrade it")
+var errNoRelayProtocol = errors.New("the hub member's version does not support relaying Raft traffic. Upgrade it")
 
 // serveRelay answers the requests of another member until the connection ends. It connects
 // only to the ports of hub members, and never through a further relay.
@@ -61,7 +61,7 @@ func readRelayRequest(conn net.Conn) (string, error) {
 func (r *Router) forward(client net.Conn, address string) {
 	target, err := r.dialForRelay(address)
 	if err != nil {
-		r.log.Debug("cannot relay a connection", "error", err)
+		r.log.Debug("cannot relay a Raft connection between two other hub members", "error", err)
 		_, _ = client.Write([]byte{relayRefused})
 		return
 	}
@@ -82,7 +82,7 @@ func (r *Router) forward(client net.Conn, address string) {
 
 func (r *Router) dialForRelay(address string) (net.Conn, error) {
 	if r.linkAt(address) == nil {
-		return nil, fmt.Errorf("%.260q is not the address of a hub member", address)
+		return nil, fmt.Errorf("refusing to relay Raft traffic to %.260q, which is not the address of a hub member", address)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), r.timeout)
 	defer cancel()

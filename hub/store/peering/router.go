@@ -129,7 +129,7 @@ func (r *Router) dialOn(ctx context.Context, route *route, address string) (net.
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("relay through member %q: %w", relay.Name, err)
+		return nil, fmt.Errorf("cannot relay through member %q: %w", relay.Name, err)
 	}
 	return conn, nil
 }

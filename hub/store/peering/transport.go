@@ -83,7 +83,7 @@ func (a memberAddr) String() string { return string(a) }
 func NewStreamLayer(cfg settings.Config, book *fsm.Book, intro *Introduction) (*StreamLayer, error) {
 	listener, err := net.Listen("tcp", cfg.RaftListen)
 	if err != nil {
-		return nil, fmt.Errorf("store: listen for Raft: %w", err)
+		return nil, fmt.Errorf("cannot listen for Raft: %w", err)
 	}
 	self, _ := cfg.Member(cfg.Name)
 	l := &StreamLayer{
@@ -121,7 +121,8 @@ func (l *StreamLayer) handshake(conn *tls.Conn) {
 	if err := conn.HandshakeContext(ctx); err != nil {
 		host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
 		if isCertificateError(err) && l.refused.say(host) {
-			l.log.Error("Raft connection refused: the peer has no certificate of this hub's members; if it should be one, give it a certificate from this hub's CA",
+			l.log.Error("Raft connection refused, because the peer has no valid hub member certificate. If the peer should be a hub member, "+
+				"give it a certificate from this hub's CA",
 				"member", conn.RemoteAddr().String(), "error", err)
 		}
 		_ = conn.Close()
@@ -171,10 +172,11 @@ func (l *StreamLayer) introduce(conn *tls.Conn, peer string, deadline time.Time)
 	l.intro.note(peer)
 	var differ *lineageError
 	if errors.As(err, &differ) && l.refused.say("lineage of "+peer) {
-		l.log.Error("Raft connection refused: the histories differ", "peer", peer, "error", err)
+		l.log.Error("Raft connection refused, because the two members belong to different hubs or one of them missed a hub recovery",
+			"peer", peer, "error", err)
 	}
 	if errors.Is(err, commandset.ErrTooOld) && l.refused.say("level of "+peer) {
-		l.log.Error("Raft connection refused: a member is too old", "peer", peer, "error", err)
+		l.log.Error("Raft connection refused, because one of the two hub members runs a tripod-hub version that is too old", "peer", peer, "error", err)
 	}
 	return err
 }
@@ -230,7 +232,7 @@ func (l *StreamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 	conn, err := l.Router.dialRaft(ctx, string(address))
 	if err != nil {
 		l.intro.note(name)
-		return nil, fmt.Errorf("dial member %q: %w", name, err)
+		return nil, fmt.Errorf("cannot connect to hub member %q: %w", name, err)
 	}
 	config := clientTLS(l.config, l.roots, name)
 	config.NextProtos = []string{protocolLives, protocolLevels}
@@ -239,12 +241,13 @@ func (l *StreamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 		_ = conn.Close()
 		l.intro.note(name)
 		if !isCertificateError(err) {
-			return nil, fmt.Errorf("greet member %q at %s: %w", name, address, err)
+			return nil, fmt.Errorf("the handshake with hub member %q at %s failed: %w", name, address, err)
 		}
-		err = fmt.Errorf("member %q at %s could not be authenticated as a member of this hub: %w: give it a certificate from this hub's CA, or fix the address",
+		err = fmt.Errorf("member %q at %s could not be authenticated as a member of this hub (%w). Either give it a certificate from this hub's CA, "+
+			"or fix the address",
 			name, address, err)
 		if l.refused.say(name) {
-			l.log.Error("Raft peer refused", "member", name, "error", err)
+			l.log.Error("cannot replicate with another hub member, because TLS authentication failed", "member", name, "error", err)
 		}
 		return nil, err
 	}

@@ -115,7 +115,7 @@ func (r *RecentLog) DeleteRange(from, to uint64) error {
 	r.forget(func() bool { return true })
 	r.mu.Unlock()
 	if err := r.GuardedLog.DeleteRange(from, to); err != nil {
-		return fmt.Errorf("store: delete entries %d to %d of the Raft log: %w", from, to, err)
+		return fmt.Errorf("cannot delete entries %d to %d of the Raft log: %w", from, to, err)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func (g *GuardedLog) admit(entries []*raft.Log) error {
 // write is StoreLogs for entries that were admitted.
 func (g *GuardedLog) write(entries []*raft.Log) error {
 	if err := g.append(entries); err != nil {
-		err = fmt.Errorf("store: write the Raft log under %s: %w: fix the disk and start this member again", g.Space.Path, err)
+		err = fmt.Errorf("cannot write the Raft log under %s: %w. Fix the disk and start this member again", g.Space.Path, err)
 		g.Fail(err)
 		return err
 	}
@@ -97,7 +97,7 @@ func (g *GuardedLog) GetLog(index uint64, entry *raft.Log) error {
 		return err
 	}
 	if err := unseal(index, entry); err != nil {
-		err = fmt.Errorf("store: entry %d of the Raft log under %s: %w: %s", index, g.Space.Path, err, storeerr.StartAfresh)
+		err = fmt.Errorf("cannot read entry %d of the Raft log under %s: %w. %s", index, g.Space.Path, err, storeerr.StartAfresh)
 		g.Fail(err)
 		return err
 	}
@@ -148,7 +148,7 @@ func (g *GuardedLog) verifyFrom(first, last uint64) error {
 			err = unseal(index, &entry)
 		}
 		if err != nil {
-			return fmt.Errorf("entry %d: %w", index, err)
+			return fmt.Errorf("cannot read entry %d: %w", index, err)
 		}
 	}
 	return nil
@@ -167,7 +167,7 @@ func (g *GuardedLog) Get(key []byte) ([]byte, error) {
 	}
 	n := len(value) - sealBytes
 	if n < 0 || crc32.Checksum(value[:n], castagnoli) != binary.BigEndian.Uint32(value[n:]) {
-		return nil, fmt.Errorf("store: read the Raft value %s in directory %s: %w: %s", key, g.Space.Path, dbfile.ErrAltered, storeerr.StartAfresh)
+		return nil, fmt.Errorf("cannot read the Raft value %s in directory %s: %w. %s", key, g.Space.Path, dbfile.ErrAltered, storeerr.StartAfresh)
 	}
 	return value[:n], nil
 }
@@ -184,7 +184,7 @@ func (g *GuardedLog) GetUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(value) != 8 {
-		return 0, fmt.Errorf("store: read the Raft value %s in directory %s: %w: %s", key, g.Space.Path, dbfile.ErrAltered, storeerr.StartAfresh)
+		return 0, fmt.Errorf("cannot read the Raft value %s in directory %s: %w. %s", key, g.Space.Path, dbfile.ErrAltered, storeerr.StartAfresh)
 	}
 	return binary.BigEndian.Uint64(value), nil
 }

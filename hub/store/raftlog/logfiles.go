@@ -27,7 +27,7 @@ func (l logFiles) Create(dir, name string, size uint64) (types.WritableFile, err
 func (l logFiles) OpenWriter(dir, name string) (types.WritableFile, error) {
 	info, err := os.Stat(filepath.Join(dir, name))
 	if err != nil {
-		return nil, fmt.Errorf("open a file of the log: %w", err)
+		return nil, fmt.Errorf("cannot open a Raft log file: %w", err)
 	}
 	file, err := l.VFS.OpenWriter(dir, name)
 	if err != nil {

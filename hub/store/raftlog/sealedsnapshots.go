@@ -34,7 +34,7 @@ func OpenSnapshots(dataDir string, log *slog.Logger) (sealedSnapshots, error) {
 	dir := filepath.Join(dataDir, "raft")
 	inner, err := raft.NewFileSnapshotStoreWithLogger(dir, 2, logbridge.RaftLogTo(log))
 	if err != nil {
-		return sealedSnapshots{}, fmt.Errorf("store: open snapshots: %w", err)
+		return sealedSnapshots{}, fmt.Errorf("cannot open snapshots: %w", err)
 	}
 	return sealedSnapshots{SnapshotStore: inner, dir: filepath.Join(dir, "snapshots"), log: log}, nil
 }
@@ -57,11 +57,11 @@ func (s sealingSink) Close() error {
 	}
 	f, err := os.Create(sumFile(s.dir, s.ID()))
 	if err != nil {
-		return fmt.Errorf("write the snapshot's checksum: %w", err)
+		return fmt.Errorf("cannot write the snapshot's checksum: %w", err)
 	}
 	_, err = f.Write(sum)
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("write the snapshot's checksum: %w", err)
+		return fmt.Errorf("cannot write the snapshot's checksum: %w", err)
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (s sealedSnapshots) List() ([]*raft.SnapshotMeta, error) {
 	for _, meta := range all {
 		want, err := os.ReadFile(sumFile(s.dir, meta.ID))
 		if errors.Is(err, os.ErrNotExist) || err == nil && len(want) == 0 {
-			s.log.Info("a snapshot was cut short and is not used", "snapshot", meta.ID)
+			s.log.Info("ignoring an incomplete Raft snapshot of the hub's database", "snapshot", meta.ID)
 			continue
 		}
 		sum, e := metaSum(s.dir, meta.ID)
@@ -84,7 +84,7 @@ func (s sealedSnapshots) List() ([]*raft.SnapshotMeta, error) {
 			return nil, err
 		}
 		if string(sum) != string(want) {
-			return nil, fmt.Errorf("meta.json of snapshot %s: %w: %s", filepath.Join(s.dir, meta.ID), dbfile.ErrAltered, storeerr.StartAfresh)
+			return nil, fmt.Errorf("cannot use file meta.json of snapshot %s: %w. %s", filepath.Join(s.dir, meta.ID), dbfile.ErrAltered, storeerr.StartAfresh)
 		}
 		out = append(out, meta)
 	}
@@ -96,7 +96,7 @@ func sumFile(dir, id string) string { return filepath.Join(dir, id, "meta.sum") 
 func metaSum(dir, id string) ([]byte, error) {
 	text, err := os.ReadFile(filepath.Join(dir, id, "meta.json"))
 	if err != nil {
-		return nil, fmt.Errorf("read snapshot: %w", err)
+		return nil, fmt.Errorf("cannot read snapshot: %w", err)
 	}
 	sum := sha256.Sum256(text)
 	return sum[:], nil

@@ -42,7 +42,7 @@ func (s segments) Open(info types.SegmentInfo) (types.SegmentReader, error) {
 func FinishRotation(dir string, files types.SegmentFiler, meta types.MetaStore, bytes int) error {
 	log, err := meta.Load(dir)
 	if err != nil {
-		return fmt.Errorf("read which files the log has: %w", err)
+		return fmt.Errorf("cannot list the Raft log files: %w", err)
 	}
 	n := len(log.Segments)
 	if n == 0 || !log.Segments[n-1].SealTime.IsZero() {
@@ -64,7 +64,7 @@ func FinishRotation(dir string, files types.SegmentFiler, meta types.MetaStore, 
 	log.NextSegmentID++
 	log.Segments = append(log.Segments, next)
 	if err := meta.CommitState(log); err != nil {
-		return fmt.Errorf("begin a new file of the log after entry %d: %w", end, err)
+		return fmt.Errorf("cannot start a new Raft log file after entry %d: %w", end, err)
 	}
 	return nil
 }
@@ -77,7 +77,7 @@ func fullAt(files types.SegmentFiler, info types.SegmentInfo) (full bool, end ui
 		return false, 0, nil // it is made when the log is opened
 	}
 	if err != nil {
-		return false, 0, fmt.Errorf("read the last file of the log: %w", err)
+		return false, 0, fmt.Errorf("cannot read the last Raft log file: %w", err)
 	}
 	full, _, err = file.Sealed()
 	return full, file.LastIndex(), errors.Join(err, file.Close())

@@ -225,17 +225,17 @@ func (c Config) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if _, ok := c.Member(c.Name); !ok {
-		bad("hub member %q is not in the list of members: add it with its addresses", c.Name)
+		bad("hub member %q is not in the list of members. Add it with its addresses", c.Name)
 	}
 	if c.DataDir == "" {
-		bad("no data directory is configured: set one that only this hub member uses")
+		bad("this hub member has no data directory. Set dataDir to a directory that nothing else uses")
 	}
 	if c.Understands > commandset.CommandVersion {
-		bad("the configured Raft command set level %d is above %d, the highest that this binary supports: lower it, or omit it",
+		bad("the configured replication format level %d is above %d, the highest that this binary supports. Lower it, or omit it",
 			c.Understands, commandset.CommandVersion)
 	}
 	if c.TLS == nil {
-		bad("no TLS configuration is set, but hub members communicate only over TLS")
+		bad("this hub member has no TLS configuration, which it needs to connect to the other hub members")
 	}
 	seen := map[string]bool{}
 	for _, m := range c.Members {
@@ -245,19 +245,19 @@ func (c Config) Validate() error {
 		seen[m.Name] = true
 		for _, address := range []string{m.RaftAddress, m.PeerAddress} {
 			if _, _, err := net.SplitHostPort(address); err != nil {
-				bad("member %q: address %q is not host:port: %v", m.Name, address, err)
+				bad("hub member %q has the address %q, which is not host:port (%v)", m.Name, address, err)
 			}
 		}
 	}
 	errs = append(errs, c.Timing.validate())
 	if c.HistoryRevisions < 0 {
-		bad("the number of old revisions to keep is %d, but it must not be negative: use 0 for no limit", c.HistoryRevisions)
+		bad("the number of old revisions to keep is %d, but it must not be negative. Use 0 for no limit", c.HistoryRevisions)
 	}
 	if c.Quota < 0 {
-		bad("the quota of the database is %d bytes, but it must be positive: omit it for the default of %d bytes", c.Quota, int64(DefaultQuota))
+		bad("the quota of the database is %d bytes, but it must be positive. Omit it for the default of %d bytes", c.Quota, int64(DefaultQuota))
 	}
 	if c.SpaceReserve/2 < 2*uint64(c.SegmentBytes) {
-		bad("half the space reserve (%d bytes) is less than two log segments (%d bytes each): raise SpaceReserve or lower SegmentBytes",
+		bad("the disk space reserve (%d bytes) must hold at least four Raft log segments (%d bytes each). Raise SpaceReserve or lower SegmentBytes",
 			c.SpaceReserve, c.SegmentBytes)
 	}
 	return errors.Join(errs...)

@@ -30,10 +30,10 @@ var (
 	// ErrStopped: this member is shutting down.
 	ErrStopped = etcderrors.ErrStopped
 	// ErrHalted: this member has stopped applying; see the error of Run.
-	ErrHalted = errors.New("store: this hub member has stopped applying Raft entries; see its log for the cause")
+	ErrHalted = errors.New("this hub member's database has stopped applying writes after an error. See the member's log for the cause")
 	// ErrLeftBehind is matched by the error of a member whose hub was recovered or
 	// restored without it (docs/safety.md#loss-of-quorum): it is read-only for good.
-	ErrLeftBehind = errors.New("store: the hub was recovered or restored without this member, so this member's data is obsolete")
+	ErrLeftBehind = errors.New("the hub was recovered or restored without this member, so this member's data is obsolete")
 	// ErrNoSpace: the database is over its quota, or an alarm says so. The error
 	// that names a full disk matches it too.
 	ErrNoSpace = etcderrors.ErrNoSpace
@@ -91,7 +91,7 @@ func Status(err error) error {
 
 // ErrBusy says that the database file of this member is being copied or rewritten.
 var ErrBusy = errors.New(
-	"store: a backup or a snapshot of this hub member is being written, or its database is being defragmented: try again when that is done")
+	"this hub member's database is busy with a backup or a snapshot, or is being defragmented. Try again when that has finished")
 
 type NoSpaceError struct {
 	Path          string
@@ -99,14 +99,15 @@ type NoSpaceError struct {
 }
 
 func (e *NoSpaceError) Error() string {
-	return fmt.Sprintf("no space left under %s: %d MiB free, %d MiB are reserved: free some space or expand the volume; no data is lost and reads still work",
+	return fmt.Sprintf("the hub member has no space left under %s (%d MiB free, %d MiB must stay free). No data is lost. To allow writes again, "+
+		"free some space or expand the volume",
 		e.Path, e.Free>>20, e.Reserve>>20)
 }
 
 func (e *NoSpaceError) Is(target error) bool { return target == ErrNoSpace }
 
 // StartAfresh is the remedy for a member whose own data cannot be trusted.
-const StartAfresh = "remove this member's data directory and let it catch up from the others, or restore a backup"
+const StartAfresh = "To recover, remove this member's data directory so that it resynchronizes from the other hub members, or restore a backup"
 
 // OfContext tells the caller's own cancellation from the store's time-out.
 func OfContext(ctx context.Context) error {
