@@ -16,10 +16,10 @@ var defaultAuditPolicy []byte
 func writeDefaultAuditPolicy(dataDir string) (string, error) {
 	path := filepath.Join(dataDir, "audit", "policy.yaml")
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return "", fmt.Errorf("apiserver: make the audit directory: %w", err)
+		return "", fmt.Errorf("cannot create the audit directory: %w", err)
 	}
 	if err := os.WriteFile(path, defaultAuditPolicy, 0o600); err != nil {
-		return "", fmt.Errorf("apiserver: write the audit policy: %w", err)
+		return "", fmt.Errorf("cannot write the audit policy: %w", err)
 	}
 	return path, nil
 }

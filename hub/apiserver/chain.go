@@ -52,7 +52,7 @@ func newChain(o options.CompletedOptions, config Config, secrets *lateSecrets) (
 		generatedopenapi.GetOpenAPIDefinitions,
 	)
 	if err != nil {
-		return nil, fmt.Errorf("apiserver: build the generic configuration: %w", err)
+		return nil, fmt.Errorf("cannot build the API server's configuration: %w", err)
 	}
 	// These two end the process when they fail; startup runs them patiently.
 	generic.DisabledPostStartHooks.Insert(rbacrest.PostStartHookName, flowcontrolrest.PostStartHookName)
@@ -82,7 +82,7 @@ func newChain(o options.CompletedOptions, config Config, secrets *lateSecrets) (
 	resolver := webhook.NewDefaultServiceResolver()
 	controlPlane, initializers, err := controlplaneapiserver.CreateConfig(o, generic, informers, factory, resolver, nil)
 	if err != nil {
-		return nil, fmt.Errorf("apiserver: configure the control plane: %w", err)
+		return nil, fmt.Errorf("cannot configure the control plane: %w", err)
 	}
 	authResolver := webhook.NewDefaultAuthenticationInfoResolverWrapper(
 		controlPlane.ProxyTransport, generic.EgressSelector, generic.LoopbackClientConfig, generic.TracerProvider)
@@ -93,12 +93,12 @@ func newChain(o options.CompletedOptions, config Config, secrets *lateSecrets) (
 	extensions, err := controlplaneapiserver.CreateAPIExtensionsConfig(
 		*generic, controlPlane.VersionedInformers, initializers, o, masters, resolver, authResolver)
 	if err != nil {
-		return nil, fmt.Errorf("apiserver: configure custom resources: %w", err)
+		return nil, fmt.Errorf("cannot configure custom resources: %w", err)
 	}
 	aggregator, err := controlplaneapiserver.CreateAggregatorConfig(
 		*generic, o, controlPlane.VersionedInformers, resolver, controlPlane.ProxyTransport, nil, initializers)
 	if err != nil {
-		return nil, fmt.Errorf("apiserver: configure the aggregator: %w", err)
+		return nil, fmt.Errorf("cannot configure the aggregator: %w", err)
 	}
 	aggregator.ExtraConfig.DisableRemoteAvailableConditionController = true
 	lead(aggregator.GenericConfig, hooks)
@@ -143,33 +143,33 @@ func (c *chain) create(hooks Hooks, own *startup) (*aggregator.APIAggregator, er
 	notFound := notfoundhandler.New(c.controlPlane.Generic.Serializer, genericfilters.NoMuxAndDiscoveryIncompleteKey)
 	extensions, err := extensionsConfig.New(genericapiserver.NewEmptyDelegateWithCustomHandler(notFound))
 	if err != nil {
-		return nil, fmt.Errorf("apiserver: create the server of custom resources: %w", err)
+		return nil, fmt.Errorf("cannot create the server of custom resources: %w", err)
 	}
 	native, err := controlPlaneConfig.New("tripod-hub", extensions.GenericAPIServer)
 	if err != nil {
-		return nil, fmt.Errorf("apiserver: create the server of built-in kinds: %w", err)
+		return nil, fmt.Errorf("cannot create the server of built-in kinds: %w", err)
 	}
 	client, err := kubernetes.NewForConfig(c.controlPlane.Generic.LoopbackClientConfig)
 	if err != nil {
-		return nil, fmt.Errorf("apiserver: make the loopback client: %w", err)
+		return nil, fmt.Errorf("cannot create the loopback client: %w", err)
 	}
 	providers, err := templates.StorageProviders(&controlPlaneConfig, client.Discovery())
 	if err != nil {
-		return nil, fmt.Errorf("apiserver: create storages: %w", err)
+		return nil, fmt.Errorf("cannot set up the storage of the built-in kinds: %w", err)
 	}
 	if err := native.InstallAPIs(providers...); err != nil {
-		return nil, fmt.Errorf("apiserver: install the built-in kinds: %w", err)
+		return nil, fmt.Errorf("cannot install the built-in kinds: %w", err)
 	}
 	crdsServed := c.extensions.GenericConfig.MergedResourceConfig.ResourceEnabled(
 		apiextensionsv1.SchemeGroupVersion.WithResource("customresourcedefinitions"))
 	front, err := controlplaneapiserver.CreateAggregatorServer(aggregatorConfig, native.GenericAPIServer,
 		extensions.Informers.Apiextensions().V1().CustomResourceDefinitions(), crdsServed, templates.GroupPriorities())
 	if err != nil {
-		return nil, fmt.Errorf("apiserver: create the aggregator: %w", err)
+		return nil, fmt.Errorf("cannot create the aggregator: %w", err)
 	}
 	flowControl := flowcontrolrest.RESTStorageProvider{InformerFactory: controlPlaneConfig.Generic.SharedInformerFactory}
 	if _, own.flowControl, err = flowControl.PostStartHook(); err != nil {
-		return nil, fmt.Errorf("apiserver: prepare flow control: %w", err)
+		return nil, fmt.Errorf("cannot prepare flow control: %w", err)
 	}
 	own.crds = extensions.Informers.Apiextensions().V1().CustomResourceDefinitions().Lister()
 	if err := own.addTo(front.GenericAPIServer); err != nil {
@@ -177,7 +177,7 @@ func (c *chain) create(hooks Hooks, own *startup) (*aggregator.APIAggregator, er
 	}
 	for name, check := range hooks.Ready {
 		if err := front.GenericAPIServer.AddReadyzChecks(healthz.NamedCheck(name, check)); err != nil {
-			return nil, fmt.Errorf("apiserver: add readiness check %q: %w", name, err)
+			return nil, fmt.Errorf("cannot add readiness check %q: %w", name, err)
 		}
 	}
 	return front, nil

@@ -138,11 +138,11 @@ func (c Config) Validate() error {
 		{c.Identity.ServiceAccountKey, "service account key file"},
 	} {
 		if required.value == "" {
-			errs = append(errs, fmt.Errorf("apiserver: the configuration has no %s, which is required", required.what))
+			errs = append(errs, fmt.Errorf("the API server's configuration has no %s, which is required", required.what))
 		}
 	}
 	if len(c.Store.Endpoints) == 0 {
-		errs = append(errs, errors.New("apiserver: the configuration has no store endpoint: set the address of the member's own store"))
+		errs = append(errs, errors.New("the API server's configuration has no store endpoint. Set the address of this hub member's etcd API"))
 	}
 	return errors.Join(errs...)
 }

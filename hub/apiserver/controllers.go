@@ -61,7 +61,7 @@ func (s *Server) LeaderControllers() []Runnable {
 				err = c.run(klog.NewContext(ctx, klog.Background().WithName(c.name)), clients)
 			}
 			if err != nil && ctx.Err() == nil {
-				return fmt.Errorf("apiserver: controller %s: %w", c.name, err)
+				return fmt.Errorf("controller %s failed: %w", c.name, err)
 			}
 			return nil
 		}})
@@ -81,11 +81,11 @@ func newControllerClients(config *rest.Config, feeds *direct.Feeds, name string)
 	config = rest.AddUserAgent(config, name)
 	kube, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("make a client: %w", err)
+		return nil, fmt.Errorf("cannot create a client: %w", err)
 	}
 	meta, err := metadata.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("make a metadata client: %w", err)
+		return nil, fmt.Errorf("cannot create a metadata client: %w", err)
 	}
 	return &controllerClients{kube: kube, metadata: meta, feeds: feeds, SharedInformerFactory: informers.NewSharedInformerFactory(kube, 0)}, nil
 }

@@ -49,7 +49,7 @@ func enforcedBy(system *corev1.Namespace) bool {
 func enforceIfNew(ctx context.Context, config *rest.Config) error {
 	kube, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return fmt.Errorf("make a client for roles: %w", err)
+		return fmt.Errorf("cannot create a client for roles: %w", err)
 	}
 	roles, err := kube.RbacV1().ClusterRoles().List(ctx, metav1.ListOptions{LabelSelector: "kubernetes.io/bootstrapping"})
 	if err != nil || len(roles.Items) > 0 {

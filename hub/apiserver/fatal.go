@@ -8,7 +8,8 @@ import (
 )
 
 // errUpstreamGaveUp: upstream code called klog.Fatal.
-var errUpstreamGaveUp = errors.New("apiserver: a Kubernetes post-start hook failed (see the preceding log message): restart this hub member")
+var errUpstreamGaveUp = errors.New("the hub's API server failed to start, because a Kubernetes post-start hook failed. " +
+	"See the preceding log message for the cause, then restart this hub member")
 
 // running are the servers of this process, so that a fatal error of upstream's
 // ends a server and not the process, which also holds the store and the

@@ -104,7 +104,7 @@ func flowMeta(name string) metav1.ObjectMeta {
 func ensureFlows(hook genericapiserver.PostStartHookContext) error {
 	client, err := flowcontrolclient.NewForConfig(hook.LoopbackClientConfig)
 	if err != nil {
-		return fmt.Errorf("make a client for flow control: %w", err)
+		return fmt.Errorf("cannot create a client for flow control: %w", err)
 	}
 	for _, wanted := range priorityLevels() {
 		got, err := client.PriorityLevelConfigurations().Get(hook, wanted.Name, metav1.GetOptions{})
@@ -113,7 +113,7 @@ func ensureFlows(hook genericapiserver.PostStartHookContext) error {
 			got.Spec = wanted.Spec
 			return same
 		}); err != nil {
-			return fmt.Errorf("priority level %s: %w", wanted.Name, err)
+			return fmt.Errorf("cannot install priority level %s: %w", wanted.Name, err)
 		}
 	}
 	for _, wanted := range flowSchemas() {
@@ -123,7 +123,7 @@ func ensureFlows(hook genericapiserver.PostStartHookContext) error {
 			got.Spec = wanted.Spec
 			return same
 		}); err != nil {
-			return fmt.Errorf("flow schema %s: %w", wanted.Name, err)
+			return fmt.Errorf("cannot install flow schema %s: %w", wanted.Name, err)
 		}
 	}
 	return nil

@@ -50,10 +50,10 @@ func upstreamOptions(ctx context.Context, c Config, listener net.Listener, secre
 	}
 	completed, err := o.Complete(ctx, nil, nil)
 	if err != nil {
-		return options.CompletedOptions{}, fmt.Errorf("apiserver: complete the options: %w", err)
+		return options.CompletedOptions{}, fmt.Errorf("cannot complete the options: %w", err)
 	}
 	if errs := completed.Validate(); len(errs) != 0 {
-		return options.CompletedOptions{}, fmt.Errorf("apiserver: %w", utilerrors.NewAggregate(errs))
+		return options.CompletedOptions{}, fmt.Errorf("the API server's options are invalid: %w", utilerrors.NewAggregate(errs))
 	}
 	return completed, nil
 }

@@ -143,7 +143,7 @@ func testApprovals(t *testing.T, h *hub) {
 		"the requester in another's name": {mask, "by-alice", "do not impersonate"},
 		"a run that does not exist":       {bob, "no-such", `there is no run "no-such"`},
 		"a copy of no dataset":            {bob, "discard.approvals.no-such.north-1.0", "there is no dataset approvals/no-such"},
-		"a copy at another epoch":         {bob, "discard.approvals.ledger.north-1.7", "is at epoch 0"},
+		"a copy at another epoch":         {bob, "discard.approvals.ledger.north-1.7", "failover epoch 0"},
 	} {
 		if _, err := approve(test.config, test.run); !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: %v, want a refusal with %q", name, err, test.want)

@@ -25,21 +25,21 @@ func (s *Server) RewriteAll(ctx context.Context) error {
 	config.QPS = -1
 	found, err := discovery.NewDiscoveryClientForConfig(config)
 	if err != nil {
-		return fmt.Errorf("apiserver: make a discovery client: %w", err)
+		return fmt.Errorf("cannot create a discovery client: %w", err)
 	}
 	client, err := dynamic.NewForConfig(config)
 	if err != nil {
-		return fmt.Errorf("apiserver: make a client: %w", err)
+		return fmt.Errorf("cannot create a client: %w", err)
 	}
 	lists, err := found.ServerPreferredResources()
 	if err != nil {
-		return fmt.Errorf("apiserver: list the kinds: %w", err)
+		return fmt.Errorf("cannot list the kinds: %w", err)
 	}
 	var errs []error
 	for _, list := range lists {
 		version, err := schema.ParseGroupVersion(list.GroupVersion)
 		if err != nil {
-			return fmt.Errorf("apiserver: list the kinds: %w", err)
+			return fmt.Errorf("cannot list the kinds: %w", err)
 		}
 		for _, kind := range list.APIResources {
 			if slices.Contains(kind.Verbs, "list") && slices.Contains(kind.Verbs, "update") {
@@ -59,7 +59,7 @@ func rewriteKind(ctx context.Context, kind dynamic.NamespaceableResourceInterfac
 			continue
 		}
 		if err != nil {
-			return fmt.Errorf("apiserver: list objects to re-encrypt: %w", err)
+			return fmt.Errorf("cannot list objects to re-encrypt: %w", err)
 		}
 		for i := range page.Items {
 			object := &page.Items[i]
@@ -69,7 +69,7 @@ func rewriteKind(ctx context.Context, kind dynamic.NamespaceableResourceInterfac
 			}
 			_, err := to.Update(ctx, object, metav1.UpdateOptions{})
 			if err != nil && !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
-				return fmt.Errorf("apiserver: re-encrypt %s %s/%s: %w", object.GetKind(), object.GetNamespace(), object.GetName(), err)
+				return fmt.Errorf("cannot re-encrypt %s %s/%s: %w", object.GetKind(), object.GetNamespace(), object.GetName(), err)
 			}
 		}
 		if options.Continue = page.GetContinue(); options.Continue == "" {

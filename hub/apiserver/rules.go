@@ -42,7 +42,7 @@ func (p rulesPlugin) Validate(ctx context.Context, a admission.Attributes, o adm
 func withRules(rbac authorizer.Authorizer, rules func() Rules) authorizer.Authorizer {
 	return authorizer.AuthorizerFunc(func(ctx context.Context, asked authorizer.Attributes) (authorizer.Decision, string, error) {
 		if asked.GetName() == user.APIServerUser && strings.HasPrefix(asked.GetVerb(), "impersonate") {
-			return authorizer.DecisionDeny, "that name is reserved for the hub", nil
+			return authorizer.DecisionDeny, "this user name is reserved for the hub and cannot be impersonated", nil
 		}
 		decision, reason, err := rbac.Authorize(ctx, asked)
 		if decision == authorizer.DecisionNoOpinion && rules != nil && rules().Allows(ctx, asked) {

@@ -43,7 +43,7 @@ func New(ctx context.Context, config Config) (*Server, error) {
 		return nil, err
 	}
 	if err := setProcessWide(); err != nil {
-		return nil, fmt.Errorf("apiserver: set feature gates: %w", err)
+		return nil, fmt.Errorf("cannot set feature gates: %w", err)
 	}
 	routeUpstreamLogs(config.Logger)
 	listener, err := listen(ctx, config.Listen)
@@ -82,11 +82,12 @@ func listen(ctx context.Context, address string) (net.Listener, error) {
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", address)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("apiserver: address %s is in use by another process: stop it (`ss -ltnp` shows it) or set another API address: %w", address, err)
+		return nil, fmt.Errorf("address %s is in use by another process. Stop that process (`ss -ltnp` shows it), or set another API address: %w",
+			address, err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return nil, fmt.Errorf("apiserver: %s is not an address of this machine: correct the API address: %w", address, err)
+		return nil, fmt.Errorf("%s is not an address of this machine: correct the API address: %w", address, err)
 	case err != nil:
-		return nil, fmt.Errorf("apiserver: listen on %s: %w", address, err)
+		return nil, fmt.Errorf("cannot listen on %s: %w", address, err)
 	}
 	return listener, nil
 }
@@ -120,7 +121,7 @@ func (s *Server) Ready() <-chan struct{} { return s.startup.served }
 // called once.
 func (s *Server) Run(ctx context.Context) error {
 	if !s.started.CompareAndSwap(false, true) {
-		return errors.New("internal error: the API server's Run was called twice")
+		return errors.New("internal error: the hub's API server was started twice. Report this as a bug")
 	}
 	defer s.chain.statuses.Close()
 	defer s.chain.feeds.Close()
@@ -133,13 +134,13 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 	err = front.GenericAPIServer.AddPostStartHook("tripod-serving", servingHook(s.serving))
 	if err != nil {
-		return errors.Join(fmt.Errorf("apiserver: %w", err), s.listener.Close())
+		return errors.Join(fmt.Errorf("cannot start the API server: %w", err), s.listener.Close())
 	}
 	prepared, err := front.PrepareRun()
 	if err != nil {
-		return errors.Join(fmt.Errorf("apiserver: prepare: %w", err), s.listener.Close())
+		return errors.Join(fmt.Errorf("cannot prepare the API server: %w", err), s.listener.Close())
 	}
-	s.config.Logger.Info("API server starts", "member", s.config.Member, "address", s.address)
+	s.config.Logger.Info("the API server is starting", "member", s.config.Member, "address", s.address)
 	ctx, leave := running.enter(ctx)
 	defer leave()
 	done := make(chan error, 1)
@@ -150,7 +151,7 @@ func (s *Server) Run(ctx context.Context) error {
 		err = s.drain(done)
 	}
 	if err != nil {
-		return fmt.Errorf("apiserver: serve: %w", err)
+		return fmt.Errorf("the API server stopped serving: %w", err)
 	}
 	if cause := context.Cause(ctx); errors.Is(cause, errUpstreamGaveUp) {
 		return cause
@@ -188,7 +189,8 @@ func (s *Server) waitForStore(ctx context.Context) error {
 		_, err := client.Get(attempt, s.config.Store.Prefix+"/health")
 		if err != nil && time.Since(reported) > 10*time.Second && time.Since(begun) > time.Second {
 			reported = time.Now()
-			s.config.Logger.Warn("API server waits for the store: it needs a majority of the hub's members",
+			s.config.Logger.Warn("the API server waits for the store (the hub's database), "+
+				"which is unavailable until a majority of the hub members is running",
 				"member", s.config.Member, "endpoints", s.config.Store.Endpoints, "error", err)
 		}
 		return err
@@ -201,7 +203,7 @@ func storeClient(store Store, logger *slog.Logger) (*clientv3.Client, error) {
 		var err error
 		info := transport.TLSInfo{CertFile: store.Certificate, KeyFile: store.Key, TrustedCAFile: store.CA}
 		if config, err = info.ClientConfig(); err != nil {
-			return nil, fmt.Errorf("apiserver: read the store client's certificate: %w", err)
+			return nil, fmt.Errorf("cannot read the store client's certificate: %w", err)
 		}
 	}
 	settings := clientv3.Config{Endpoints: store.Endpoints, TLS: config, DialTimeout: 5 * time.Second, Logger: quietZap()}
@@ -212,7 +214,7 @@ func storeClient(store Store, logger *slog.Logger) (*clientv3.Client, error) {
 	}
 	client, err := clientv3.New(settings)
 	if err != nil {
-		return nil, fmt.Errorf("apiserver: dial the store at %q: %w", store.Endpoints, err)
+		return nil, fmt.Errorf("cannot dial the store at %q: %w", store.Endpoints, err)
 	}
 	logger.Debug("dialing the store", "endpoints", store.Endpoints)
 	return client, nil

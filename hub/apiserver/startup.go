@@ -39,7 +39,7 @@ type startup struct {
 func newStartup(logger *slog.Logger) (*startup, error) {
 	wanted, err := crds.All()
 	if err != nil {
-		return nil, fmt.Errorf("apiserver: %w", err)
+		return nil, fmt.Errorf("cannot load the built-in CRDs: %w", err)
 	}
 	for _, k := range kinds.Table {
 		if k.CRD == nil {
@@ -47,7 +47,7 @@ func newStartup(logger *slog.Logger) (*startup, error) {
 		}
 		wanted = append(wanted, &apiextensionsv1.CustomResourceDefinition{})
 		if err := yaml.UnmarshalStrict(k.CRD, wanted[len(wanted)-1]); err != nil {
-			return nil, fmt.Errorf("apiserver: parse the CRD of %s: %w", k.Resource, err)
+			return nil, fmt.Errorf("cannot parse the CRD of %s: %w", k.Resource, err)
 		}
 	}
 	return &startup{logger: logger, wanted: wanted, served: make(chan struct{})}, nil
@@ -77,7 +77,7 @@ func patient(hook genericapiserver.PostStartHookFunc) genericapiserver.PostStart
 func (s *startup) installCRDs(hook genericapiserver.PostStartHookContext) error {
 	client, err := clientset.NewForConfig(hook.LoopbackClientConfig)
 	if err != nil {
-		return fmt.Errorf("make a client for CRDs: %w", err)
+		return fmt.Errorf("cannot create a client for CRDs: %w", err)
 	}
 	return patient(func(genericapiserver.PostStartHookContext) error {
 		for _, crd := range s.wanted {
@@ -109,7 +109,7 @@ func (s *startup) discovered(client clientset.Interface) error {
 	}
 	for _, crd := range s.wanted {
 		if !names[crd.Spec.Names.Plural] {
-			return fmt.Errorf("CRD %s is not in discovery yet", crd.Name)
+			return fmt.Errorf("the hub is still starting, and API discovery does not list CRD %s yet", crd.Name)
 		}
 	}
 	return nil
@@ -159,7 +159,7 @@ func (s *startup) checkCRDs(*http.Request) error {
 	select {
 	case <-s.served:
 	default:
-		return errors.New("Tripod's kinds are not served yet: the hub may have no leader; check `tripodctl hub status`")
+		return errors.New("this hub member does not serve Tripod's API kinds yet, possibly because the hub has no leader. Check `tripodctl hub status`")
 	}
 	for _, crd := range s.wanted {
 		got, err := s.crds.Get(crd.Name)
@@ -167,7 +167,7 @@ func (s *startup) checkCRDs(*http.Request) error {
 			return fmt.Errorf("CRD %s: %w", crd.Name, err)
 		}
 		if !established(got) {
-			return fmt.Errorf("CRD %s is not served yet", crd.Name)
+			return fmt.Errorf("the hub is still starting, and CRD %s is not established yet", crd.Name)
 		}
 	}
 	return nil

@@ -35,14 +35,15 @@ func (t *Tables) Print(_ context.Context, kind schema.GroupVersionKind, objects 
 	for _, data := range objects {
 		object, _, err := decoder.Decode(data, &kind, nil)
 		if err != nil {
-			return nil, true, fmt.Errorf("decode %s for a table: %w", kind.Kind, err)
+			return nil, true, fmt.Errorf("cannot decode %s for a table: %w", kind.Kind, err)
 		}
 		printed, err := t.generator.GenerateTable(object, printers.GenerateOptions{Wide: true})
 		if err != nil {
 			return nil, false, nil // kinds without a printer of their own are left to the caller
 		}
 		if len(printed.Rows) != 1 {
-			return nil, true, fmt.Errorf("internal error: printing one object of kind %s produced %d table rows", kind.Kind, len(printed.Rows))
+			return nil, true, fmt.Errorf("internal error: printing one object of kind %s produced %d table rows. Report this as a bug",
+				kind.Kind, len(printed.Rows))
 		}
 		printed.Rows[0].Object = runtime.RawExtension{}
 		table.ColumnDefinitions = printed.ColumnDefinitions

@@ -151,11 +151,11 @@ func decodeAuthorities(text []byte) (*authorities, error) {
 	caSet := CASet{Generation: saved.Generation, Stage: saved.Stage}
 	var err error
 	if caSet.Present, err = ParseCA(saved.Present); err != nil {
-		return nil, fmt.Errorf("read the current CA: %w", err)
+		return nil, fmt.Errorf("cannot read the current CA: %w", err)
 	}
 	if len(saved.Next) > 0 {
 		if caSet.Next, err = ParseCA(saved.Next); err != nil {
-			return nil, fmt.Errorf("read the next CA: %w", err)
+			return nil, fmt.Errorf("cannot read the next CA: %w", err)
 		}
 	}
 	if err := caSet.Validate(); err != nil {

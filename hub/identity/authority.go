@@ -33,7 +33,7 @@ type Authority struct {
 func newAuthority(now time.Time) (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make the CA's key: %w", err)
+		return nil, fmt.Errorf("cannot create the CA's key: %w", err)
 	}
 	serial, err := newSerial()
 	if err != nil {
@@ -51,7 +51,7 @@ func newAuthority(now time.Time) (*Authority, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("make the CA's certificate: %w", err)
+		return nil, fmt.Errorf("cannot create the CA's certificate: %w", err)
 	}
 	return parseAuthority(der, key)
 }
@@ -59,11 +59,11 @@ func newAuthority(now time.Time) (*Authority, error) {
 func parseAuthority(der []byte, key crypto.Signer) (*Authority, error) {
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf("parse the CA's certificate: %w", err)
+		return nil, fmt.Errorf("cannot parse the CA's certificate: %w", err)
 	}
 	public, ok := cert.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
 	if !ok || !public.Equal(key.Public()) {
-		return nil, errors.New("the CA's key does not belong to its certificate: restore both files from the same member")
+		return nil, errors.New("the private key of the hub's CA does not match the CA certificate. Restore both files from the same hub member")
 	}
 	return &Authority{cert: cert, key: key}, nil
 }
@@ -116,7 +116,7 @@ func (a *Authority) issue(l leaf, public crypto.PublicKey, now time.Time) ([]byt
 		notAfter = a.cert.NotAfter
 	}
 	if !notAfter.After(now) {
-		return nil, fmt.Errorf("no certificate can be issued for %q, because the hub's CA expired at %s: make a new hub CA", l.commonName, a.cert.NotAfter)
+		return nil, fmt.Errorf("no certificate can be issued for %q, because the hub's CA expired at %s. Make a new hub CA", l.commonName, a.cert.NotAfter)
 	}
 	template := &x509.Certificate{
 		SerialNumber:          serial,
@@ -131,7 +131,7 @@ func (a *Authority) issue(l leaf, public crypto.PublicKey, now time.Time) ([]byt
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, public, a.key)
 	if err != nil {
-		return nil, fmt.Errorf("issue a certificate for %q: %w", l.commonName, err)
+		return nil, fmt.Errorf("cannot issue a certificate for %q: %w", l.commonName, err)
 	}
 	return der, nil
 }
@@ -140,7 +140,7 @@ func newSerial() (*big.Int, error) {
 	// 127 random bits and never zero: RFC 5280 section 4.1.2.2.
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
 	if err != nil {
-		return nil, fmt.Errorf("make a serial number: %w", err)
+		return nil, fmt.Errorf("cannot create a serial number: %w", err)
 	}
 	return serial.Add(serial, big.NewInt(1)), nil
 }
@@ -152,7 +152,7 @@ func encodeCertificate(der []byte) []byte {
 func encodeKey(key crypto.Signer) ([]byte, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return nil, fmt.Errorf("encode a private key: %w", err)
+		return nil, fmt.Errorf("cannot encode a private key: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
 }
@@ -162,7 +162,7 @@ func encodeKey(key crypto.Signer) ([]byte, error) {
 func encodeECKey(key *ecdsa.PrivateKey) ([]byte, error) {
 	der, err := x509.MarshalECPrivateKey(key)
 	if err != nil {
-		return nil, fmt.Errorf("encode a private key: %w", err)
+		return nil, fmt.Errorf("cannot encode a private key: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}), nil
 }
@@ -170,7 +170,7 @@ func encodeECKey(key *ecdsa.PrivateKey) ([]byte, error) {
 func decodeKey(data []byte) (crypto.Signer, error) {
 	block, _ := pem.Decode(data)
 	if block == nil {
-		return nil, errors.New("the private key contains no PEM block")
+		return nil, errors.New("the private key cannot be read, because it is not in PEM format")
 	}
 	if block.Type == "EC PRIVATE KEY" {
 		return x509.ParseECPrivateKey(block.Bytes)
@@ -192,7 +192,7 @@ func decodeKey(data []byte) (crypto.Signer, error) {
 func decodeCertificate(data []byte) ([]byte, error) {
 	block, _ := pem.Decode(data)
 	if block == nil || block.Type != "CERTIFICATE" {
-		return nil, errors.New("the certificate data contains no PEM block of type CERTIFICATE")
+		return nil, errors.New("the certificate cannot be read, because it contains no PEM block of type CERTIFICATE")
 	}
 	return block.Bytes, nil
 }

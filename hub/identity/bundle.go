@@ -67,11 +67,11 @@ func newBundle(now time.Time) (*Bundle, error) {
 	}
 	serviceAccountKey, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make the service account key: %w", err)
+		return nil, fmt.Errorf("cannot create the service account key: %w", err)
 	}
 	_, evidenceKey, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make the evidence key: %w", err)
+		return nil, fmt.Errorf("cannot create the key that signs run reports: %w", err)
 	}
 	key, err := encryption.NewKey(now)
 	if err != nil {
@@ -115,7 +115,7 @@ func (e encodedBundle) decode() (*Bundle, error) {
 	}
 	serviceAccountKey, ok := key.(*ecdsa.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("%s: %T is not an ECDSA key", fileServiceAccountKey, key)
+		return nil, fmt.Errorf("file %s must contain an ECDSA key, but its key has type %T", fileServiceAccountKey, key)
 	}
 	key, err = decodeKey(e.EvidenceKey)
 	if err != nil {
@@ -123,7 +123,7 @@ func (e encodedBundle) decode() (*Bundle, error) {
 	}
 	evidenceKey, ok := key.(ed25519.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("%s: %T is not an Ed25519 key", fileEvidenceKey, key)
+		return nil, fmt.Errorf("file %s must contain an Ed25519 key, but its key has type %T", fileEvidenceKey, key)
 	}
 	if len(e.Encryption) == 0 {
 		if e.Encryption, err = encryption.Ring(nil).Text(); err != nil {
@@ -182,18 +182,20 @@ func readBundle(directory string) (*Bundle, error) {
 			continue // a hub that is older than encryption at rest
 		}
 		if err != nil {
-			return nil, fmt.Errorf("identity: read %s: %w: restore the directory from this member's backup, or empty it so that the member fetches it again",
+			return nil, fmt.Errorf("cannot read the hub's CA and keys in %s: %w. Either restore the directory from a backup, "+
+				"or empty it so that they are fetched from another hub member",
 				directory, err)
 		}
 		*file.data = data
 	}
 	var err error
 	if encoded.Authorities, err = readAuthorities(directory); err != nil {
-		return nil, fmt.Errorf("identity: %w", err)
+		return nil, fmt.Errorf("cannot read the hub's CA and keys: %w", err)
 	}
 	bundle, err := encoded.decode()
 	if err != nil {
-		return nil, fmt.Errorf("identity: %s: %w: restore the directory from this member's backup, or empty it so that the member fetches it again",
+		return nil, fmt.Errorf("the hub's CA and keys in %s are unusable: %w. Either restore the directory from a backup, "+
+			"or empty it so that they are fetched from another hub member",
 			directory, err)
 	}
 	return bundle, nil
@@ -206,7 +208,7 @@ func writeBundle(directory string, b *Bundle) error {
 		return err
 	}
 	if err := os.MkdirAll(directory, 0o700); err != nil {
-		return fmt.Errorf("identity: %w", err)
+		return fmt.Errorf("cannot save the hub's CA and keys: %w", err)
 	}
 	if len(encoded.Authorities) > 0 {
 		if err := writeFile(filepath.Join(directory, fileAuthorities), encoded.Authorities); err != nil {
@@ -224,7 +226,7 @@ func writeBundle(directory string, b *Bundle) error {
 // writeFile replaces path by data, mode 0600, atomically and durably.
 func writeFile(path string, data []byte) error {
 	if err := durable.WriteConcurrently(path, data); err != nil {
-		return fmt.Errorf("identity: write %s: %w", path, err)
+		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	return nil
 }

@@ -45,11 +45,13 @@ type CASet struct {
 func (p CASet) Validate() error {
 	switch {
 	case p.Present == nil:
-		return errors.New("internal error: the hub's CA record has no current CA")
+		return errors.New("internal error: the CA rotation state in the hub's database names no current CA. Report this as a bug")
 	case p.Stage < StageSettled || p.Stage > StageServe:
-		return fmt.Errorf("the hub's CA rotation is in %s, which this binary does not support: install the version that the other hub members run", p.Stage)
+		return fmt.Errorf("this tripod-hub version does not support the current step of the hub's CA rotation (%s). "+
+			"Install the version that the other hub members run", p.Stage)
 	case (p.Stage == StageSettled) != (p.Next == nil):
-		return fmt.Errorf("internal error: the hub's CA record is inconsistent (rotation stage: %s, has a next CA: %t)", p.Stage, p.Next != nil)
+		return fmt.Errorf("internal error: the CA rotation state in the hub's database is inconsistent (rotation stage: %s, has a next CA: %t). "+
+			"Report this as a bug", p.Stage, p.Next != nil)
 	}
 	return nil
 }
@@ -58,7 +60,8 @@ func (p CASet) Validate() error {
 // been issued by the one that was next so far, and it may be replaced.
 func (p CASet) Begin(next *x509.Certificate) (CASet, error) {
 	if p.Stage > StageTrust {
-		return CASet{}, fmt.Errorf("a CA rotation is already in stage %s: finish it first with `tripodctl hub certificates rotate-ca`", p.Stage)
+		return CASet{}, fmt.Errorf("an earlier CA rotation is still in progress (stage %s). Finish it first with `tripodctl hub certificates rotate-ca`",
+			p.Stage)
 	}
 	return CASet{Generation: p.Generation + 1, Stage: StageTrust, Present: p.Present, Next: next}, nil
 }

@@ -35,9 +35,9 @@ func (c Certificate) Problem(now time.Time) string {
 	life := c.NotAfter.Sub(c.NotBefore)
 	switch {
 	case !now.Before(c.NotAfter):
-		return fmt.Sprintf("expired %s", c.NotAfter.UTC().Format(time.RFC3339))
+		return fmt.Sprintf("expired at %s", c.NotAfter.UTC().Format(time.RFC3339))
 	case now.After(c.NotAfter.Add(-life / 4)):
-		return fmt.Sprintf("expires %s and was not renewed (%s)", c.NotAfter.UTC().Format(time.RFC3339), c.Renewal)
+		return fmt.Sprintf("expires at %s and was not renewed (renewal method: %s)", c.NotAfter.UTC().Format(time.RFC3339), c.Renewal)
 	}
 	return ""
 }
@@ -68,13 +68,13 @@ func (i *Identity) Problems() []string {
 	var out []string
 	for _, c := range i.Certificates() {
 		if problem := c.Problem(i.config.Now()); c.Shown.IsZero() && problem != "" {
-			out = append(out, fmt.Sprintf("certificate %s: %s: see the log of this hub member", c.Name, problem))
+			out = append(out, fmt.Sprintf("certificate %s %s. See this hub member's log for the cause", c.Name, problem))
 		}
 	}
 	for _, ca := range i.trust.Load().lacking() {
 		out = append(out,
-			fmt.Sprintf("this hub member does not have the key of the CA %s, and no other member provides it; after a restore, "+
-				"copy the pki directory that was saved with the backup into its data directory", Fingerprint(ca)))
+			fmt.Sprintf("this hub member does not have the key of the CA %s and cannot get it from another member. If the hub was restored, "+
+				"copy the pki directory saved with the backup into this member's data directory", Fingerprint(ca)))
 	}
 	return out
 }

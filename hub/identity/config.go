@@ -86,30 +86,31 @@ func (c Config) WithDefaults() Config {
 // Validate reports everything that is wrong with c after WithDefaults.
 func (c Config) Validate() error {
 	var errs []error
-	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf("identity: "+format, args...)) }
+	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if !isLabel(c.Name) {
-		bad("member name %q is not a DNS label (lower-case letters, digits and '-', 63 characters at most): choose another name", c.Name)
+		bad("member name %q is not a DNS label (lower-case letters, digits and '-', 63 characters at most). Choose another name", c.Name)
 	}
 	if c.DataDir == "" {
-		bad("no data directory is configured: set one that only this hub member uses")
+		bad("this hub member has no data directory. Set dataDir to a directory that nothing else uses")
 	}
 	if c.Advertise == "" {
-		bad("no advertise address is configured: set the host name or IP by which agents and members reach member %q", c.Name)
+		bad("hub member %q has no advertise address. Set the host name or IP address at which agents and other hub members reach it", c.Name)
 	}
 	if len(c.Peers) > 0 && len(c.Token) < minTokenBytes {
-		bad("the hub token has %d bytes, but needs at least %d: generate one with `openssl rand -hex 32` and give the same file to every member",
+		bad("the hub token (the secret in hubTokenFile) has %d bytes, but needs at least %d. "+
+			"Generate a token with `openssl rand -hex 32` and copy the file to every hub member",
 			len(c.Token), minTokenBytes)
 	}
 	for _, peer := range c.Peers {
 		if peer.Name == c.Name {
-			bad("hub member %q is listed as its own peer: list only the other members", peer.Name)
+			bad("hub member %q is listed as its own peer. List only the other members", peer.Name)
 		}
 		if _, _, err := net.SplitHostPort(peer.Address); err != nil {
-			bad("peer %q: address %q is not host:port: %w", peer.Name, peer.Address, err)
+			bad("hub member %q has the address %q, which is not host:port (%w)", peer.Name, peer.Address, err)
 		}
 	}
 	if !c.Bootstrap && len(c.Peers) == 0 {
-		bad("hub member %q cannot obtain the hub's CA: set bootstrap: true to create a new hub, or list the other members to fetch the CA from", c.Name)
+		bad("hub member %q cannot obtain the hub's CA. Set bootstrap: true to create a new hub, or list the other members to fetch the CA from", c.Name)
 	}
 	return errors.Join(errs...)
 }

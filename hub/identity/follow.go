@@ -50,7 +50,7 @@ func (i *Identity) Candidate() (*x509.Certificate, error) {
 	}
 	text, err := json.Marshal(savedAuthority{authority.CertificatePEM(), key})
 	if err != nil {
-		return nil, fmt.Errorf("identity: encode the next CA: %w", err)
+		return nil, fmt.Errorf("cannot encode the next CA: %w", err)
 	}
 	if err := writeFile(filepath.Join(i.directory, fileCandidate), text); err != nil {
 		return nil, err
@@ -113,7 +113,7 @@ func (i *Identity) take(a *authorities) error {
 		return err
 	}
 	i.trust.Store(a)
-	i.config.Logger.Info("the hub's CAs", "stage", a.caSet.Stage.String(), "generation", a.caSet.Generation,
+	i.config.Logger.Info("this hub member loaded the hub's CA certificates", "stage", a.caSet.Stage.String(), "generation", a.caSet.Generation,
 		"issuer", a.issuer().Fingerprint(), "shows", a.shower().Fingerprint(), "lacking", len(a.lacking()))
 	if err := i.renew(); err != nil {
 		i.failures.Add(1)
@@ -126,7 +126,7 @@ func (i *Identity) take(a *authorities) error {
 // forgetCandidate removes the file of a CA that is held now, or was given up.
 func (i *Identity) forgetCandidate() error {
 	if err := os.RemoveAll(filepath.Join(i.directory, fileCandidate)); err != nil {
-		return fmt.Errorf("identity: %w", err)
+		return fmt.Errorf("cannot update the CA files: %w", err)
 	}
 	return nil
 }

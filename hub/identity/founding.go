@@ -19,10 +19,10 @@ import (
 func AllowFounding(dataDir string) error {
 	directory := filepath.Join(dataDir, "pki")
 	if _, err := readBundle(directory); !errors.Is(err, errNoBundle) {
-		return errors.Join(err, fmt.Errorf("directory %s already contains a hub's CA, so no new hub is needed: start the hub member normally", directory))
+		return errors.Join(err, fmt.Errorf("directory %s already contains a hub's CA, so no new hub is needed. Start the hub member normally", directory))
 	}
 	if err := os.MkdirAll(directory, 0o700); err != nil {
-		return fmt.Errorf("identity: %w", err)
+		return fmt.Errorf("cannot record the permission to create a new hub: %w", err)
 	}
 	return writeFile(filepath.Join(directory, fileFounder), nil)
 }
@@ -55,8 +55,8 @@ func awaitPeers(ctx context.Context, config Config) (*Bundle, error) {
 			return bundle, err
 		}
 		if round == 5 || round%60 == 59 {
-			config.Logger.Warn("this member bootstraps the hub and is waiting for the other members to confirm that no hub exists yet; "+
-				"if this is a new hub and they are not running, run: tripod-hub found --config FILE",
+			config.Logger.Warn("waiting to create the hub until the other hub members confirm that no hub exists yet. Start them, or, "+
+				"if this is a new hub, run: tripod-hub found --config FILE",
 				"member", config.Name, "silent", strings.Join(room.missing(), ", "))
 		}
 		wait := time.NewTimer(config.JoinRetry/2 + rand.N(config.JoinRetry))
@@ -66,7 +66,8 @@ func awaitPeers(ctx context.Context, config Config) (*Bundle, error) {
 			return nil, nil
 		case <-ctx.Done():
 			wait.Stop()
-			return nil, fmt.Errorf("identity: bootstrap member %q cannot create a hub until the other members (%s) confirm that none exists yet: start them: %w",
+			return nil, fmt.Errorf("hub member %q did not create a hub, because the other members (%s) have not confirmed that no hub exists yet (%w). "+
+				"Start those members",
 				config.Name, strings.Join(room.missing(), " and "), ctx.Err())
 		case <-wait.C:
 		}
@@ -102,7 +103,7 @@ func (w *waitingRoom) open(ctx context.Context) (stop func(), err error) {
 		MinVersion:   tls.VersionTLS13, NextProtos: []string{ProtocolJoin},
 	})
 	if err != nil {
-		return nil, fmt.Errorf("identity: listen for the other members: %w", err)
+		return nil, fmt.Errorf("cannot listen for the other members: %w", err)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var serving sync.WaitGroup
@@ -115,7 +116,8 @@ func (w *waitingRoom) open(ctx context.Context) (stop func(), err error) {
 			serving.Go(func() {
 				defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 				if err := w.hear(conn.(*tls.Conn)); err != nil {
-					config.Logger.Debug("an incoming connection gave no information about an existing hub", "address", conn.RemoteAddr().String(), "error", err)
+					config.Logger.Debug("ignoring a connection that did not say whether a hub already exists",
+						"address", conn.RemoteAddr().String(), "error", err)
 				}
 				_ = conn.Close() // who asked for the bundle asks again
 			})

@@ -59,7 +59,7 @@ func Open(ctx context.Context, config Config) (*Identity, error) {
 	}
 	directory := filepath.Join(config.DataDir, "pki")
 	if err := os.MkdirAll(directory, 0o700); err != nil {
-		return nil, fmt.Errorf("identity: %w", err)
+		return nil, fmt.Errorf("cannot set up this hub member's certificates: %w", err)
 	}
 	bundle, err := readBundle(directory)
 	if errors.Is(err, errNoBundle) {
@@ -80,7 +80,7 @@ func Open(ctx context.Context, config Config) (*Identity, error) {
 	if err := errors.Join(i.renew(), i.SetEncryption(bundle.Encryption)); err != nil {
 		return nil, err
 	}
-	config.Logger.Info("identity ready", "member", config.Name, "ca", bundle.authorities.shower().Fingerprint())
+	config.Logger.Info("this hub member's certificates are ready", "member", config.Name, "ca", bundle.authorities.shower().Fingerprint())
 	return i, nil
 }
 
@@ -101,7 +101,7 @@ func obtainBundle(ctx context.Context, config Config, directory string) (*Bundle
 		if bundle != nil {
 			return bundle, os.RemoveAll(founder) // of an attempt that was cut short
 		}
-		config.Logger.Info("making the hub's CA", "member", config.Name)
+		config.Logger.Info("creating the CA of a new hub", "member", config.Name)
 		if err := writeFile(founder, nil); err != nil {
 			return nil, err
 		}
@@ -250,20 +250,20 @@ func (i *Identity) renew() error {
 	defer i.renewing.Unlock()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return fmt.Errorf("identity: make the member's key: %w", err)
+		return fmt.Errorf("cannot create the member's key: %w", err)
 	}
 	authority := i.trust.Load().shower()
 	der, err := authority.issue(i.memberLeaf(), key.Public(), i.config.Now())
 	if err != nil {
-		return fmt.Errorf("identity: %w", err)
+		return fmt.Errorf("cannot create this hub member's certificate: %w", err)
 	}
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
-		return fmt.Errorf("identity: %w", err)
+		return fmt.Errorf("cannot create this hub member's certificate: %w", err)
 	}
 	keyPEM, err := encodeKey(key)
 	if err != nil {
-		return fmt.Errorf("identity: %w", err)
+		return fmt.Errorf("cannot create this hub member's certificate: %w", err)
 	}
 	chain := append(encodeCertificate(der), authority.CertificatePEM()...)
 	if err := errors.Join(

@@ -24,14 +24,16 @@ func fetchBundle(ctx context.Context, config Config) (*Bundle, error) {
 			return bundle, err
 		}
 		if round%30 == 0 {
-			config.Logger.Info("waiting for a member that has the hub's CA", "member", config.Name, "peers", len(config.Peers))
+			config.Logger.Info("waiting to fetch the hub's CA from another hub member. Check that the member with `bootstrap: true` is running",
+				"member", config.Name, "peers", len(config.Peers))
 		}
 		// Jitter: members that start together do not ask together.
 		wait := time.NewTimer(config.JoinRetry/2 + rand.N(config.JoinRetry))
 		select {
 		case <-ctx.Done():
 			wait.Stop()
-			return nil, fmt.Errorf("identity: hub member %q reached no peer that has the hub's CA: start the bootstrap member: %w", config.Name, ctx.Err())
+			return nil, fmt.Errorf("hub member %q could not fetch the hub's CA from any other member (%w). Start the bootstrap member, "+
+				"which has `bootstrap: true` in its configuration", config.Name, ctx.Err())
 		case <-wait.C:
 		}
 	}
@@ -44,17 +46,17 @@ func fetchOnce(ctx context.Context, config Config) (*Bundle, error) {
 		bundle, err := fetchFrom(ctx, config, peer)
 		var refused *refusal
 		if errors.As(err, &refused) {
-			return nil, fmt.Errorf("identity: hub member %s (%s) refused the join request: %w", peer.Name, peer.Address, err)
+			return nil, fmt.Errorf("hub member %s (%s) refused the join request: %w", peer.Name, peer.Address, err)
 		}
 		var unreadable *badBundle
 		if errors.As(err, &unreadable) {
-			return nil, fmt.Errorf("identity: read the CA and keys from hub member %s (%s): %w", peer.Name, peer.Address, err)
+			return nil, fmt.Errorf("cannot read the CA and keys from hub member %s (%s): %w", peer.Name, peer.Address, err)
 		}
 		if err != nil {
-			config.Logger.Debug("peer gave no bundle", "member", peer.Name, "error", err)
+			config.Logger.Debug("cannot fetch the hub's CA and keys from another hub member", "member", peer.Name, "error", err)
 			continue
 		}
-		config.Logger.Info("fetched the hub's bundle", "member", peer.Name, "ca", bundle.authorities.shower().Fingerprint())
+		config.Logger.Info("fetched the hub's CA and keys from another hub member", "member", peer.Name, "ca", bundle.authorities.shower().Fingerprint())
 		return bundle, nil
 	}
 	return nil, nil
@@ -72,7 +74,7 @@ func fetchFrom(ctx context.Context, config Config, peer PeerAddress) (*Bundle, e
 		return nil, err
 	}
 	if result.Bundle == nil {
-		return nil, &badBundle{errors.New("the hub member sent no CA and keys: check that it runs the same version of tripod-hub")}
+		return nil, &badBundle{errors.New("the hub member sent no CA and keys. Check that it runs the same version of tripod-hub")}
 	}
 	bundle, err := result.Bundle.decode()
 	if err != nil {
@@ -103,7 +105,7 @@ func askPeer(ctx context.Context, config Config, peer PeerAddress, purpose strin
 		return joinResult{}, err
 	}
 	if got := conn.ConnectionState().NegotiatedProtocol; got != ProtocolJoin {
-		return joinResult{}, fmt.Errorf("the server at %s does not speak protocol %s (got %q): check that the address is port 6444 of a hub member",
+		return joinResult{}, fmt.Errorf("the server at %s does not speak protocol %s (got %q). Check that the address is port 6444 of a hub member",
 			peer.Address, ProtocolJoin, got)
 	}
 	nonce, err := newNonce()
@@ -125,10 +127,12 @@ func converse(conn *tls.Conn, config Config, peer PeerAddress, hello joinHello) 
 		return joinResult{}, &refusal{challenge.Refusal}
 	}
 	if len(challenge.Nonce) != nonceBytes {
-		return joinResult{}, errors.New("protocol error: the other hub member's join challenge has no nonce")
+		return joinResult{}, errors.New("this member cannot join the hub, because the other hub member's authentication challenge has no valid nonce. " +
+			"Check that both run the same tripod-hub version")
 	}
 	if challenge.Member != peer.Name {
-		return joinResult{}, &refusal{fmt.Sprintf("the server at that address is hub member %q, not %q: correct the addresses of the members",
+		return joinResult{}, &refusal{fmt.Sprintf("the server at that address is hub member %q, not %q. "+
+			"Correct the addresses under \"members\" in the configuration file",
 			challenge.Member, peer.Name)}
 	}
 	exchange, err := newExchange(conn.ConnectionState(), hello, challenge)
@@ -146,8 +150,8 @@ func converse(conn *tls.Conn, config Config, peer PeerAddress, hello joinHello) 
 		return joinResult{}, &refusal{result.Refusal}
 	}
 	if !exchange.verify(config.Token, sideServer, result.Proof) {
-		return joinResult{}, &refusal{"the server does not know the hub token: give every member the same token file, " +
-			"and check that the address belongs to a hub member"}
+		return joinResult{}, &refusal{"the server does not know the hub token (the secret in hubTokenFile). " +
+			"Check that the address belongs to a hub member, and give every member the same token file"}
 	}
 	return result, nil
 }

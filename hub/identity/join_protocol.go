@@ -75,7 +75,7 @@ type exchange struct {
 func newExchange(state tls.ConnectionState, hello joinHello, challenge joinChallenge) (exchange, error) {
 	exporter, err := state.ExportKeyingMaterial(exporterLabel, nil, 32)
 	if err != nil {
-		return exchange{}, fmt.Errorf("export keying material: %w", err)
+		return exchange{}, fmt.Errorf("cannot export keying material: %w", err)
 	}
 	return exchange{hello: hello, challenge: challenge, exporter: exporter}, nil
 }
@@ -106,7 +106,7 @@ func (e exchange) verify(token []byte, side string, proof []byte) bool {
 func newNonce() ([]byte, error) {
 	nonce := make([]byte, nonceBytes)
 	if _, err := rand.Read(nonce); err != nil {
-		return nil, fmt.Errorf("make a nonce: %w", err)
+		return nil, fmt.Errorf("cannot create a nonce: %w", err)
 	}
 	return nonce, nil
 }
@@ -116,7 +116,7 @@ func newNonce() ([]byte, error) {
 func writeMessage(w io.Writer, message any) error {
 	body, err := json.Marshal(message)
 	if err != nil {
-		return fmt.Errorf("encode %T: %w", message, err)
+		return fmt.Errorf("cannot encode %T: %w", message, err)
 	}
 	_, err = w.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...))
 	return err
@@ -129,14 +129,14 @@ func readMessage(r io.Reader, message any) error {
 	}
 	size := binary.BigEndian.Uint32(length[:])
 	if size > maxJoinMessage {
-		return fmt.Errorf("the join message has %d bytes, but at most %d are allowed", size, maxJoinMessage)
+		return fmt.Errorf("a message exchanged while a member joins the hub is too large (%d bytes; the limit is %d)", size, maxJoinMessage)
 	}
 	body := make([]byte, size)
 	if _, err := io.ReadFull(r, body); err != nil {
 		return err
 	}
 	if err := json.Unmarshal(body, message); err != nil {
-		return errors.Join(errors.New("the received data is not a message of protocol "+ProtocolJoin), err)
+		return errors.Join(errors.New("the peer sent data that is not valid in the protocol for joining the hub, "+ProtocolJoin), err)
 	}
 	return nil
 }

@@ -13,10 +13,10 @@ import (
 func (i *Identity) ServeJoin(conn *tls.Conn) error {
 	defer func() { _ = conn.Close() }() // the answer has been read, or nobody listens
 	if err := conn.SetDeadline(time.Now().Add(joinTimeout)); err != nil {
-		return fmt.Errorf("identity: join from %s: %w", conn.RemoteAddr(), err)
+		return fmt.Errorf("the join request from %s failed: %w", conn.RemoteAddr(), err)
 	}
 	if err := i.serveJoin(conn); err != nil {
-		return fmt.Errorf("identity: join from %s: %w", conn.RemoteAddr(), err)
+		return fmt.Errorf("the join request from %s failed: %w", conn.RemoteAddr(), err)
 	}
 	return nil
 }
@@ -24,11 +24,11 @@ func (i *Identity) ServeJoin(conn *tls.Conn) error {
 // challenge asks the joiner for its proof, and returns what it answers.
 func (i *Identity) challenge(conn *tls.Conn) (e exchange, proof joinProof, err error) {
 	if err := conn.Handshake(); err != nil {
-		return e, proof, fmt.Errorf("handshake: %w", err)
+		return e, proof, fmt.Errorf("the TLS handshake failed: %w", err)
 	}
 	var hello joinHello
 	if err := readMessage(conn, &hello); err != nil {
-		return e, proof, fmt.Errorf("read the hello: %w", err)
+		return e, proof, fmt.Errorf("cannot read the first message: %w", err)
 	}
 	nonce, err := newNonce()
 	if err != nil {
@@ -36,7 +36,7 @@ func (i *Identity) challenge(conn *tls.Conn) (e exchange, proof joinProof, err e
 	}
 	challenge := joinChallenge{Member: i.config.Name, Nonce: nonce, Refusal: i.refuse(hello)}
 	if err := writeMessage(conn, challenge); err != nil {
-		return e, proof, fmt.Errorf("send the challenge: %w", err)
+		return e, proof, fmt.Errorf("cannot send the challenge: %w", err)
 	}
 	if challenge.Refusal != "" {
 		return e, proof, fmt.Errorf("refused to let member %q join the hub: %s", hello.Member, challenge.Refusal)
@@ -45,7 +45,7 @@ func (i *Identity) challenge(conn *tls.Conn) (e exchange, proof joinProof, err e
 		return e, proof, err
 	}
 	if err := readMessage(conn, &proof); err != nil {
-		return e, proof, fmt.Errorf("read the proof of %q: %w", hello.Member, err)
+		return e, proof, fmt.Errorf("cannot read the authentication response of hub member %q: %w", hello.Member, err)
 	}
 	return e, proof, nil
 }
@@ -61,13 +61,13 @@ func (i *Identity) serveJoin(conn *tls.Conn) error {
 		return err
 	}
 	if err := writeMessage(conn, result); err != nil {
-		return fmt.Errorf("answer %q: %w", hello.Member, err)
+		return fmt.Errorf("cannot answer %q: %w", hello.Member, err)
 	}
 	if result.Refusal != "" {
 		return fmt.Errorf("refused to let member %q join the hub: %s", hello.Member, result.Refusal)
 	}
 	if hello.Purpose == purposeFetch {
-		i.config.Logger.Info("gave the hub's bundle to a joining member", "member", hello.Member, "address", conn.RemoteAddr().String())
+		i.config.Logger.Info("sent the hub's CA and keys to a joining hub member", "member", hello.Member, "address", conn.RemoteAddr().String())
 	}
 	return nil
 }
@@ -76,16 +76,17 @@ func (i *Identity) serveJoin(conn *tls.Conn) error {
 func (i *Identity) refuse(hello joinHello) string {
 	switch {
 	case len(i.config.Token) < minTokenBytes:
-		return fmt.Sprintf("hub member %s has no hub token: give every member the same token file", i.config.Name)
+		return fmt.Sprintf("hub member %s has no hub token (shared secret) to authenticate new members. Set hubTokenFile, "+
+			"and give every member the same token file", i.config.Name)
 	case len(hello.Nonce) != nonceBytes:
-		return fmt.Sprintf("the join request's nonce has %d bytes instead of %d: the joining hub member uses another version of protocol %s",
+		return fmt.Sprintf("the request's nonce has %d bytes instead of %d, which protocol %s requires. Run the same tripod-hub version on both hub members",
 			len(hello.Nonce), nonceBytes, ProtocolJoin)
 	case hello.Purpose != purposeFetch && hello.Purpose != purposeCompare:
-		return fmt.Sprintf("the join request's purpose %q is unknown: the joining hub member uses another version of protocol %s", hello.Purpose, ProtocolJoin)
+		return fmt.Sprintf("the request type %q is unknown in protocol %s. Run the same tripod-hub version on both hub members", hello.Purpose, ProtocolJoin)
 	case hello.Member == i.config.Name:
-		return fmt.Sprintf("member name %q is taken by the hub member that received the join request: give each hub member a unique name", hello.Member)
+		return fmt.Sprintf("member name %q is taken by the hub member that received the join request. Give each hub member a unique name", hello.Member)
 	case !i.knows(hello.Member):
-		return fmt.Sprintf("the hub does not expect a member %q: add it first with tripodctl hub add %s or tripodctl hub replace", hello.Member, hello.Member)
+		return fmt.Sprintf("member %q has not been added to the hub. First run `tripodctl hub add %s` or `tripodctl hub replace`", hello.Member, hello.Member)
 	}
 	return ""
 }
@@ -104,14 +105,15 @@ func (i *Identity) tooOld(hello joinHello) string {
 		return ""
 	}
 	if understands, inForce := max(hello.Understands, 1), (*level)(); understands < inForce {
-		return fmt.Sprintf("the tripod-hub of member %q is too old: it supports the Raft command set (the hub's replication format) up to level %d, "+
-			"and the hub uses level %d; install the version that the other members run (see tripodctl hub members)", hello.Member, understands, inForce)
+		return fmt.Sprintf("tripod-hub on member %q is too old. It supports the replication format up to level %d, and the hub uses level %d. "+
+			"Install the version that the other members run (see tripodctl hub members)", hello.Member, understands, inForce)
 	}
 	return ""
 }
 
 func (i *Identity) wrongToken(hello joinHello) string {
-	return fmt.Sprintf("the hub token of member %q differs from that of member %s (or the connection is intercepted): give every member the same token file",
+	return fmt.Sprintf("the hub token of member %q differs from that of member %s, or the connection is intercepted. "+
+		"Check the shared secret in hubTokenFile, and give every member the same token file",
 		hello.Member, i.config.Name)
 }
 

@@ -25,7 +25,7 @@ const (
 func (i *Identity) writeAdminKubeconfig() error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return fmt.Errorf("identity: make the administrator's key: %w", err)
+		return fmt.Errorf("cannot create the administrator's key: %w", err)
 	}
 	now := i.trust.Load()
 	der, err := now.issuer().issue(leaf{
@@ -35,23 +35,23 @@ func (i *Identity) writeAdminKubeconfig() error {
 		validity:      adminValidity,
 	}, key.Public(), i.config.Now())
 	if err != nil {
-		return fmt.Errorf("identity: %w", err)
+		return fmt.Errorf("cannot create admin.kubeconfig: %w", err)
 	}
 	keyPEM, err := encodeKey(key)
 	if err != nil {
-		return fmt.Errorf("identity: %w", err)
+		return fmt.Errorf("cannot create admin.kubeconfig: %w", err)
 	}
 	server := "https://" + net.JoinHostPort(i.config.Advertise, strconv.Itoa(i.config.APIPort))
 	data, err := clientcmd.Write(adminKubeconfig(server, now.certificatesPEM(), encodeCertificate(der), keyPEM))
 	if err != nil {
-		return fmt.Errorf("identity: encode %s: %w", fileAdminKubeconfig, err)
+		return fmt.Errorf("cannot encode %s: %w", fileAdminKubeconfig, err)
 	}
 	if err := writeFile(filepath.Join(i.config.DataDir, fileAdminKubeconfig), data); err != nil {
 		return err
 	}
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
-		return fmt.Errorf("identity: %w", err)
+		return fmt.Errorf("cannot create admin.kubeconfig: %w", err)
 	}
 	i.admin.Store(cert)
 	return nil

@@ -183,7 +183,7 @@ func TestJoiningIsRefused(t *testing.T) {
 		want   string
 	}{
 		"with a wrong token":            {func(c *Config) { c.Token = []byte("ffffffffffffffffffffffff") }, "the hub token of member \"b\" differs from"},
-		"under a name nobody expects":   {func(c *Config) { c.Name = "mallory" }, `does not expect a member "mallory": add it first`},
+		"under a name nobody expects":   {func(c *Config) { c.Name = "mallory" }, `member "mallory" has not been added to the hub. First run`},
 		"under the name of the server":  {func(c *Config) { c.Name, c.Peers = "a", []PeerAddress{{"b", "a:6444"}} }, "is taken"},
 		"when the address is another's": {func(c *Config) { c.Peers = []PeerAddress{{"c", "a:6444"}} }, `that address is hub member "a", not "c"`},
 	} {

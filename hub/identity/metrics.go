@@ -4,9 +4,9 @@ import "github.com/prometheus/client_golang/prometheus"
 
 var (
 	expiryDesc = prometheus.NewDesc("tripod_identity_certificate_expiry_timestamp_seconds",
-		"Expiry, as Unix time, of a certificate that this member holds or that a client presented.", []string{"name", "kind"}, nil)
+		"Expiry time (Unix seconds) of each certificate that this hub member holds or that a client presented to it.", []string{"name", "kind"}, nil)
 	failuresDesc = prometheus.NewDesc("tripod_identity_renewal_failures_total",
-		"Attempts of this member to renew its own certificates that failed.", nil, nil)
+		"Number of times that this hub member failed to renew its own certificates.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.

@@ -92,7 +92,7 @@ func (k Kind) organisations() []string {
 // without its organisation, or an organisation without its name, is refused.
 func ParsePeer(cert *x509.Certificate) (Peer, error) {
 	if cert == nil {
-		return Peer{}, fmt.Errorf("the peer presented no certificate: it needs one issued by the hub's CA")
+		return Peer{}, fmt.Errorf("the connection was refused, because the peer presented no certificate. A certificate issued by the hub's CA is required")
 	}
 	peer, err := parseCommonName(cert.Subject.CommonName)
 	if err != nil {
@@ -100,7 +100,8 @@ func ParsePeer(cert *x509.Certificate) (Peer, error) {
 	}
 	for _, organisation := range peer.Kind.organisations() {
 		if !slices.Contains(cert.Subject.Organization, organisation) {
-			return Peer{}, fmt.Errorf("certificate %q has organisations %q instead of %q: have it issued again by the hub",
+			return Peer{}, fmt.Errorf("certificate %q was rejected, because its subject has the organisations (O) %q instead of %q. "+
+				"Request a new certificate from the hub",
 				cert.Subject.CommonName, cert.Subject.Organization, peer.Kind.organisations())
 		}
 	}
@@ -109,7 +110,8 @@ func ParsePeer(cert *x509.Certificate) (Peer, error) {
 
 func parseCommonName(name string) (Peer, error) {
 	bad := func() (Peer, error) {
-		return Peer{}, fmt.Errorf("the certificate's common name %q does not identify a hub member, agent, guard or administrator", name)
+		return Peer{}, fmt.Errorf("the certificate was rejected, because its common name %q does not identify a hub member, an agent, "+
+			"tripod-guard or an administrator", name)
 	}
 	switch {
 	case name == AdminName:

@@ -41,7 +41,7 @@ func (p *peerCheck) round(ctx context.Context) error {
 		case errors.As(err, &refused):
 			if !p.refusedBy[peer.Name] {
 				p.refusedBy[peer.Name] = true
-				config.Logger.Error("peer refuses this member", "member", peer.Name, "error", err)
+				config.Logger.Error("another hub member refused this member's request to compare CAs", "member", peer.Name, "error", err)
 			}
 			pending = append(pending, peer)
 		case err != nil:
@@ -52,7 +52,8 @@ func (p *peerCheck) round(ctx context.Context) error {
 			p.same++
 		default:
 			p.others = append(p.others, fmt.Sprintf("%s (%s) has %s", peer.Name, peer.Address, result.CAFingerprint))
-			config.Logger.Error("peer belongs to another hub: its CA differs", "member", peer.Name, "ca", result.CAFingerprint, "own", own)
+			config.Logger.Error("a configured hub member has a different CA, so it belongs to another hub",
+				"member", peer.Name, "ca", result.CAFingerprint, "own", own)
 		}
 	}
 	p.pending = pending
@@ -70,7 +71,7 @@ func (p *peerCheck) verdict(own string) error {
 	if len(p.others) <= p.same || !decided || (members == 2 && config.Bootstrap) {
 		return nil
 	}
-	return fmt.Errorf("hub member %q has a CA that its peers do not have: CA %s is in directory %s, but %s: "+
-		"this data directory belongs to another hub; stop the member, move the directory away and start it with an empty one, so that it joins its peers",
+	return fmt.Errorf("hub member %q has a CA that its peers do not have, so its data belongs to another hub (CA %s in directory %s, but %s). "+
+		"To join the peers, stop this member, move the directory away and start it again",
 		config.Name, own, p.identity.directory, strings.Join(p.others, ", "))
 }

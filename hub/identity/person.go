@@ -27,18 +27,19 @@ func (r request) judgePerson() (leaf, error) {
 	subject := r.csr.Subject
 	name := subject.CommonName
 	if strings.TrimSpace(name) == "" || reserved(name) {
-		return leaf{}, fmt.Errorf("%q is not a valid user name: request one that does not begin with tripod: or system:", name)
+		return leaf{}, fmt.Errorf("%q is not a valid user name for a certificate. The name must not be empty or begin with \"tripod:\" or \"system:\"", name)
 	}
 	for _, group := range subject.Organization {
 		if reserved(group) {
-			return leaf{}, fmt.Errorf("group %q is reserved for the hub: request groups that do not begin with tripod: or system:, and bind roles to them", group)
+			return leaf{}, fmt.Errorf("the certificate cannot include group %q, which is reserved for the hub. "+
+				"Request groups that do not begin with \"tripod:\" or \"system:\"", group)
 		}
 	}
 	if len(subject.Names) != 1+len(subject.Organization) || len(subject.ExtraNames) > 0 {
 		return leaf{}, fmt.Errorf("the certificate subject of %q may contain CN and O only, but the request has %q", name, subject.String())
 	}
 	if len(r.csr.DNSNames)+len(r.csr.IPAddresses)+len(r.csr.EmailAddresses)+len(r.csr.URIs) > 0 {
-		return leaf{}, fmt.Errorf("the certificate of %q is a client certificate: request it without subject alternative names", name)
+		return leaf{}, fmt.Errorf("the client certificate of user %q may not have subject alternative names. Remove them from the request", name)
 	}
 	l := leaf{commonName: name, organisations: subject.Organization, usages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 	return l, r.checkUsages(l)
@@ -69,7 +70,7 @@ func (s *Signer) signPerson(ctx context.Context, object *certificatesv1.Certific
 	}
 	granted, err := parsed.judgePerson()
 	if err != nil {
-		s.logger.Info("refused a signing request", "request", object.Name, "user", object.Spec.Username, "reason", err.Error())
+		s.logger.Info("refused a certificate signing request", "request", object.Name, "user", object.Spec.Username, "reason", err.Error())
 		return s.deny(ctx, object, err.Error())
 	}
 	granted.validity = LeafValidity
@@ -78,12 +79,12 @@ func (s *Signer) signPerson(ctx context.Context, object *certificatesv1.Certific
 	}
 	der, err := s.authority().issue(granted, parsed.csr.PublicKey, s.now())
 	if err != nil {
-		return fmt.Errorf("sign: %w", err)
+		return fmt.Errorf("cannot sign the certificate: %w", err)
 	}
 	signed := object.DeepCopy()
 	signed.Status.Certificate = encodeCertificate(der)
 	if _, err := s.kube.CertificatesV1().CertificateSigningRequests().UpdateStatus(ctx, signed, metav1.UpdateOptions{}); err != nil {
-		return fmt.Errorf("store the certificate: %w", err)
+		return fmt.Errorf("cannot store the certificate: %w", err)
 	}
 	s.logger.Info("signed a certificate", "request", object.Name, "name", granted.commonName, "groups", granted.organisations)
 	return nil

@@ -58,7 +58,7 @@ func parseRequest(object *certificatesv1.CertificateSigningRequest) (request, er
 	}
 	csr, err := x509.ParseCertificateRequest(block.Bytes)
 	if err != nil {
-		return request{}, fmt.Errorf("spec.request: %w", err)
+		return request{}, fmt.Errorf("spec.request is not a valid certificate request: %w", err)
 	}
 	if err := csr.CheckSignature(); err != nil {
 		return request{}, fmt.Errorf("spec.request is not signed by its own key: %w", err)
@@ -105,7 +105,7 @@ func (r request) judge() (grant, error) {
 
 func (r request) judgeAgent(peer Peer) (grant, error) {
 	if peer.Kind != KindAgent || !isLabel(peer.Cluster) {
-		return grant{}, fmt.Errorf("signer %s issues certificates to agents only, not to %q: request the common name %q",
+		return grant{}, fmt.Errorf("signer %s issues certificates to agents only, not to %q. Request the common name %q",
 			SignerAgent, r.csr.Subject.CommonName, Agent("CLUSTER"))
 	}
 	g := grant{peer: peer, leaf: leaf{
@@ -127,21 +127,23 @@ func (r request) judgeAgent(peer Peer) (grant, error) {
 		g.tokenID = strings.TrimPrefix(r.user, jointoken.UserPrefix)
 		return g, nil
 	default:
-		return grant{}, fmt.Errorf("user %q may not request the agent certificate of cluster %q: only that agent may, or the holder of a join token for cluster %q",
+		return grant{}, fmt.Errorf("user %q may not request the agent certificate of cluster %q; only that agent may do so, "+
+			"or the holder of a join token for cluster %q",
 			r.user, peer.Cluster, peer.Cluster)
 	}
 }
 
 func (r request) judgeGuard(peer Peer) (grant, error) {
 	if peer.Kind != KindGuard {
-		return grant{}, fmt.Errorf("signer %s issues certificates to guards only, not to %q: request the common name %q",
+		return grant{}, fmt.Errorf("signer %s issues certificates to guards only (tripod-guard in database pods), not to %q. Request the common name %q",
 			SignerGuard, r.csr.Subject.CommonName, Guard("CLUSTER", "NAMESPACE", "DATASET"))
 	}
 	if r.user != Agent(peer.Cluster) || !slices.Contains(r.groups, OrganisationAgents) {
-		return grant{}, fmt.Errorf("%q may not request a certificate for a database guard in cluster %q: only that cluster's agent may", r.user, peer.Cluster)
+		return grant{}, fmt.Errorf("user %q may not request a certificate for tripod-guard in a database pod of cluster %q; only that cluster's "+
+			"agent may do so", r.user, peer.Cluster)
 	}
 	if len(r.csr.DNSNames) > 0 {
-		return grant{}, fmt.Errorf("a guard's certificate must have no DNS names, but the request has %q", r.csr.DNSNames)
+		return grant{}, fmt.Errorf("a certificate for tripod-guard in a database pod must have no DNS names. Remove %q from the request", r.csr.DNSNames)
 	}
 	return grant{peer: peer, leaf: leaf{
 		commonName:    peer.CommonName(),
@@ -162,7 +164,8 @@ func (r request) checkShape(peer Peer, l leaf) error {
 		return fmt.Errorf("the certificate subject of %q may contain CN and O only, but the request has %q", subject.CommonName, subject.String())
 	}
 	if len(r.csr.IPAddresses)+len(r.csr.EmailAddresses)+len(r.csr.URIs) > 0 {
-		return fmt.Errorf("the certificate of %q may have DNS names only: remove IP addresses, e-mail addresses and URIs from the request", subject.CommonName)
+		return fmt.Errorf("the certificate of %q may have DNS names only. Remove IP addresses, e-mail addresses and URIs from the request",
+			subject.CommonName)
 	}
 	return nil
 }
@@ -184,7 +187,7 @@ func (r request) checkUsages(l leaf) error {
 		}
 	}
 	if !slices.Contains(r.usages, certificatesv1.UsageClientAuth) {
-		return fmt.Errorf("the certificate of %q needs usage %q: add it to spec.usages", l.commonName, certificatesv1.UsageClientAuth)
+		return fmt.Errorf("the certificate of %q needs usage %q. Add it to spec.usages", l.commonName, certificatesv1.UsageClientAuth)
 	}
 	return nil
 }

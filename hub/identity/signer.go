@@ -52,11 +52,11 @@ type Signer struct {
 func NewSigner(i *Identity, config *rest.Config) (*Signer, error) {
 	kube, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("identity: make the signer's client: %w", err)
+		return nil, fmt.Errorf("cannot create the signer's client: %w", err)
 	}
 	objects, err := kinds.NewClient(config)
 	if err != nil {
-		return nil, fmt.Errorf("identity: make the signer's client: %w", err)
+		return nil, fmt.Errorf("cannot create the signer's client: %w", err)
 	}
 	return newSigner(i.Authority, kube, objects, i.config.Now, i.config.Logger), nil
 }
@@ -79,7 +79,7 @@ func (s *Signer) Run(ctx context.Context) error {
 		AddFunc:    enqueue,
 		UpdateFunc: func(_, object any) { enqueue(object) },
 	}); err != nil {
-		return fmt.Errorf("identity: watch signing requests: %w", err)
+		return fmt.Errorf("cannot watch signing requests: %w", err)
 	}
 	stopped := make(chan struct{})
 	go func() { defer close(stopped); informer.RunWithContext(ctx) }()
@@ -87,7 +87,7 @@ func (s *Signer) Run(ctx context.Context) error {
 	return queue.Run(ctx, 1, func(ctx context.Context, name string) error {
 		err := s.handle(ctx, name)
 		if err != nil && ctx.Err() == nil {
-			s.logger.Warn("cannot answer a signing request yet", "request", name, "error", err)
+			s.logger.Warn("cannot process a certificate signing request yet", "request", name, "error", err)
 		}
 		return err
 	})
@@ -125,7 +125,7 @@ func (s *Signer) handle(ctx context.Context, name string) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("read the request: %w", err)
+		return fmt.Errorf("cannot read the request: %w", err)
 	}
 	if !isOurs(request) || !isOpen(request) {
 		return nil
@@ -136,7 +136,7 @@ func (s *Signer) handle(ctx context.Context, name string) error {
 	parsed, granted, err := s.admit(ctx, request)
 	var no *refused
 	if errors.As(err, &no) {
-		s.logger.Info("refused a signing request", "request", name, "user", request.Spec.Username, "reason", no.message)
+		s.logger.Info("refused a certificate signing request", "request", name, "user", request.Spec.Username, "reason", no.message)
 		return s.deny(ctx, request, no.message)
 	}
 	if err != nil {
@@ -179,14 +179,15 @@ func (s *Signer) cluster(ctx context.Context, name string) (*v1alpha1.Cluster, e
 	cluster := &v1alpha1.Cluster{}
 	err := s.client.Get(ctx, client.ObjectKey{Name: name}, cluster)
 	if apierrors.IsNotFound(err) {
-		return nil, refuse("the hub has no cluster %q: create the cluster and its join token with `tripodctl join-token %s --region REGION --center CENTER`",
+		return nil, refuse("the hub has no cluster %q. Create the cluster and its join token with `tripodctl join-token %s --region REGION --center CENTER`",
 			name, name)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read cluster %q: %w", name, err)
+		return nil, fmt.Errorf("cannot read cluster %q: %w", name, err)
 	}
 	if cluster.Spec.Admission != v1alpha1.AdmissionAccepted {
-		return nil, refuse("cluster %q is not accepted: set its spec.admission to %s", name, v1alpha1.AdmissionAccepted)
+		return nil, refuse("no certificate was issued, because cluster %q is not accepted into the hub. Set spec.admission of the Cluster to %s",
+			name, v1alpha1.AdmissionAccepted)
 	}
 	return cluster, nil
 }
@@ -196,37 +197,38 @@ func (s *Signer) guarded(ctx context.Context, peer Peer) error {
 	dataset := &v1alpha1.Dataset{}
 	err := s.client.Get(ctx, client.ObjectKey{Namespace: peer.Namespace, Name: peer.Dataset}, dataset)
 	if apierrors.IsNotFound(err) {
-		return refuse("the hub has no dataset %s/%s, so it does not issue a certificate to that dataset's guard in cluster %q",
+		return refuse("the hub has no dataset %s/%s, so no certificate was issued to tripod-guard in that dataset's database pod in cluster %q",
 			peer.Namespace, peer.Dataset, peer.Cluster)
 	}
 	if err != nil {
-		return fmt.Errorf("read dataset %s/%s: %w", peer.Namespace, peer.Dataset, err)
+		return fmt.Errorf("cannot read dataset %s/%s: %w", peer.Namespace, peer.Dataset, err)
 	}
 	for _, member := range dataset.Spec.Members {
 		if member.Cluster == peer.Cluster {
 			return nil
 		}
 	}
-	return refuse("dataset %s/%s has no replica in cluster %q: add the cluster to spec.members", peer.Namespace, peer.Dataset, peer.Cluster)
+	return refuse("no certificate was issued, because dataset %s/%s has no replica in cluster %q. Add the cluster to the Dataset's spec.members",
+		peer.Namespace, peer.Dataset, peer.Cluster)
 }
 
 // sign approves the request and issues the certificate.
 func (s *Signer) sign(ctx context.Context, object *certificatesv1.CertificateSigningRequest, parsed request, granted grant) error {
 	requests := s.kube.CertificatesV1().CertificateSigningRequests()
 	approved, err := requests.UpdateApproval(ctx, object.Name, withCondition(object, certificatesv1.CertificateApproved,
-		reasonSigned, "the hub approved the request for the identity "+granted.leaf.commonName, s.now()), metav1.UpdateOptions{})
+		reasonSigned, "the hub approved the certificate request for "+granted.leaf.commonName, s.now()), metav1.UpdateOptions{})
 	if err != nil {
-		return fmt.Errorf("approve: %w", err)
+		return fmt.Errorf("cannot approve the certificate signing request: %w", err)
 	}
 	granted.leaf.validity = validity(object)
 	der, err := s.authority().issue(granted.leaf, parsed.csr.PublicKey, s.now())
 	if err != nil {
-		return fmt.Errorf("sign: %w", err)
+		return fmt.Errorf("cannot sign the certificate: %w", err)
 	}
 	approved = approved.DeepCopy()
 	approved.Status.Certificate = encodeCertificate(der)
 	if _, err := requests.UpdateStatus(ctx, approved, metav1.UpdateOptions{}); err != nil {
-		return fmt.Errorf("store the certificate: %w", err)
+		return fmt.Errorf("cannot store the certificate: %w", err)
 	}
 	s.logger.Info("signed a certificate", "request", object.Name, "name", granted.leaf.commonName, "cluster", granted.peer.Cluster)
 	return nil
@@ -239,12 +241,12 @@ func (s *Signer) deny(ctx context.Context, object *certificatesv1.CertificateSig
 	for _, condition := range object.Status.Conditions {
 		if condition.Type == certificatesv1.CertificateApproved {
 			_, err := requests.UpdateStatus(ctx, withCondition(object, certificatesv1.CertificateFailed, reasonRefused, message, s.now()), metav1.UpdateOptions{})
-			return wrap("record the failure", err)
+			return wrap("cannot mark the certificate signing request as failed", err)
 		}
 	}
 	_, err := requests.UpdateApproval(ctx, object.Name, withCondition(object, certificatesv1.CertificateDenied, reasonRefused, message, s.now()),
 		metav1.UpdateOptions{})
-	return wrap("record the refusal", err)
+	return wrap("cannot mark the certificate signing request as denied", err)
 }
 
 func wrap(what string, err error) error {

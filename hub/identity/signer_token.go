@@ -25,10 +25,10 @@ func (s *Signer) token(ctx context.Context, granted grant, uid types.UID) (*core
 		return nil, refuse("the join token %q for cluster %q was revoked or has expired: %s", granted.tokenID, cluster, again)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the join token: %w", err)
+		return nil, fmt.Errorf("cannot read the join token: %w", err)
 	}
 	if bound := secret.Annotations[jointoken.AnnotationCluster]; bound != cluster {
-		return nil, refuse("the join token is for cluster %q and cannot join %q: %s", bound, cluster, again)
+		return nil, refuse("the join token is for cluster %q and cannot be used for cluster %q: %s", bound, cluster, again)
 	}
 	if user := secret.Annotations[jointoken.AnnotationUsedBy]; user != "" && user != string(uid) {
 		return nil, refuse("the join token for cluster %q was used already: %s", cluster, again)
@@ -46,8 +46,8 @@ func (s *Signer) token(ctx context.Context, granted grant, uid types.UID) (*core
 func (s *Signer) join(ctx context.Context, cluster *v1alpha1.Cluster, secret *corev1.Secret, uid types.UID) error {
 	before := cluster.Annotations[AnnotationAgentRequest]
 	if before != "" && before != string(uid) && secret.Annotations[jointoken.AnnotationRejoin] != "true" {
-		return refuse("cluster %q has joined already: if this is another cluster, give it another name; "+
-			"if its agent lost its certificate, make a token with `tripodctl join-token %s --rejoin`", cluster.Name, cluster.Name)
+		return refuse("a cluster named %q has joined already. If this is a different cluster, give it another name. If the agent lost its certificate, "+
+			"create a token with `tripodctl join-token %s --rejoin`", cluster.Name, cluster.Name)
 	}
 	if secret.Annotations[jointoken.AnnotationUsedBy] == "" {
 		used := secret.DeepCopy()
@@ -56,7 +56,7 @@ func (s *Signer) join(ctx context.Context, cluster *v1alpha1.Cluster, secret *co
 		// The update carries the resource version: of two requests only one
 		// consumes the token.
 		if _, err := s.kube.CoreV1().Secrets(secret.Namespace).Update(ctx, used, metav1.UpdateOptions{}); err != nil {
-			return fmt.Errorf("consume the join token: %w", err)
+			return fmt.Errorf("cannot mark the join token as used: %w", err)
 		}
 	}
 	if before == string(uid) {
@@ -69,7 +69,7 @@ func (s *Signer) join(ctx context.Context, cluster *v1alpha1.Cluster, secret *co
 	joined.Annotations[AnnotationAgentRequest] = string(uid)
 	patch := client.MergeFromWithOptions(cluster, client.MergeFromWithOptimisticLock{})
 	if err := s.client.Patch(ctx, joined, patch); err != nil {
-		return fmt.Errorf("note that cluster %q joined: %w", cluster.Name, err)
+		return fmt.Errorf("cannot record that cluster %q joined: %w", cluster.Name, err)
 	}
 	return nil
 }

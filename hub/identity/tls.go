@@ -64,7 +64,7 @@ func (i *Identity) PeerTLS(kinds ...Kind) *tls.Config {
 // verifyPeer is the check of PeerTLS.
 func (i *Identity) verifyPeer(state tls.ConnectionState, kinds []Kind) error {
 	if len(state.PeerCertificates) == 0 {
-		return errors.New("the peer presented no certificate: it needs one issued by the hub's CA")
+		return errors.New("the connection was refused, because the peer presented no certificate. A certificate issued by the hub's CA is required")
 	}
 	cert := state.PeerCertificates[0]
 	if _, err := cert.Verify(x509.VerifyOptions{
@@ -79,7 +79,8 @@ func (i *Identity) verifyPeer(state tls.ConnectionState, kinds []Kind) error {
 		return err
 	}
 	if !slices.Contains(kinds, peer.Kind) {
-		return fmt.Errorf("the peer's certificate is for %q, but only the certificate types %q are accepted", cert.Subject.CommonName, kinds)
+		return fmt.Errorf("the connection was refused, because the peer's certificate is for %q and only the certificate types %q are accepted",
+			cert.Subject.CommonName, kinds)
 	}
 	return nil
 }
@@ -88,13 +89,13 @@ func (i *Identity) verifyPeer(state tls.ConnectionState, kinds []Kind) error {
 func (i *Identity) explain(chain []*x509.Certificate, err error) error {
 	var unknown x509.UnknownAuthorityError
 	if !errors.As(err, &unknown) {
-		return fmt.Errorf("identity: certificate of %q: %w", chain[0].Subject.CommonName, err)
+		return fmt.Errorf("the certificate of %q was rejected: %w", chain[0].Subject.CommonName, err)
 	}
 	theirs := "unknown"
 	if last := chain[len(chain)-1]; last.IsCA {
 		theirs = Fingerprint(last)
 	}
-	return fmt.Errorf("the certificate of %q is from another hub's CA (%s; this hub's is %s): "+
-		"if it is a member of this hub, stop it, empty its data directory and start it again",
+	return fmt.Errorf("the certificate of %q is from another hub's CA (%s; this hub's is %s). If that server should be a member of this hub, stop it, "+
+		"empty its data directory and start it again",
 		chain[0].Subject.CommonName, theirs, strings.Join(i.trust.Load().fingerprints(), ", "))
 }

@@ -83,7 +83,8 @@ func Install(o *genericoptions.AdmissionOptions, c Config) {
 func typedObject[T any](object runtime.Object) (*T, error) {
 	fields, ok := object.(*unstructured.Unstructured)
 	if !ok {
-		return nil, fmt.Errorf("internal error: type %T is not a custom resource", object)
+		return nil, fmt.Errorf("internal error: the hub cannot validate the object, because its type %T is not a custom resource. Report this as a bug",
+			object)
 	}
 	typed := new(T)
 	return typed, runtime.DefaultUnstructuredConverter.FromUnstructured(fields.Object, typed)

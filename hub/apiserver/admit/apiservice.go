@@ -28,8 +28,8 @@ func (apiServiceMark) Admit(_ context.Context, a admission.Attributes, _ admissi
 		return nil
 	}
 	if old, ok := a.GetOldObject().(*apiregistration.APIService); ok && old.Spec.Service == nil {
-		return admission.NewForbidden(a, errors.New("the hub serves this API itself, and this APIService would replace it, "+
-			"so apply it directly to the clusters instead"))
+		return admission.NewForbidden(a, errors.New("this APIService would replace an API that the hub serves itself. "+
+			"Apply the APIService directly to the clusters instead"))
 	}
 	api.Labels = labels.Merge(api.Labels, labels.Set{v1alpha1.LabelTemplateOnly: "true"})
 	return nil

@@ -181,7 +181,7 @@ func inService(d *v1alpha1.Dataset) bool {
 
 func stepsToRetire(d *v1alpha1.Dataset) string {
 	if d.Status.Run != "" {
-		return fmt.Sprintf("run %s is moving dataset %s/%s: abort the run or wait for it to end; `tripodctl run %[1]s` shows what it is waiting for",
+		return fmt.Sprintf("run %s is moving dataset %s/%s. Wait for the run to end, or abort it. To see its progress: tripodctl run %[1]s",
 			d.Status.Run, d.Namespace, d.Name)
 	}
 	return fmt.Sprintf("this deletion would stop the database of dataset %s/%s, whose primary is in cluster %s. To stop it permanently: 1. take a backup, "+

@@ -39,8 +39,8 @@ func (d *datasetCheck) Validate(_ context.Context, a admission.Attributes, _ adm
 		return d.askDriver(a)
 	}
 	return admission.NewForbidden(a,
-		fmt.Errorf("spec.driver %q is unknown: the drivers of this hub are %q; to use an external driver, "+
-			"list it under drivers in the configuration of every hub member", driver, d.drivers))
+		fmt.Errorf("spec.driver %q is unknown; the drivers of this hub are %q. To use an external driver, "+
+			"add it to \"drivers\" in every hub member's configuration file", driver, d.drivers))
 }
 
 // askDriver lets through what was wrong in the stored object already: a dataset from before a

@@ -27,7 +27,7 @@ func (c *rightsCheck) validatePlan(ctx context.Context, a admission.Attributes, 
 		jobs = true
 		if v1alpha1.ReservedNamespace(site.Namespace) {
 			return admission.NewForbidden(a, fmt.Errorf(
-				"hook %s has a %s in namespace %s, which belongs to Kubernetes or to Tripod in every cluster: choose another namespace",
+				"hook %s may not use a %s in namespace %s, because that namespace belongs to Kubernetes or to Tripod. Choose another namespace",
 				h.Name, site.Object, site.Namespace))
 		}
 	}

@@ -54,7 +54,8 @@ func (c *mandateCheck) SetAuthorizer(a authorizer.Authorizer) { c.authorizer = a
 
 func (c *mandateCheck) ValidateInitialization() error {
 	if c.hub == nil || c.authorizer == nil {
-		return errors.New("internal error: admission plugin TripodMandate has no client or no authorizer")
+		return errors.New("internal error: the hub cannot enforce mandatory plans, because admission plugin TripodMandate was not initialized. " +
+			"Report this as a bug")
 	}
 	return nil
 }
@@ -185,7 +186,7 @@ func (c *mandateCheck) validateRun(ctx context.Context, a admission.Attributes) 
 func (c *mandateCheck) plans(ctx context.Context) ([]*v1alpha1.RecoveryPlan, error) {
 	list, err := c.hub.Resource(planResource).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, apierrors.NewInternalError(fmt.Errorf("list the recovery plans: %w", err))
+		return nil, apierrors.NewInternalError(fmt.Errorf("cannot list the recovery plans: %w", err))
 	}
 	plans := make([]*v1alpha1.RecoveryPlan, len(list.Items))
 	for i := range list.Items {
@@ -204,10 +205,11 @@ func (c *mandateCheck) require(ctx context.Context, a admission.Attributes, verb
 	case decision == authorizer.DecisionAllow:
 		return nil
 	case err != nil:
-		return apierrors.NewInternalError(fmt.Errorf("check whether %q may %s: %w", a.GetUserInfo().GetName(), what, err))
+		return apierrors.NewInternalError(fmt.Errorf("cannot check whether %q may %s: %w", a.GetUserInfo().GetName(), what, err))
 	}
 	return admission.NewForbidden(a,
-		fmt.Errorf("%q may not %s: that requires the verb %s on %s, which the role %s has", a.GetUserInfo().GetName(), what, verb, resource.Resource, role))
+		fmt.Errorf("user %q may not %s. That requires the RBAC verb %q on %s, which the role %s grants",
+			a.GetUserInfo().GetName(), what, verb, resource.Resource, role))
 }
 
 // versions decodes the object before and after a request. Each is nil where there is none.

@@ -53,8 +53,8 @@ func (c *planCheck) Validate(_ context.Context, a admission.Attributes, _ admiss
 	for i, h := range plan.Spec.Hooks {
 		if h.Plan != nil && (!h.OfWholePlan() || plan.Spec.Use == v1alpha1.PlanAutomatic) {
 			faults = append(faults, field.Invalid(field.NewPath("spec", "hooks").Index(i).Child("plan"), h.Plan.Name,
-				"a hook can call another plan only at BeforePlan, BeforeWave, AfterWave or AfterPlan, "+
-					"and only from a plan that sets spec.use to Ordered (run only on request)"))
+				"a hook can call another plan only at BeforePlan, BeforeWave, AfterWave or AfterPlan. "+
+					"The calling plan must also set spec.use to \"Ordered\", which means that it runs only on request"))
 		}
 		faults = append(faults, validateShift(field.NewPath("spec", "hooks").Index(i), h)...)
 		if h.Wait == nil || present[h.Wait.Condition] {
@@ -78,12 +78,13 @@ func validateShift(path *field.Path, h v1alpha1.PlanHook) field.ErrorList {
 		return nil
 	}
 	if w.Steps <= 1 && w.IntervalSeconds > 0 {
-		return field.ErrorList{field.Invalid(path.Child("weights", "intervalSeconds"), w.IntervalSeconds, "an interval has no effect unless steps is 2 or more")}
+		return field.ErrorList{field.Invalid(path.Child("weights", "intervalSeconds"), w.IntervalSeconds, "the interval between traffic shift steps has "+
+			"no effect with a single step. Set weights.steps to 2 or more, or remove the interval")}
 	}
 	if needed := (w.Steps-1)*w.IntervalSeconds + w.Steps*proofSeconds; w.Steps > 1 && h.TimeoutSeconds < needed {
 		return field.ErrorList{field.Invalid(path.Child("timeoutSeconds"), h.TimeoutSeconds, fmt.Sprintf(
-			"the shift needs at least %d seconds, including %d per step for the gateways to confirm it: raise timeoutSeconds (up to 3600), "+
-				"or lower steps or intervalSeconds",
+			"the timeout is too short for this traffic shift, which needs at least %d seconds (including %d per step for the gateways to confirm). "+
+				"Raise timeoutSeconds (up to 3600), or lower weights.steps or weights.intervalSeconds",
 			needed, proofSeconds))}
 	}
 	return nil

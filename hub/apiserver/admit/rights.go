@@ -53,7 +53,8 @@ func (c *rightsCheck) SetAuthorizer(a authorizer.Authorizer) { c.authorizer = a 
 
 func (c *rightsCheck) ValidateInitialization() error {
 	if c.roles == nil || c.authorizer == nil {
-		return fmt.Errorf("internal error: admission plugin %s has no client or no authorizer", admissionRights)
+		return fmt.Errorf("internal error: the hub cannot check permissions, because admission plugin %s was not initialized. Report this as a bug",
+			admissionRights)
 	}
 	return nil
 }
@@ -88,13 +89,14 @@ func (c *rightsCheck) validateRole(ctx context.Context, a admission.Attributes, 
 	}
 	if role.AggregationRule != nil {
 		return admission.NewForbidden(a,
-			fmt.Errorf("an aggregated ClusterRole cannot be placed, because its rules differ between clusters: list the rules explicitly, or remove the label %s",
+			fmt.Errorf("an aggregated ClusterRole cannot be distributed to clusters, because its rules would differ between them. "+
+				"Either list the rules explicitly, or remove the label %s",
 				v1alpha1.LabelPlace))
 	}
 	if _, set := role.Labels[v1alpha1.LabelAggregateToAgent]; set {
 		return admission.NewForbidden(a,
-			fmt.Errorf("label %s grants permissions to the cluster's agent, which the hub may not do: "+
-				"apply this object directly in the cluster", v1alpha1.LabelAggregateToAgent))
+			fmt.Errorf("the hub may not distribute an object with the label %s, because that label grants permissions to the cluster's agent. "+
+				"Apply the object directly in the cluster", v1alpha1.LabelAggregateToAgent))
 	}
 	return c.mayPlace(ctx, a, roleResource, role.Name)
 }
@@ -114,12 +116,12 @@ func (c *rightsCheck) validateBinding(ctx context.Context, a admission.Attribute
 	}
 	role, err := c.roles.Get(ctx, name, metav1.GetOptions{})
 	if err != nil && !apierrors.IsNotFound(err) {
-		return apierrors.NewInternalError(fmt.Errorf("read ClusterRole %s of the binding: %w", name, err))
+		return apierrors.NewInternalError(fmt.Errorf("cannot read ClusterRole %s of the binding: %w", name, err))
 	}
 	if err != nil || role.GetLabels()[v1alpha1.LabelPlace] != "true" {
 		return admission.NewForbidden(a,
-			fmt.Errorf("the binding is labelled for distribution to clusters, but ClusterRole %s is not: bind one of the built-in roles %q, "+
-				"or a ClusterRole with the label %s=true",
+			fmt.Errorf("this binding is labelled for distribution to clusters, but its ClusterRole %s is not. Bind one of the built-in roles %q, "+
+				"or label the ClusterRole with %s=true",
 				name, v1alpha1.RolesOfEveryCluster, v1alpha1.LabelPlace))
 	}
 	return nil
@@ -128,7 +130,7 @@ func (c *rightsCheck) validateBinding(ctx context.Context, a admission.Attribute
 func (c *rightsCheck) validatePlacement(ctx context.Context, a admission.Attributes, object *unstructured.Unstructured) error {
 	placement, err := typedObject[v1alpha1.Placement](object)
 	if err != nil {
-		return apierrors.NewBadRequest(fmt.Sprintf("read the placement: %v", err))
+		return apierrors.NewBadRequest(fmt.Sprintf("cannot read the placement: %v", err))
 	}
 	for i, selected := range placement.Spec.Resources {
 		kind := schema.FromAPIVersionAndKind(selected.APIVersion, selected.Kind)
@@ -155,7 +157,7 @@ func (c *rightsCheck) validatePlacement(ctx context.Context, a admission.Attribu
 func (c *rightsCheck) mayPlace(ctx context.Context, a admission.Attributes, resource schema.GroupVersionResource, name string) error {
 	if v1alpha1.ReservedRights(name) {
 		return admission.NewForbidden(a,
-			fmt.Errorf("%s %q belongs to Kubernetes or to Tripod in every cluster, so the name is reserved: choose another name", resource.Resource, name))
+			fmt.Errorf("%s %q belongs to Kubernetes or to Tripod in every cluster, so the name is reserved. Choose another name", resource.Resource, name))
 	}
 	return c.allow(ctx, a, v1alpha1.VerbPlace, resource, name, "grant permissions in clusters")
 }
@@ -168,10 +170,12 @@ func (c *rightsCheck) allow(ctx context.Context, a admission.Attributes, verb st
 		Resource: resource.Resource, Name: name, ResourceRequest: true,
 	})
 	if err != nil {
-		return apierrors.NewInternalError(fmt.Errorf("ask whether %q may %s %s %s: %w", who.GetName(), verb, resource.Resource, name, err))
+		return apierrors.NewInternalError(fmt.Errorf("cannot check whether user %q has the RBAC verb %q on %s %s: %w",
+			who.GetName(), verb, resource.Resource, name, err))
 	}
 	if decision != authorizer.DecisionAllow {
-		return admission.NewForbidden(a, fmt.Errorf("%q may not %s: that requires the verb %s on %s %q %s",
+		return admission.NewForbidden(a, fmt.Errorf("user %q may not %s. That requires the RBAC verb %q on %s %q. "+
+			"Ask an administrator for this permission %s",
 			who.GetName(), what, verb, resource.Resource, name, reason))
 	}
 	return nil

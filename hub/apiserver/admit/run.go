@@ -43,7 +43,8 @@ func (c *runCheck) SetAuthorizer(a authorizer.Authorizer) { c.authorizer = a }
 
 func (c *runCheck) ValidateInitialization() error {
 	if c.authorizer == nil {
-		return fmt.Errorf("internal error: admission plugin %s has no authorizer", admissionRun)
+		return fmt.Errorf("internal error: the hub cannot check permissions on runs, because admission plugin %s was not initialized. Report this as a bug",
+			admissionRun)
 	}
 	return nil
 }
@@ -91,10 +92,11 @@ func (c *runCheck) mayDelete(ctx context.Context, a admission.Attributes) error 
 	case decision == authorizer.DecisionAllow:
 		return nil
 	case err != nil:
-		return apierrors.NewInternalError(fmt.Errorf("ask whether %q may delete runs: %w", a.GetUserInfo().GetName(), err))
+		return apierrors.NewInternalError(fmt.Errorf("cannot check whether user %q may delete runs: %w", a.GetUserInfo().GetName(), err))
 	}
 	return admission.NewForbidden(a,
-		errors.New("setting an owner on a run requires the verb delete on recoveryruns, because deleting the owner deletes the run: omit metadata.ownerReferences"))
+		errors.New("you may not set an owner on a run, because deleting the owner deletes the run and you lack the RBAC verb \"delete\" on recoveryruns. "+
+			"Omit metadata.ownerReferences"))
 }
 
 // removes is true for a deletion, and for the update that takes the last finalizer off an
@@ -128,7 +130,8 @@ func (c *runCheck) keepsRun(ctx context.Context, object runtime.Object) (string,
 	if err != nil || parent == nil || parent.Status.Phase.Finished() || run.Spec.ParentUID != "" && run.Spec.ParentUID != parent.UID {
 		return "", err
 	}
-	return fmt.Sprintf("run %s is a part of run %s, which has not ended: `tripodctl run %[2]s` shows what it is waiting for", run.Name, parent.Name), nil
+	return fmt.Sprintf("run %s cannot be deleted, because it is a part of run %s, which has not ended. To see the progress: tripodctl run %[2]s",
+		run.Name, parent.Name), nil
 }
 
 // keepsApplication says why an application is not deleted, or is empty.
@@ -170,6 +173,7 @@ func (c *runCheck) begun(ctx context.Context, run *v1alpha1.RecoveryRun) (bool, 
 
 func leftHalfWay(run *v1alpha1.RecoveryRun) string {
 	return fmt.Sprintf(
-		"run %s is in progress, and deleting it would leave its work unfinished: abort it or wait for it to end; `tripodctl run %[1]s` shows what it is waiting for",
+		"run %s is in progress, and deleting it would leave its work unfinished. Wait for the run to end, or abort it. "+
+			"To see its progress: tripodctl run %[1]s",
 		run.Name)
 }

@@ -52,7 +52,8 @@ func (s *stamp) SetAuthorizer(a authorizer.Authorizer) { s.authorizer = a }
 
 func (s *stamp) ValidateInitialization() error {
 	if s.runs == nil || s.datasets == nil || s.authorizer == nil {
-		return fmt.Errorf("internal error: admission plugin %s has no client or no authorizer", admissionStamp)
+		return fmt.Errorf("internal error: the hub cannot validate runs and approvals, because admission plugin %s was not initialized. Report this as a bug",
+			admissionStamp)
 	}
 	return nil
 }
@@ -81,7 +82,8 @@ func (s *stamp) Admit(ctx context.Context, a admission.Attributes, _ admission.O
 		for _, field := range []string{"parent", "parentUID"} {
 			if parent, _, _ := unstructured.NestedString(object.Object, "spec", field); parent != "" {
 				return admission.NewForbidden(a,
-					fmt.Errorf("spec.%s is %q: only the hub can create child runs, because the parent's approval covers them; omit the field", field, parent))
+					fmt.Errorf("spec.%s (%q) must be omitted. The field makes this run inherit a parent run's approval, "+
+						"and only the hub can create child runs", field, parent))
 			}
 		}
 		names := map[string]any{"requester": who.GetName()}
@@ -111,7 +113,7 @@ func (s *stamp) keptGroups(ctx context.Context, approval *unstructured.Unstructu
 			break
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read the approver groups that %s requires: %w", name, err)
+			return nil, fmt.Errorf("cannot read the approver groups that %s requires: %w", name, err)
 		}
 		named, _, _ := unstructured.NestedStringSlice(object.Object, source.part, "approvals", "groups")
 		asked.Insert(named...)
@@ -134,7 +136,7 @@ func (s *stamp) bind(ctx context.Context, approval *unstructured.Unstructured) e
 		return nil
 	}
 	if err != nil {
-		return apierrors.NewInternalError(fmt.Errorf("read run %q for its UID: %w", name, err))
+		return apierrors.NewInternalError(fmt.Errorf("cannot read run %q for its UID: %w", name, err))
 	}
 	return setSpec(approval, map[string]any{"runUID": string(run.GetUID())})
 }
@@ -147,7 +149,8 @@ func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admissio
 	}
 	if filters.Impersonator(ctx) != "" {
 		return admission.NewForbidden(a,
-			fmt.Errorf("an approval requires your own credentials and cannot be given as %q: do not impersonate", a.GetUserInfo().GetName()))
+			fmt.Errorf("an approval cannot be given while impersonating user %q. Use your own credentials, and do not impersonate (--as)",
+				a.GetUserInfo().GetName()))
 	}
 	name, _, _ := unstructured.NestedString(object.Object, "spec", "run") // the schema has checked the type
 	uid, _, _ := unstructured.NestedString(object.Object, "spec", "runUID")
@@ -160,14 +163,15 @@ func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admissio
 		return s.validateDiscard(ctx, a, discard)
 	}
 	if apierrors.IsNotFound(err) {
-		return admission.NewForbidden(a, fmt.Errorf("there is no run %q: `tripodctl runs` lists them", name))
+		return admission.NewForbidden(a, fmt.Errorf("there is no run %q. To list the runs: tripodctl runs", name))
 	}
 	if err != nil {
-		return apierrors.NewInternalError(fmt.Errorf("read run %q to check its requester: %w", name, err))
+		return apierrors.NewInternalError(fmt.Errorf("cannot read run %q to check its requester: %w", name, err))
 	}
 	if uid != string(run.GetUID()) {
 		return admission.NewForbidden(a,
-			fmt.Errorf("spec.runUID %q belongs to another run than the one that is now named %s: review `tripodctl run %[2]s` and decide again", uid, name))
+			fmt.Errorf("this decision was refused, because its spec.runUID %q belongs to another run, not to the current run %s. "+
+				"Review `tripodctl run %[2]s` and decide again", uid, name))
 	}
 	ordered, err := typedObject[v1alpha1.RecoveryRun](run)
 	if err != nil {
@@ -183,7 +187,8 @@ func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admissio
 	case asked && (decision == string(v1alpha1.DecisionReject) || steers):
 		return nil
 	case asked:
-		return admission.NewForbidden(a, fmt.Errorf("%q requested run %q and cannot approve it: a different user must approve it", a.GetUserInfo().GetName(), name))
+		return admission.NewForbidden(a, fmt.Errorf("user %q requested run %q and therefore cannot approve it; a different user must approve it",
+			a.GetUserInfo().GetName(), name))
 	default:
 		return may
 	}
@@ -196,11 +201,12 @@ func (s *stamp) mayApprove(ctx context.Context, a admission.Attributes, run stri
 		Resource: runResource.Resource, Name: run, ResourceRequest: true,
 	})
 	if err != nil {
-		return apierrors.NewInternalError(fmt.Errorf("ask whether %q may approve run %q: %w", a.GetUserInfo().GetName(), run, err))
+		return apierrors.NewInternalError(fmt.Errorf("cannot check whether user %q may approve run %q: %w", a.GetUserInfo().GetName(), run, err))
 	}
 	if decision != authorizer.DecisionAllow {
 		return admission.NewForbidden(a,
-			fmt.Errorf("%q may only withdraw their own requests: other decisions require the verb approve on recoveryruns, which the role %s has %s",
+			fmt.Errorf("user %q may only withdraw their own requests. Any other approval or rejection requires the RBAC verb \"approve\" on recoveryruns, "+
+				"which the role %s grants %s",
 				a.GetUserInfo().GetName(), "tripod:approver", reason))
 	}
 	return nil
@@ -216,10 +222,11 @@ func (s *stamp) mayEnd(ctx context.Context, a admission.Attributes, run string) 
 	case decision == authorizer.DecisionAllow:
 		return nil
 	case err != nil:
-		return apierrors.NewInternalError(fmt.Errorf("check whether %q may end maintenance %q: %w", a.GetUserInfo().GetName(), run, err))
+		return apierrors.NewInternalError(fmt.Errorf("cannot check whether %q may end maintenance %q: %w", a.GetUserInfo().GetName(), run, err))
 	}
 	return admission.NewForbidden(a, fmt.Errorf(
-		"%q may not end maintenance %s: that requires the verb update on recoveryruns, which the role tripod:operator has", a.GetUserInfo().GetName(), run))
+		"user %q may not end maintenance %s. That requires the RBAC verb \"update\" on recoveryruns, which the role tripod:operator grants",
+		a.GetUserInfo().GetName(), run))
 }
 
 // validateDiscard refuses the approval of a copy that is not there at that
@@ -227,17 +234,18 @@ func (s *stamp) mayEnd(ctx context.Context, a admission.Attributes, run string) 
 func (s *stamp) validateDiscard(ctx context.Context, a admission.Attributes, discard v1alpha1.Discard) error {
 	dataset, err := s.datasets.Namespace(discard.Namespace).Get(ctx, discard.Dataset, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		return admission.NewForbidden(a, fmt.Errorf("there is no dataset %s/%s whose replica could be discarded", discard.Namespace, discard.Dataset))
+		return admission.NewForbidden(a, fmt.Errorf("discarding the replica's data cannot be approved, because there is no dataset %s/%s. "+
+			"Check the name in the approval", discard.Namespace, discard.Dataset))
 	}
 	if err != nil {
-		return apierrors.NewInternalError(fmt.Errorf("read dataset %s/%s: %w", discard.Namespace, discard.Dataset, err))
+		return apierrors.NewInternalError(fmt.Errorf("cannot read dataset %s/%s: %w", discard.Namespace, discard.Dataset, err))
 	}
 	epoch, _, _ := unstructured.NestedInt64(dataset.Object, "status", "epoch")
 	primary, _, _ := unstructured.NestedString(dataset.Object, "status", "primary")
 	if epoch != discard.Epoch || primary == discard.Cluster {
 		return admission.NewForbidden(a,
-			fmt.Errorf("the replica's data cannot be discarded, because the approval is outdated or targets the primary. "+
-				"Dataset %s/%s is at epoch %d with its primary in cluster %q. For the right approval command, see the Dataset's condition Diverged or ReplicasEqual",
+			fmt.Errorf("the replica's data cannot be discarded, because this approval is outdated or names the primary (dataset %s/%s, failover epoch %d, "+
+				"primary in cluster %q). The Dataset's condition Diverged or ReplicasEqual shows the current approval command",
 				discard.Namespace, discard.Dataset, epoch, primary))
 	}
 	return nil
@@ -246,7 +254,7 @@ func (s *stamp) validateDiscard(ctx context.Context, a admission.Attributes, dis
 func setSpec(object *unstructured.Unstructured, values map[string]any) error {
 	for key, value := range values {
 		if err := unstructured.SetNestedField(object.Object, value, "spec", key); err != nil {
-			return apierrors.NewBadRequest(fmt.Sprintf("spec is not an object: %v", err))
+			return apierrors.NewBadRequest(fmt.Sprintf("the field spec must be a YAML or JSON object: %v", err))
 		}
 	}
 	return nil

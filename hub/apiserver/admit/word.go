@@ -26,7 +26,8 @@ func (c *wordCheck) SetDynamicClient(hub dynamic.Interface) { c.hub = hub }
 
 func (c *wordCheck) ValidateInitialization() error {
 	if c.hub == nil {
-		return fmt.Errorf("internal error: admission plugin %s has no client", admissionWord)
+		return fmt.Errorf("internal error: the hub cannot validate requests, because admission plugin %s was not initialized. Report this as a bug",
+			admissionWord)
 	}
 	return nil
 }

@@ -104,7 +104,7 @@ func (f *Feeds) feed(key feedKey, codec runtime.Codec, one, many func() runtime.
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
-		return feed{}, errors.New("apiserver: the hub member is shutting down")
+		return feed{}, errors.New("this hub member is shutting down and starts no new watches")
 	}
 	if known, ok := f.open[key]; ok {
 		return known, nil
@@ -134,14 +134,14 @@ func openStorage(options genericregistry.RESTOptionsGetter, resource schema.Grou
 	many func() runtime.Object) (storage.Interface, string, factory.DestroyFunc, error) {
 	own, err := options.GetRESTOptions(resource, nil)
 	if err != nil {
-		return nil, "", nil, fmt.Errorf("apiserver: find the storage of %s: %w", resource, err)
+		return nil, "", nil, fmt.Errorf("cannot find the storage of %s: %w", resource, err)
 	}
 	config := *own.StorageConfig
 	config.Codec = codec
 	prefix := "/" + own.ResourcePrefix
 	kept, destroy, err := factory.Create(config, one, many, prefix)
 	if err != nil {
-		return nil, "", nil, fmt.Errorf("apiserver: open the storage of %s: %w", resource, err)
+		return nil, "", nil, fmt.Errorf("cannot open the storage of %s: %w", resource, err)
 	}
 	return kept, prefix, destroy, nil
 }
@@ -194,7 +194,7 @@ func (typedCodec) Identifier() runtime.Identifier { return "tripod-typed" }
 
 // Encode implements runtime.Encoder.
 func (typedCodec) Encode(obj runtime.Object, _ io.Writer) error {
-	return fmt.Errorf("internal error: type %T cannot be written through this read-only storage", obj)
+	return fmt.Errorf("internal error: the hub tried to write an object of type %T to read-only storage. Report this as a bug", obj)
 }
 
 // Decode implements runtime.Decoder.
@@ -203,7 +203,7 @@ func (c typedCodec) Decode(data []byte, _ *schema.GroupVersionKind, into runtime
 		into = c.fresh()
 	}
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(data, into); err != nil {
-		return nil, nil, fmt.Errorf("decode a stored %T: %w", into, err)
+		return nil, nil, fmt.Errorf("cannot decode a stored %T: %w", into, err)
 	}
 	kind := into.GetObjectKind().GroupVersionKind()
 	return into, &kind, nil

@@ -42,12 +42,13 @@ func (recordCodec) Identifier() runtime.Identifier { return "tripod-record" }
 func (recordCodec) Encode(obj runtime.Object, w io.Writer) error {
 	r, ok := obj.(*record)
 	if !ok {
-		return fmt.Errorf("internal error: type %T is not a raw stored object", obj)
+		return fmt.Errorf("internal error: the hub cannot encode an object for its database, because the object has the unexpected type %T. "+
+			"Report this as a bug", obj)
 	}
 	encoder := json.NewEncoder(w)
 	encoder.SetEscapeHTML(false) // what is stored is escaped, or was not to be
 	if err := encoder.Encode(r.fields); err != nil {
-		return fmt.Errorf("encode a stored object: %w", err)
+		return fmt.Errorf("cannot encode a stored object: %w", err)
 	}
 	return nil
 }
@@ -56,14 +57,16 @@ func (recordCodec) Encode(obj runtime.Object, w io.Writer) error {
 func (recordCodec) Decode(data []byte, _ *schema.GroupVersionKind, into runtime.Object) (runtime.Object, *schema.GroupVersionKind, error) {
 	r, ok := into.(*record)
 	if !ok {
-		return nil, nil, fmt.Errorf("internal error: type %T is not a raw stored object", into)
+		return nil, nil, fmt.Errorf("internal error: the hub cannot decode an object from its database into the unexpected type %T. Report this as a bug",
+			into)
 	}
 	r.fields = nil
 	if err := json.Unmarshal(data, &r.fields); err != nil {
-		return nil, nil, fmt.Errorf("decode a stored object: %w", err)
+		return nil, nil, fmt.Errorf("cannot decode a stored object: %w", err)
 	}
 	if r.fields == nil {
-		return nil, nil, fmt.Errorf("internal error: a stored object has an unexpected format; it begins with %.20q", data)
+		return nil, nil, fmt.Errorf("internal error: an object in the hub's database cannot be decoded (its data begins with %.20q). Report this as a bug",
+			data)
 	}
 	return r, &schema.GroupVersionKind{}, nil
 }

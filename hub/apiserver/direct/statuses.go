@@ -75,11 +75,11 @@ func (s *Statuses) Update(ctx context.Context, obj client.Object) error {
 	}
 	field := reflect.ValueOf(obj).Elem().FieldByName("Status")
 	if !field.IsValid() {
-		return fmt.Errorf("internal error: type %T has no status", obj)
+		return fmt.Errorf("internal error: the hub tried to update the status of an object of type %T, which has no status. Report this as a bug", obj)
 	}
 	status, err := json.Marshal(field.Interface())
 	if err != nil {
-		return fmt.Errorf("apiserver: encode the status of %s: %w", client.ObjectKeyFromObject(obj), err)
+		return fmt.Errorf("cannot encode the status of %s: %w", client.ObjectKeyFromObject(obj), err)
 	}
 	store, err := s.store(resource)
 	if err != nil {
@@ -97,7 +97,7 @@ func (s *Statuses) Update(ctx context.Context, obj client.Object) error {
 func reread(status json.RawMessage, into reflect.Value) error {
 	stored := reflect.New(into.Type())
 	if err := json.Unmarshal(status, stored.Interface()); err != nil {
-		return fmt.Errorf("apiserver: decode a status that was written: %w", err)
+		return fmt.Errorf("cannot decode a status that was written: %w", err)
 	}
 	into.Set(stored.Elem())
 	return nil
@@ -106,7 +106,8 @@ func reread(status json.RawMessage, into reflect.Value) error {
 func (s statusStore) replace(ctx context.Context, resource schema.GroupResource, obj client.Object, status json.RawMessage) error {
 	wanted, err := s.Versioner().ParseResourceVersion(obj.GetResourceVersion())
 	if err != nil || wanted == 0 {
-		return apierrors.NewBadRequest(fmt.Sprintf("%s %q has the invalid resource version %q: read the object before updating its status",
+		return apierrors.NewBadRequest(fmt.Sprintf("the status of %s %q was not updated, because the resourceVersion %q is invalid. "+
+			"Read the object before updating its status",
 			resource, obj.GetName(), obj.GetResourceVersion()))
 	}
 	key := path.Join(s.prefix, obj.GetNamespace(), obj.GetName())
@@ -118,7 +119,8 @@ func (s statusStore) replace(ctx context.Context, resource schema.GroupResource,
 	err = s.GuaranteedUpdate(ctx, key, written, false, nil, func(stored runtime.Object, is storage.ResponseMeta) (runtime.Object, *uint64, error) {
 		if is.ResourceVersion != wanted {
 			return nil, nil,
-				apierrors.NewConflict(resource, obj.GetName(), fmt.Errorf("the object is at resource version %d, not %d: read it again and retry",
+				apierrors.NewConflict(resource, obj.GetName(), fmt.Errorf("the object was modified after it was read (its resourceVersion is %d, not %d). "+
+					"Read the object again and retry",
 					is.ResourceVersion, wanted))
 		}
 		next := stored.(*record)
@@ -139,7 +141,7 @@ func (s *Statuses) store(resource schema.GroupResource) (statusStore, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
-		return statusStore{}, apierrors.NewServiceUnavailable("this hub member is shutting down: retry on another hub member")
+		return statusStore{}, apierrors.NewServiceUnavailable("this hub member is shutting down. Retry on another hub member")
 	}
 	if store, ok := s.stores[resource]; ok {
 		return store, nil
@@ -176,7 +178,8 @@ func resourceOf(obj client.Object) (schema.GroupResource, error) {
 func kindOf(obj client.Object) (schema.GroupVersionKind, error) {
 	kind, err := apiutil.GVKForObject(obj, kinds.Scheme())
 	if err != nil || kind.GroupVersion() != v1alpha1.GroupVersion {
-		return schema.GroupVersionKind{}, fmt.Errorf("internal error: type %T is not one of Tripod's kinds", obj)
+		return schema.GroupVersionKind{}, fmt.Errorf("internal error: the hub cannot update the status of an object of type %T, "+
+			"which is not a Tripod API kind. Report this as a bug", obj)
 	}
 	return kind, nil
 }

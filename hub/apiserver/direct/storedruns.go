@@ -59,7 +59,7 @@ func (s *StoredRuns) Unfinished(ctx context.Context) ([]*v1alpha1.RecoveryRun, e
 	for options := (metav1.ListOptions{Limit: runsPage}); ; {
 		list, err := stored.ListWithContext(ctx, options)
 		if err != nil {
-			return nil, fmt.Errorf("list the runs: %w", err)
+			return nil, fmt.Errorf("cannot list the runs: %w", err)
 		}
 		page := list.(*v1alpha1.RecoveryRunList)
 		for i := range page.Items {
@@ -87,7 +87,7 @@ func (s *StoredRuns) Named(ctx context.Context, name string) (*v1alpha1.Recovery
 	case storage.IsNotFound(err):
 		return nil, nil
 	case err != nil:
-		return nil, fmt.Errorf("read run %s: %w", name, err)
+		return nil, fmt.Errorf("cannot read run %s: %w", name, err)
 	}
 	return run, nil
 }
@@ -101,7 +101,7 @@ func (s *StoredRuns) Changed(ctx context.Context, run *v1alpha1.RecoveryRun) (bo
 	}
 	list, err := s.Feeds.List(ctx, &v1alpha1.Dataset{}, namespace)
 	if err != nil {
-		return false, fmt.Errorf("list the datasets of namespace %s: %w", namespace, err)
+		return false, fmt.Errorf("cannot list the datasets of namespace %s: %w", namespace, err)
 	}
 	return slices.ContainsFunc(list.(*v1alpha1.DatasetList).Items, func(d v1alpha1.Dataset) bool { return d.Status.Run == run.Name }), nil
 }

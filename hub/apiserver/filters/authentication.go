@@ -52,7 +52,8 @@ type parsedDenial struct {
 	list denial.List
 }
 
-var errReserved = errors.New("the token names a reserved user or group (system:, tripod:): configure a prefix for the issuer's claims")
+var errReserved = errors.New("the token was rejected, because its user or group begins with a reserved prefix (\"system:\" or \"tripod:\"). " +
+	"Configure a prefix for the issuer's claims in the hub's AuthenticationConfiguration")
 
 // AuthenticateRequest implements authenticator.Request.
 func (p *Authenticator) AuthenticateRequest(r *http.Request) (*authenticator.Response, bool, error) {
@@ -65,7 +66,8 @@ func (p *Authenticator) AuthenticateRequest(r *http.Request) (*authenticator.Res
 		return nil, false, fmt.Errorf("user %q: %w", response.User.GetName(), errReserved)
 	}
 	if why := p.denied().Denies(response.User.GetName(), credentials(response.User)); why != "" {
-		return nil, false, fmt.Errorf("%s is denied access by the hub's deny list: see Secret %s/%s", why, denial.Namespace, denial.Name)
+		return nil, false, fmt.Errorf("%s is denied access by the hub's deny list. An administrator can change the list in Secret %s/%s",
+			why, denial.Namespace, denial.Name)
 	}
 	noteImpersonator(r.Context(), response.User)
 	return response, true, nil
@@ -90,7 +92,8 @@ func (p *Authenticator) denied() denial.List {
 func (p *Authenticator) Believe(certificate *x509.Certificate) error {
 	id := fmt.Sprintf("X509SHA256=%x", sha256.Sum256(certificate.Raw)) // as upstream's authenticator names it
 	if why := p.denied().Denies(certificate.Subject.CommonName, []string{id}); why != "" {
-		return fmt.Errorf("%s is denied access by the hub's deny list: see Secret %s/%s", why, denial.Namespace, denial.Name)
+		return fmt.Errorf("%s is denied access by the hub's deny list. An administrator can change the list in Secret %s/%s",
+			why, denial.Namespace, denial.Name)
 	}
 	return nil
 }

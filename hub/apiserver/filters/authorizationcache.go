@@ -72,7 +72,7 @@ func (a *AuthorizationCache) Follow(factory informers.SharedInformerFactory) err
 		rbac.Roles().Informer(), rbac.RoleBindings().Informer(), rbac.ClusterRoles().Informer(), rbac.ClusterRoleBindings().Informer(),
 	} {
 		if _, err := informer.AddEventHandler(changed); err != nil {
-			return fmt.Errorf("apiserver: follow the changes of permissions: %w", err)
+			return fmt.Errorf("cannot watch for RBAC changes: %w", err)
 		}
 	}
 	return nil

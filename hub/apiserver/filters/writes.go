@@ -81,7 +81,7 @@ func (g *writeGate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// Read first: a slow client holds no seat. The handler refuses what is too long.
 	data, err := io.ReadAll(io.LimitReader(r.Body, g.config.MaxRequestBodyBytes+1))
 	if err != nil {
-		g.refuse(w, r, apierrors.NewBadRequest("read the request: "+err.Error()))
+		g.refuse(w, r, apierrors.NewBadRequest("cannot read the request: "+err.Error()))
 		return
 	}
 	waiting, cancel := context.WithTimeout(r.Context(), writePatience)
@@ -89,7 +89,8 @@ func (g *writeGate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	n := min(laneSeats, 1+int64(len(data))/seatBytes)
 	for _, seats := range []*semaphore.Weighted{g.lanes[crc32.ChecksumIEEE([]byte(namespace))%writeLanes], g.seats} {
 		if seats.Acquire(waiting, n) != nil {
-			g.refuse(w, r, apierrors.NewTooManyRequests("the hub is not accepting writes right now and did not apply this one: retry the request", 2))
+			g.refuse(w, r, apierrors.NewTooManyRequests("the change was not applied, because the hub is not accepting writes right now. Retry the request",
+				2))
 			return
 		}
 		defer seats.Release(n)
