@@ -36,12 +36,12 @@ type whereabouts struct {
 func (w *whereabouts) ApplicationState(ctx context.Context, namespace, name string, strict bool) (gateway.ApplicationState, error) {
 	if err := w.confirm(ctx, strict); err != nil {
 		return gateway.ApplicationState{},
-			fmt.Errorf("this hub member cannot reach a quorum to find the application's active cluster: %w; try another hub member, "+
-				"or use the cluster's own context (/clusters/NAME)", err)
+			fmt.Errorf("cannot determine the application's active cluster, because this hub member cannot reach a quorum (%w). Try another hub member, "+
+				"or address the cluster directly (/clusters/NAME)", err)
 	}
 	state, err := w.committed.Application(ctx, namespace, name)
 	if err != nil {
-		return gateway.ApplicationState{}, fmt.Errorf("find the application's active cluster: %w", err)
+		return gateway.ApplicationState{}, fmt.Errorf("cannot find the application's active cluster: %w", err)
 	}
 	if state == nil {
 		return gateway.ApplicationState{}, gateway.ErrNoSuchApplication

@@ -39,7 +39,7 @@ type AuditConfig struct {
 
 func (c AuditConfig) validate() error {
 	if c.MaxSizeMB < 0 || c.MaxBackups < 0 || c.MaxAgeDays < 0 {
-		return errors.New("audit.maxSizeMB, audit.maxBackups and audit.maxAgeDays must not be negative: omit a setting to use its default")
+		return errors.New("audit.maxSizeMB, audit.maxBackups and audit.maxAgeDays must not be negative. Omit a setting to use its default")
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (m *Member) auditing() apiserver.Audit {
 func (m *Member) publishAudit(ctx context.Context) error {
 	api, err := corev1client.NewForConfig(m.apiserver.Loopback())
 	if err != nil {
-		return fmt.Errorf("make a client of the hub's API: %w", err)
+		return fmt.Errorf("cannot create a client of the hub's API: %w", err)
 	}
 	ticker := time.NewTicker(publishEvery)
 	defer ticker.Stop()
@@ -83,7 +83,7 @@ func (m *Member) publishAudit(ctx context.Context) error {
 	for {
 		if head := m.audit.Head(); head != published {
 			if err := publishHead(ctx, api, head); err != nil {
-				m.logger.Info("cannot publish the head of the audit log yet", "sequence", head.Sequence, "error", err)
+				m.logger.Info("cannot publish the audit log's latest signed checkpoint to the hub's API yet", "sequence", head.Sequence, "error", err)
 			} else {
 				published = head
 			}
@@ -99,12 +99,12 @@ func (m *Member) publishAudit(ctx context.Context) error {
 func publishHead(ctx context.Context, api corev1client.CoreV1Interface, head audittrail.Head) error {
 	text, err := json.Marshal(head)
 	if err != nil {
-		return fmt.Errorf("encode the audit log's checkpoint: %w", err)
+		return fmt.Errorf("cannot encode the audit log's checkpoint: %w", err)
 	}
 	data := map[string]string{head.Key(): string(text)}
 	patch, err := json.Marshal(map[string]any{"data": data})
 	if err != nil {
-		return fmt.Errorf("encode the audit log's checkpoint: %w", err)
+		return fmt.Errorf("cannot encode the audit log's checkpoint: %w", err)
 	}
 	maps := api.ConfigMaps(audittrail.Namespace)
 	_, err = maps.Patch(ctx, audittrail.ConfigMap, types.MergePatchType, patch, metav1.PatchOptions{})

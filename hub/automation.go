@@ -36,7 +36,7 @@ func (m *Member) front(filters http.Handler) http.Handler {
 func (m *Member) newNotices() (*notice.Sender, error) {
 	api, err := kubernetes.NewForConfig(m.apiserver.Loopback())
 	if err != nil {
-		return nil, fmt.Errorf("create the client for notifications: %w", err)
+		return nil, fmt.Errorf("cannot create the client for notifications: %w", err)
 	}
 	return notice.New(notice.Config{Hub: api, Runs: m.services.engine.Runs, Dialer: net.Dialer{Control: reach.Control(m.limits.Step)},
 		Registerer: m.metrics, Log: m.logger})

@@ -32,7 +32,7 @@ func (m *Member) componentRunnables() (runnables []term.Runnable, _ error) {
 		}
 		run, err := c.NewController(m.componentMember())
 		if err != nil {
-			return nil, fmt.Errorf("create the controller %s: %w", c.Name, err)
+			return nil, fmt.Errorf("cannot create the controller %s: %w", c.Name, err)
 		}
 		runnables = append(runnables, m.inTerm(c.Name, run))
 	}

@@ -127,15 +127,16 @@ type MemberConfig struct {
 func (m MemberConfig) validate() error {
 	var wrong []error
 	if !memberName.MatchString(m.Name) {
-		wrong = append(wrong, fmt.Errorf("name is %q: use lower-case letters, digits and '-'", m.Name))
+		wrong = append(wrong, fmt.Errorf("the hub member name %q is invalid; use lower-case letters, digits and '-'", m.Name))
 	}
 	if m.Region == "" || m.Center == "" {
-		wrong = append(wrong, fmt.Errorf("hub member %s needs a region and a center", m.Name))
+		wrong = append(wrong, fmt.Errorf("hub member %s needs a region and a data center. Set the fields \"region\" and \"center\"", m.Name))
 	}
 	if m.Address == "" {
-		wrong = append(wrong, fmt.Errorf("hub member %s needs an address", m.Name))
+		wrong = append(wrong, fmt.Errorf("hub member %s needs an address. Set \"address\" to its host name or IP address", m.Name))
 	} else if _, err := netip.ParseAddr(m.Address); err != nil && !hostName.MatchString(m.Address) {
-		wrong = append(wrong, fmt.Errorf("address is %q: write a host name or an IP address alone, such as 192.0.2.1, without port, scheme or brackets", m.Address))
+		wrong = append(wrong, fmt.Errorf("address is %q, which is invalid. Write only a host name or an IP address, such as 192.0.2.1, without port, "+
+			"scheme or brackets", m.Address))
 	}
 	return errors.Join(wrong...)
 }
@@ -157,15 +158,15 @@ const (
 func LoadConfig(path string) (Config, error) {
 	text, err := textfile.Read(path)
 	if err != nil {
-		return Config{}, fmt.Errorf("read the configuration: %w; `tripod-hub --help` shows an example", err)
+		return Config{}, fmt.Errorf("cannot read the configuration file: %w. For an example file, run `tripod-hub --help`", err)
 	}
 	var c Config
 	if err := textfile.DecodeYAML(text, &c); err != nil {
-		return Config{}, fmt.Errorf("parse the configuration %s: %w", path, err)
+		return Config{}, fmt.Errorf("cannot parse the configuration %s: %w", path, err)
 	}
 	c = c.withDefaults()
 	if err := errors.Join(c.Validate(), c.checkDataDir()); err != nil {
-		return Config{}, fmt.Errorf("check the configuration %s: %w", path, err)
+		return Config{}, fmt.Errorf("the configuration file %s is invalid: %w", path, err)
 	}
 	return c, nil
 }
@@ -176,7 +177,7 @@ func (c Config) checkDataDir() error {
 	if _, err := os.Stat(filepath.Join(c.DataDir, "pki")); err == nil || c.DataDir == "" || filepath.IsAbs(c.DataDir) {
 		return nil
 	}
-	return fmt.Errorf("dataDir is %q, which depends on the working directory: write an absolute path, such as /var/lib/tripod", c.DataDir)
+	return fmt.Errorf("dataDir is %q, which depends on the working directory. Write an absolute path, such as /var/lib/tripod", c.DataDir)
 }
 
 func (c Config) withDefaults() Config {
@@ -189,22 +190,22 @@ func (c Config) Validate() error {
 	var wrong []error
 	add := func(format string, args ...any) { wrong = append(wrong, fmt.Errorf(format, args...)) }
 	if c.DataDir == "" {
-		add("dataDir is empty: specify a directory on a durable disk")
+		add("dataDir is empty. Set it to a directory on a durable disk, where this hub member will store its data")
 	}
 	if c.HubTokenFile == "" {
-		add("hubTokenFile is empty: specify a file with the secret that all hub members share; generate one with `openssl rand -hex 32`")
+		add("hubTokenFile is empty. Set it to a file with the secret that all hub members share. To generate a secret: openssl rand -hex 32")
 	}
 	if c.Profile != "LAN" && c.Profile != "WAN" && c.Profile != "FAST" {
-		add("profile is %q: use LAN, WAN or Fast", c.Profile)
+		add("profile is %q, which is not a known timing profile; use LAN, WAN or Fast", c.Profile)
 	}
 	if !slices.ContainsFunc(c.Members, func(m MemberConfig) bool { return m.Name == c.Name }) {
-		add("name is %q, which is not listed in members: it must be the name of this member's own entry", c.Name)
+		add("name is %q, which is not listed in members. Set \"name\" to the entry of \"members\" that describes this machine", c.Name)
 	}
 	switch {
 	case len(c.Members) == 0:
-		add("members is empty: list every member of the hub with name, region, center and address")
+		add("the list of members is empty. Under \"members\", list every hub member with the fields name, region, center and address")
 	case c.Bootstrap && len(c.Members)%2 == 0:
-		add("members has %d entries: an even number of members tolerates no more failures than the odd number below it, so list an odd number", len(c.Members))
+		add("members has %d entries, but a new hub needs an odd number of members, such as 3 or 5. An even number adds no fault tolerance", len(c.Members))
 	}
 	names, addresses := map[string]bool{}, map[string]bool{}
 	for i, m := range c.Members {
@@ -212,24 +213,25 @@ func (c Config) Validate() error {
 			add("members[%d]: %w", i, err)
 		}
 		if names[m.Name] || addresses[m.Address] {
-			add("members[%d] (%s, %s) is listed twice", i, m.Name, m.Address)
+			add("members[%d] (%s, %s) is listed twice. Every hub member needs its own name and address", i, m.Name, m.Address)
 		}
 		names[m.Name], addresses[m.Address] = true, true
 	}
 	if after := c.RemoveDeadMembersAfter.Duration; after != 0 && after < time.Hour {
-		add("removeDeadMembersAfter is %v, which could remove a hub member during a restart or maintenance: use at least 1h, or omit the setting", after)
+		add("removeDeadMembersAfter is %v, which could remove a hub member during a restart or maintenance. Use at least 1h, or omit the setting", after)
 	}
 	if limit := c.DrillTimeout.Duration; limit != 0 && limit < failover.DefaultDrill {
-		add("drillTimeout is %v, which is too short: use at least 15m, or omit it for the default of 15m", limit)
+		add("drillTimeout is %v, which is too short. Use at least 15m, or omit it for the default of 15m", limit)
 	}
 	if history := c.StoreHistory.Duration; history != 0 && history < shortestHistory {
-		add("storeHistory is %v, which is too short for watch clients to catch up: use at least 10m, or omit it for the default of 1h", history)
+		add("storeHistory is %v, which is too short for watch clients to catch up. Use at least 10m, or omit it for the default of 1h", history)
 	}
 	if c.StoreHistoryRevisions != 0 && c.StoreHistoryRevisions < fewestRevisions {
-		add("storeHistoryRevisions is %d, which is too few for watch clients to catch up: use at least 1000, or omit the setting", c.StoreHistoryRevisions)
+		add("storeHistoryRevisions is %d, which is too few for watch clients to catch up. Use at least 1000, or omit the setting", c.StoreHistoryRevisions)
 	}
 	if quota := c.StoreQuota; quota != nil && quota.Value() < smallestQuota {
-		add("storeQuota is %v: the quota cannot be disabled and must be at least 64Mi; omit it for the default of 8Gi", quota)
+		add("storeQuota is %v, but the quota cannot be disabled and must be at least 64Mi. "+
+			"Omit the setting to limit the hub's database to the default of 8Gi", quota)
 	}
 	if err := errors.Join(c.Audit.validate(), c.Tracing.Validate(), c.View.validate(), c.Terminal.validate()); err != nil {
 		wrong = append(wrong, err)
@@ -247,7 +249,7 @@ func (c Config) validateListeners() error {
 	var wrong []error
 	add := func(format string, args ...any) { wrong = append(wrong, fmt.Errorf(format, args...)) }
 	if _, err := netip.ParseAddr(c.Listen); err != nil && c.Listen != "" {
-		add("listen is %q: write an IP address without a port, such as 0.0.0.0, or leave it out", c.Listen)
+		add("listen is %q, which is invalid. Write an IP address without a port, such as 0.0.0.0, or omit the setting", c.Listen)
 	}
 	if _, err := c.probeable(); err != nil {
 		wrong = append(wrong, err)
@@ -281,9 +283,10 @@ func readToken(path string) ([]byte, error) {
 	text, err := textfile.Read(path)
 	if err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("read the hub token: %w; make one with `openssl rand -hex 32` and copy it to every member", err)
+			return nil, fmt.Errorf("cannot read the hub token, the secret that all hub members share: %w. "+
+				"Generate it with `openssl rand -hex 32` and copy the file to every hub member", err)
 		}
-		return nil, fmt.Errorf("read the hub token: %w; the user that runs tripod-hub must be able to read hubTokenFile", err)
+		return nil, fmt.Errorf("cannot read the hub token: %w. The user that runs tripod-hub must be able to read hubTokenFile", err)
 	}
 	return bytes.TrimSpace(text), nil
 }

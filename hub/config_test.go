@@ -58,15 +58,15 @@ func TestLoadConfig(t *testing.T) {
 		},
 		"a member is not dead within minutes": {
 			change: func(s string) string { return s + "removeDeadMembersAfter: 10m\n" },
-			want:   "use at least 1h",
+			want:   "Use at least 1h",
 		},
 		"a drill has a quarter of an hour at least": {
 			change: func(s string) string { return s + "drillTimeout: 3m\n" },
-			want:   "use at least 15m",
+			want:   "Use at least 15m",
 		},
 		"a history of seconds is refused": {
 			change: func(s string) string { return s + "storeHistory: 30s\n" },
-			want:   "use at least 10m",
+			want:   "Use at least 10m",
 		},
 		"an audit log of negative size is refused": {
 			change: func(s string) string { return s + "audit: {maxSizeMB: -1}\n" },
@@ -106,12 +106,12 @@ func TestLoadConfig(t *testing.T) {
 			want:   "use lower-case letters",
 		},
 		"an address with a port": {replacing("192.0.2.1", `"192.0.2.1:6443"`),
-			`members[0]: address is "192.0.2.1:6443": write a host name or an IP address alone`},
+			`members[0]: address is "192.0.2.1:6443", which is invalid. Write only a host name or an IP address`},
 		"an IPv6 address is taken": {replacing("192.0.2.1", `"2001:db8::1"`), ""},
 		"a misspelt field of a member": {replacing("center: north-2", "centre: north-2"),
 			`line 7: unknown field "members[1].centre", expected one of name, region, center`},
 		"a tab before a list item":         {replacing("- {name: hub-b", "\t- {name: hub-b"), "line 7 is indented with a tab"},
-		"a relative data folder":           {replacing("/var/lib/tripod", "data"), "write an absolute path"},
+		"a relative data folder":           {replacing("/var/lib/tripod", "data"), "Write an absolute path"},
 		"a size as people say it":          {adding("storeQuota: 8 GB"), "line 9: storeQuota must be a size without a space or a B, such as 8Gi"},
 		"a time in days":                   {adding("removeDeadMembersAfter: 3d"), "line 9: removeDeadMembersAfter must be a duration in h, m or s"},
 		"a number with a unit":             {adding("audit: {maxSizeMB: 100MB}"), "audit.maxSizeMB must be a whole number"},

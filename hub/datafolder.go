@@ -21,15 +21,15 @@ func (m *Member) openDataFolder(context.Context) (err error) {
 // the process releases the lock.
 func lockDataDirectory(path string) (*os.File, error) {
 	if err := os.MkdirAll(path, 0o755); err != nil {
-		return nil, fmt.Errorf("%w: dataDir must be a directory that this user can write", err)
+		return nil, fmt.Errorf("%w. Set dataDir to a directory that this user can write", err)
 	}
 	lock, err := os.OpenFile(filepath.Join(path, "LOCK"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("lock %s: %w: dataDir must be a directory that this user can write", path, err)
+		return nil, fmt.Errorf("cannot lock %s: %w. Set dataDir to a directory that this user can write", path, err)
 	}
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		_ = lock.Close() // nothing was written
-		return nil, fmt.Errorf("data directory %s is in use by another process: stop that tripod-hub, or choose another dataDir", path)
+		return nil, fmt.Errorf("data directory %s is in use by another process. Stop that tripod-hub, or choose another dataDir", path)
 	}
 	return lock, nil
 }
@@ -38,13 +38,14 @@ func lockDataDirectory(path string) (*os.File, error) {
 func remedy(err error, self MemberConfig) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%w: another process is using this port; run `ss -tulpn` to see whether tripod-hub is running already", err)
+		return fmt.Errorf("%w. To see whether tripod-hub or another process is using this port, run `ss -tulpn`", err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf(
-			"%w: the address of hub member %s (%s) must belong to this machine: correct it under members, or set listen to a local address; `ip address` lists them",
+			"%w. The address of hub member %s (%s) must belong to this machine (see `ip address`). In the configuration file, "+
+				"correct it under \"members\", or set \"listen\" to a local address",
 			err, self.Name, self.Address)
 	case errors.Is(err, syscall.EACCES):
-		return fmt.Errorf("%w: ports below 1024 need root or CAP_NET_BIND_SERVICE, and files must be accessible to this user", err)
+		return fmt.Errorf("%w. Ports below 1024 need root or CAP_NET_BIND_SERVICE, and files must be accessible to this user", err)
 	default:
 		return err
 	}

@@ -47,11 +47,12 @@ func (c Config) validateDrivers() error {
 	for i, name := range c.Drivers {
 		switch {
 		case name == releasedDriver:
-			return fmt.Errorf("drivers[%d] is %q, which is built in: list only external drivers", i, name)
+			return fmt.Errorf("drivers[%d] is %q, which is built in. List only external drivers", i, name)
 		case !memberName.MatchString(name):
-			return fmt.Errorf("drivers[%d] is %q: use lower-case letters, digits and '-', as in the agents' --drivers", i, name)
+			return fmt.Errorf("drivers[%d] is %q, which is not a valid driver name; use lower-case letters, digits and '-', as in the agents' --drivers flag",
+				i, name)
 		case slices.Contains(c.Drivers[:i], name):
-			return fmt.Errorf("drivers[%d] (%s) is listed twice", i, name)
+			return fmt.Errorf("drivers[%d] (%s) is listed twice. Remove the duplicate", i, name)
 		}
 	}
 	return nil

@@ -21,7 +21,8 @@ func (m *Member) openEncryption(context.Context) (err error) {
 	if path == "" {
 		path = m.identity.Files().Encryption
 		if ring, err := encryption.ParseRing(m.identity.Encryption()); err == nil && len(ring) == 0 {
-			m.logger.Warn("this hub keeps its objects in plain text: `tripodctl hub encryption rotate` encrypts them", "member", m.config.Name)
+			m.logger.Warn("this hub stores its objects on disk in plain text. To encrypt them, run `tripodctl hub encryption rotate`",
+				"member", m.config.Name)
 		}
 	}
 	// Plugins end with the process: the API server uses them until it has drained.
@@ -43,7 +44,7 @@ func (m *Member) openEncryption(context.Context) (err error) {
 		return nil // an operator's own are not counted
 	}
 	if err := m.metrics.Register(keys); err != nil {
-		return fmt.Errorf("register the metric of the keys: %w", err)
+		return fmt.Errorf("cannot register the encryption key metric: %w", err)
 	}
 	return nil
 }

@@ -31,9 +31,8 @@ func Erase(_ context.Context, config Config, confirmed bool, out io.Writer) erro
 		}
 		if len(names) > 0 {
 			return fmt.Errorf(
-				"the hub still has %d %s (%s): start the hub members again, and run `tripodctl remove hub` first. To erase only this member while the hub keeps "+
-					"running, "+
-					"empty directory %s manually",
+				"nothing was erased, because the hub still has %d %s (%s). Start the hub members again, and run `tripodctl remove hub` first. "+
+					"To erase only this member of a running hub, empty directory %s manually",
 				len(names), resource, strings.Join(names[:min(5, len(names))], ", "), config.DataDir)
 		}
 	}
@@ -53,7 +52,7 @@ func Erase(_ context.Context, config Config, confirmed bool, out io.Writer) erro
 	fmt.Fprintf(out, "Not erased (keep or delete them yourself): the audit log, backups, the configuration file and %s.\n", config.HubTokenFile)
 	if !confirmed {
 		fmt.Fprintln(out,
-			"Nothing was changed: add --yes to erase this hub member's data. Keep a copy of the pki directory, because backups cannot be read without it.")
+			"Nothing was changed. Add --yes to erase this hub member's data. Keep a copy of the pki directory, because backups cannot be read without it.")
 		return nil
 	}
 	return os.Remove(lock.Name())

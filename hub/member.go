@@ -107,12 +107,12 @@ func newMember(ctx context.Context, config Config, logger *slog.Logger, metrics 
 		// 0. A place of our own.
 		{"data directory", m.openDataFolder},
 		// 1. Who we are: nothing is said or heard without a certificate.
-		{"identity", m.openIdentity},
+		{"certificates", m.openIdentity},
 		{"encryption", m.openEncryption},
 		// 2. What we know: the replicated store, and the clocks that watch leases.
-		{"store", m.openStore},
+		{"hub's database", m.openStore},
 		// 3. What we perceive: committed state, vantages, observations, the view.
-		{"senses", m.openSenses},
+		{"cluster state tracking", m.openSenses},
 		{"CA rotation", m.openCARotation},
 		// 4. What is remembered of every request.
 		{"audit log", m.openAudit},
@@ -126,12 +126,12 @@ func newMember(ctx context.Context, config Config, logger *slog.Logger, metrics 
 		{"rules", m.openRules},
 		{"terminals", m.openTerminals},
 		// 7. The agents' door.
-		{"sessions", m.openSessions},
+		{"server for agents", m.openSessions},
 		// 8. What only the leader does.
-		{"leader work", m.openLeaderWork},
+		{"leader's controllers", m.openLeaderWork},
 	} {
 		if err := step.do(ctx); err != nil {
-			return nil, fmt.Errorf("open the %s: %w", step.name, remedy(err, m.config.self()))
+			return nil, fmt.Errorf("cannot set up the %s: %w", step.name, remedy(err, m.config.self()))
 		}
 	}
 	return m, nil
@@ -163,7 +163,7 @@ func (m *Member) Run(ctx context.Context) error {
 	defer func() { _ = m.lock.Close() }() // nothing is written to it
 	defer m.routes.Close()
 	defer m.clusters.Close()
-	m.logger.Info("hub member starts", "member", m.config.Name, "version", Version)
+	m.logger.Info("hub member is starting", "member", m.config.Name, "version", Version)
 	if err := runParts(ctx, parts, m.logger); err != nil {
 		return remedy(err, m.config.self())
 	}

@@ -18,7 +18,7 @@ type monitoring struct {
 func (m *Member) openMonitoring(ctx context.Context) (err error) {
 	m.monitoring.fleet = monitor.New(m.committedFleet, m.logger)
 	if err := m.metrics.Register(m.monitoring.fleet); err != nil {
-		return fmt.Errorf("register the fleet's metrics: %w", err)
+		return fmt.Errorf("cannot register the fleet's metrics: %w", err)
 	}
 	m.monitoring.tracer, err = tracing.New(ctx, m.config.Tracing, tracing.Member{Name: m.config.Name, Version: Version, Registerer: m.metrics, Log: m.logger})
 	return err

@@ -77,7 +77,8 @@ func (s standing) Add(ctx context.Context, request *hubv1.AddMemberRequest) erro
 	}
 	for _, other := range s.store.Membership().List() {
 		if other.Address == m.Address {
-			return status.Errorf(codes.InvalidArgument, "address %s belongs to member %s: remove that member first, or give the new member a different address",
+			return status.Errorf(codes.InvalidArgument, "address %s belongs to member %s. Remove that member first, "+
+				"or give the new member a different address",
 				m.Address, other.Name)
 		}
 	}
@@ -111,7 +112,8 @@ func asStatus(err error) error {
 	case errors.Is(err, member.ErrRefused), errors.Is(err, member.ErrIsLeader):
 		return status.Error(codes.FailedPrecondition, err.Error())
 	default:
-		return status.Error(codes.Unavailable, fmt.Sprintf("%v: check with tripodctl hub status whether the change was applied before you retry", err))
+		return status.Error(codes.Unavailable, fmt.Sprintf("%v. The change may still have been applied, so check `tripodctl hub status` before you retry",
+			err))
 	}
 }
 

@@ -51,9 +51,9 @@ func runParts(ctx context.Context, parts []part, logger *slog.Logger) error {
 		r := started[i]
 		r.stop()
 		if err := <-r.done; err != nil && !errors.Is(err, context.Canceled) && len(errs) == 0 {
-			errs = append(errs, fmt.Errorf("stop %s: %w", r.name, err))
+			errs = append(errs, fmt.Errorf("cannot stop %s: %w", r.name, err))
 		}
-		logger.Debug("part stopped", "part", r.name)
+		logger.Debug("a component of this hub member stopped", "part", r.name)
 	}
 	return errors.Join(errs...)
 }

@@ -43,7 +43,7 @@ func networks(field string, texts []string) ([]netip.Prefix, error) {
 	for _, text := range texts {
 		prefix, err := netip.ParsePrefix(text)
 		if err != nil {
-			return nil, fmt.Errorf("%s has %q, which is not a network in CIDR notation: use a value such as 10.20.0.0/16", field, text)
+			return nil, fmt.Errorf("%s has %q, which is not a network in CIDR notation. Use a value such as 10.20.0.0/16", field, text)
 		}
 		all = append(all, prefix.Masked())
 	}
@@ -60,7 +60,7 @@ func (m *Member) reach() (reach.Limits, error) {
 	for _, text := range []string{APIPort, RPCPort, RaftPort, EtcdPort} {
 		port, err := strconv.ParseUint(text, 10, 16)
 		if err != nil {
-			return reach.Limits{}, fmt.Errorf("read the port %q: %w", text, err)
+			return reach.Limits{}, fmt.Errorf("cannot read the port %q: %w", text, err)
 		}
 		ports = append(ports, uint16(port))
 	}

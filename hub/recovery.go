@@ -67,8 +67,8 @@ func (f Founding) alone(do func(hubstore.Founding) error) error {
 	}
 	ca := filepath.Join(f.Config.DataDir, "pki", "ca.key")
 	if _, err := os.Stat(ca); errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("the CA file %s is missing: first copy the pki directory that you saved with the backups into %s; "+
-			"without the hub's CA no agent trusts the new hub", ca, f.Config.DataDir)
+		return fmt.Errorf("the CA file %s is missing, and agents would not trust the hub without it. "+
+			"First copy the pki directory that you saved with the backups into %s", ca, f.Config.DataDir)
 	}
 	if err := f.checkKeys(); err != nil {
 		return err
@@ -105,16 +105,16 @@ func (f Founding) checkKeys() error {
 	path := filepath.Join(f.Config.DataDir, "pki", "encryption.yaml")
 	text, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("read the encryption keys: %w", err)
+		return fmt.Errorf("cannot read the encryption keys: %w", err)
 	}
 	ring, err := encryption.ParseRing(text)
 	if len(text) > 0 && err != nil {
-		return fmt.Errorf("read %s: %w", path, err)
+		return fmt.Errorf("cannot read %s: %w", path, err)
 	}
 	for _, name := range facts.Keys {
 		if !slices.Contains(ring.Names(), name) {
-			return fmt.Errorf("backup %s is encrypted with key %s, which file %s does not have: put the pki directory that was kept with this backup into %s; "+
-				"without that key nothing in the backup can be read", f.Backup, name, path, f.Config.DataDir)
+			return fmt.Errorf("backup %s cannot be decrypted, because its key %s is missing from file %s. "+
+				"Copy the pki directory that you saved with this backup into %s", f.Backup, name, path, f.Config.DataDir)
 		}
 	}
 	return nil

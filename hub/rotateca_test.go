@@ -387,7 +387,7 @@ func TestTheCAIsReplacedWithoutAnOutage(t *testing.T) {
 	f.eventually("only the administrator is waited for", func(context.Context) error {
 		answer := f.rotateCA(a, &hubv1.RotateAuthorityRequest{Finish: true})
 		if waits := answer.GetWaits(); answer.GetStage() != "issue" || len(waits) == 0 || slices.ContainsFunc(waits, func(w string) bool {
-			return !strings.HasPrefix(w, "client tripod:admin connected with a certificate of the old CA")
+			return !strings.HasPrefix(w, "client tripod:admin still used a certificate of the old CA")
 		}) {
 			return fmt.Errorf("stage %s, waits for %q", answer.GetStage(), waits)
 		}

@@ -15,7 +15,7 @@ import (
 func (m *Member) openRules(context.Context) error {
 	api, err := dynamic.NewForConfig(m.apiserver.Loopback())
 	if err != nil {
-		return fmt.Errorf("create the client for the access rules: %w", err)
+		return fmt.Errorf("cannot create the client for the access rules: %w", err)
 	}
 	m.rules, err = access.New(access.Config{
 		Server: m.apiserver.Access(), Catalog: m.services.catalog, Places: m.services.catalog.Places, Client: api, NamespaceLabels: m.senses.view.NamespaceLabels,

@@ -34,7 +34,7 @@ func (m *Member) openIdentity(ctx context.Context) (err error) {
 		return err
 	}
 	if err := m.metrics.Register(m.identity); err != nil {
-		return fmt.Errorf("register the identity's metrics: %w", err)
+		return fmt.Errorf("cannot register the certificate metrics: %w", err)
 	}
 	return nil
 }

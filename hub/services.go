@@ -58,7 +58,7 @@ func (m *Member) openServices(context.Context) (err error) {
 	}
 	jobKey, err := hkdf.Key(sha256.New, m.identity.EvidenceKey().Seed(), nil, "tripod.dev/seal of Jobs", sha256.Size)
 	if err != nil {
-		return fmt.Errorf("derive the signing key for Jobs: %w", err)
+		return fmt.Errorf("cannot derive the signing key for Jobs: %w", err)
 	}
 	engine := failover.DefaultConfig(m.lease.Tick, m.lease.TTL)
 	if short := m.lease.Shortest(); short != m.lease {
@@ -92,7 +92,7 @@ func (m *Member) openServices(context.Context) (err error) {
 	}
 	for _, c := range s.engine.Collectors() {
 		if err := m.metrics.Register(c); err != nil {
-			return fmt.Errorf("register the engine's metrics: %w", err)
+			return fmt.Errorf("cannot register the failover metrics: %w", err)
 		}
 	}
 	return m.openTraffic()

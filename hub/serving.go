@@ -110,7 +110,7 @@ func (m *Member) openSessions(ctx context.Context) error {
 	self := m.config.self()
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", m.config.listenOn(RPCPort))
 	if err != nil {
-		return fmt.Errorf("listen for agents: %w", err)
+		return fmt.Errorf("cannot listen for agents: %w", err)
 	}
 	admin, err := m.newAdmin()
 	if err != nil {
@@ -141,7 +141,7 @@ func (m *Member) openSessions(ctx context.Context) error {
 		Applied: m.services.reports, Directory: m.directory, Routes: m.services.routes,
 		Join: func(conn net.Conn) {
 			if err := m.identity.ServeJoin(conn.(*tls.Conn)); err != nil {
-				m.logger.Warn("member did not join", "error", err)
+				m.logger.Warn("another hub member's attempt to join the hub failed", "error", err)
 			}
 		},
 		Register: []func(grpc.ServiceRegistrar){admin.Register, m.entrance.Register},
@@ -184,7 +184,7 @@ func identify(certificate *x509.Certificate) (session.Identity, error) {
 func (m *Member) newAdmin() (*rpc.Admin, error) {
 	reviews, err := authorizationclient.NewForConfig(m.apiserver.Loopback())
 	if err != nil {
-		return nil, fmt.Errorf("create the access reviewer: %w", err)
+		return nil, fmt.Errorf("cannot create the access reviewer: %w", err)
 	}
 	standing := m.standing()
 	return rpc.NewAdmin(rpc.Config{

@@ -30,7 +30,8 @@ func understood() (uint32, error) {
 	}
 	level, err := strconv.ParseUint(understands, 10, 32)
 	if err != nil {
-		return 0, fmt.Errorf("internal error: this binary was built with the Raft command set level %q, which is not a number", understands)
+		return 0, fmt.Errorf("this tripod-hub binary was built incorrectly, because its replication format level %q is not a number. Install a release build",
+			understands)
 	}
 	return uint32(level), nil
 }
@@ -83,7 +84,7 @@ func newStore(c Config, who *identity.Identity, leases *fleetstate.Leases, metri
 		Logger:  logger,
 	})
 	if err != nil {
-		return nil, nil, fmt.Errorf("open the etcd API: %w", err)
+		return nil, nil, fmt.Errorf("cannot open the etcd API: %w", err)
 	}
 	return store, api, nil
 }

@@ -42,7 +42,7 @@ type TerminalConfig struct {
 
 func (c TerminalConfig) validate() error {
 	if c.MaxSizeMB < 0 || c.MaxAgeDays < 0 || c.MaxAgeDays > 36500 {
-		return errors.New("terminal.maxSizeMB must not be negative, and terminal.maxAgeDays must be between 1 and 36500: omit a setting to use its default")
+		return errors.New("terminal.maxSizeMB must not be negative, and terminal.maxAgeDays must be between 1 and 36500. Omit a setting to use its default")
 	}
 	return nil
 }
@@ -50,7 +50,7 @@ func (c TerminalConfig) validate() error {
 func (m *Member) openTerminals(context.Context) error {
 	api, err := client.New(m.apiserver.Loopback(), client.Options{Scheme: kinds.Scheme(), Mapper: kinds.NewRESTMapper()})
 	if err != nil {
-		return fmt.Errorf("make the client of terminal sessions: %w", err)
+		return fmt.Errorf("cannot create the client of terminal sessions: %w", err)
 	}
 	m.terminals, err = terminal.New(terminal.Config{
 		Member: m.config.Name, Policies: m.terminalPolicies, API: api, Audit: m.audit, Impersonator: filters.Impersonator, Peer: m.askPeer,
@@ -82,7 +82,7 @@ func (m *Member) terminalPolicies(ctx context.Context) (policies []v1alpha1.Term
 		return json.Unmarshal(text, &policies[len(policies)-1])
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read the terminal policies: %w", err)
+		return nil, fmt.Errorf("cannot read the terminal policies: %w", err)
 	}
 	return policies, nil
 }
@@ -101,5 +101,5 @@ func (m *Member) askPeer(member string, r *http.Request) (*http.Response, error)
 		transport.TLSClientConfig.NextProtos = nil
 		return transport.RoundTrip(r)
 	}
-	return nil, errors.New("that server is no longer a member of the hub")
+	return nil, errors.New("the server that handled the terminal session is no longer a member of the hub")
 }

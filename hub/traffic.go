@@ -40,7 +40,8 @@ func (c Config) probeable() ([]reach.Probeable, error) {
 		prefixes, err := networks(fmt.Sprintf("probes[%d].networks", i), p.Networks)
 		wrong = append(wrong, err)
 		if !memberName.MatchString(p.Cluster) || len(p.Networks) == 0 {
-			wrong = append(wrong, fmt.Errorf("probes[%d] needs the name of a cluster, and its networks", i))
+			wrong = append(wrong, fmt.Errorf("probes[%d] needs the name of a cluster and the networks in which the hub may send health probes to it. "+
+				"Set \"cluster\" and \"networks\"", i))
 		}
 		ports, err := utilnet.ParsePortRange(p.Ports)
 		if err != nil || ports.Size == 0 {
@@ -58,7 +59,7 @@ func (c Config) trafficSettings() (map[string]json.RawMessage, error) {
 		return c.Traffic, nil
 	}
 	if _, twice := c.Traffic[dns.Name]; twice {
-		return nil, errors.New("the traffic driver DNS is configured twice in the hub's configuration: keep only one set of settings")
+		return nil, errors.New("the traffic driver DNS is configured twice in the hub's configuration. Keep only one set of settings")
 	}
 	released, err := json.Marshal(c.DNS)
 	all := map[string]json.RawMessage{dns.Name: released}

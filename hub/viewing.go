@@ -32,10 +32,10 @@ type ViewConfig struct {
 func (c ViewConfig) validate() error {
 	var wrong []error
 	if history := c.History.Duration; history != 0 && history < time.Minute {
-		wrong = append(wrong, fmt.Errorf("view.history is %v, which is too short: use at least 1m, or omit it for the default of 6h", history))
+		wrong = append(wrong, fmt.Errorf("view.history is %v, which is too short. Use at least 1m, or omit it for the default of 6h", history))
 	}
 	if memory := c.HistoryMemory; memory != nil && memory.Value() < 1<<20 {
-		wrong = append(wrong, fmt.Errorf("view.historyMemory is %v, which is too small: use at least 1Mi, or omit it for the default of 128Mi", memory))
+		wrong = append(wrong, fmt.Errorf("view.historyMemory is %v, which is too small. Use at least 1Mi, or omit it for the default of 128Mi", memory))
 	}
 	return errors.Join(wrong...)
 }
@@ -56,7 +56,7 @@ func (m *Member) openView(ctx context.Context) (err error) {
 		config.PastBytes = memory.Value()
 	}
 	if m.senses.view, err = view.New(config); err != nil {
-		return fmt.Errorf("make the view: %w", err)
+		return fmt.Errorf("cannot create the combined view of all clusters: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, viewLoadLimit)
 	defer cancel()

@@ -106,7 +106,7 @@ func main() {
 func run(path, level string) error {
 	var threshold slog.Level
 	if err := threshold.UnmarshalText([]byte(level)); err != nil {
-		return fmt.Errorf("--log-level is %q: use debug, info, warn or error", level)
+		return fmt.Errorf("--log-level %q is invalid. Use debug, info, warn or error", level)
 	}
 	logger := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: threshold}))
 	ctrllog.SetLogger(logr.FromSlogHandler(logger.Handler()))
@@ -140,5 +140,5 @@ func startAgain() error {
 	if err == nil {
 		err = syscall.Exec(program, os.Args, os.Environ())
 	}
-	return fmt.Errorf("start tripod-hub again: %w", err)
+	return fmt.Errorf("tripod-hub cannot restart itself and must be started manually: %w", err)
 }

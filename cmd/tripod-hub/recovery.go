@@ -50,12 +50,12 @@ func newFoundFlags(action string, into *foundOptions) *flag.FlagSet {
 	flags := flag.NewFlagSet("tripod-hub "+action, flag.ContinueOnError)
 	flags.StringVar(&into.config, "config", "", "this hub member's configuration file (required)")
 	flags.Uint64Var(&into.incarnation, "incarnation", 0,
-		"the hub's new incarnation, a number that increases with each recovery; it must be higher than any that an agent has seen (default: the next one)")
+		"the new hub generation, a number that increases with each recovery. It must be higher than any that an agent has seen (default: the next number)")
 	flags.StringVar(&into.statement, "statement", "", "file with the recovery statement that this command printed and the operators signed")
 	flags.Var(&into.signatures, "signature", "a file with an operator's signature of the statement; pass this flag once for each of two operators")
 	example := "--lost MEMBER,MEMBER"
 	if action == statement.Recover {
-		flags.StringVar(&into.lost, "lost", "", "all other hub members, which must be stopped and will have their data deleted: MEMBER,MEMBER (required)")
+		flags.StringVar(&into.lost, "lost", "", "comma-separated names of all other hub members. You must stop them and delete their data (required)")
 	} else {
 		example = "--backup BACKUP"
 		flags.StringVar(&into.backup, "backup", "", "the backup to restore (required)")
@@ -94,17 +94,17 @@ func found(ctx context.Context, action string, args []string, out io.Writer) err
 func carry(ctx context.Context, f hub.Founding, statementFile string, signatureFiles []string) error {
 	text, err := textfile.Read(statementFile)
 	if err != nil {
-		return fmt.Errorf("read the statement: %w", err)
+		return fmt.Errorf("cannot read the file given with --statement: %w", err)
 	}
 	var signatures []statement.Signature
 	for _, file := range signatureFiles {
 		content, err := textfile.Read(file)
 		if err != nil {
-			return fmt.Errorf("read a signature: %w", err)
+			return fmt.Errorf("cannot read the file given with --signature: %w", err)
 		}
 		var s statement.Signature
 		if err := json.Unmarshal(content, &s); err != nil {
-			return fmt.Errorf("read the signature %s: %w: the file must contain what `tripodctl hub sign` prints", file, err)
+			return fmt.Errorf("cannot read the signature %s: %w. The file must contain what `tripodctl hub sign` prints", file, err)
 		}
 		signatures = append(signatures, s)
 	}
@@ -115,7 +115,8 @@ func carry(ctx context.Context, f hub.Founding, statementFile string, signatureF
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(os.Stderr, "the recovered hub (incarnation %d) is ready: start tripod-hub here, and let other hub members join with `tripodctl hub add`",
+	fmt.Fprintf(os.Stderr, "the recovered hub (generation %d) is ready. Start tripod-hub on this machine, "+
+		"then add the other hub members with `tripodctl hub add`",
 		stated.Incarnation)
 	if f.Backup != "" {
 		fmt.Fprint(os.Stderr, "; the hub is read-only until you run `tripodctl hub restore approve`")

@@ -28,7 +28,7 @@ func (o *output) write(line []byte) error {
 	n, err := o.file.Write(line)
 	o.size += int64(n)
 	if err != nil {
-		return fmt.Errorf("write %s: %w", o.file.Name(), err)
+		return fmt.Errorf("cannot write %s: %w", o.file.Name(), err)
 	}
 	o.records++
 	return nil
@@ -52,7 +52,7 @@ func (l *Log) openLocked() error {
 		if err := os.Rename(l.config.Path, aside); err != nil {
 			return err
 		}
-		l.config.Logger.Warn("the existing audit log file cannot be continued and was moved aside", "path", l.config.Path, "to", aside, "error", err)
+		l.config.Logger.Warn("cannot append to the existing audit log file, so the file was moved aside", "path", l.config.Path, "to", aside, "error", err)
 		return l.beginLocked()
 	case err != nil:
 		return err
@@ -105,7 +105,7 @@ func (l *Log) beginLocked() error {
 		}
 		l.trail = hex.EncodeToString(id)
 		l.hash = audittrail.Genesis(l.config.Member, l.trail)
-		l.config.Logger.Info("starting a new audit log chain", "path", l.config.Path, "trail", l.trail)
+		l.config.Logger.Info("starting a new audit log, whose hash chain does not continue an earlier file", "path", l.config.Path, "trail", l.trail)
 	}
 	return l.createLocked()
 }

@@ -93,13 +93,14 @@ const openAgain = time.Second
 func Open(config Config) (*Log, error) {
 	config = config.withDefaults()
 	if config.Path == "" || config.Member == "" || len(config.Key) == 0 {
-		return nil, errors.New("internal error: the audit log's configuration needs Path, Member and Key")
+		return nil, errors.New("internal error: the audit log cannot be opened without a file path, a hub member name and a signing key. " +
+			"Report this as a bug")
 	}
 	l := &Log{config: config, metrics: newMetrics(), buffers: sync.Pool{New: func() any { return new([]byte) }}}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.openLocked(); err != nil {
-		return nil, fmt.Errorf("audit: open %s: %w", config.Path, err)
+		return nil, fmt.Errorf("cannot open the audit log %s: %w", config.Path, err)
 	}
 	return l, nil
 }
@@ -133,7 +134,7 @@ func (l *Log) process(event *auditinternal.Event) error {
 	defer l.buffers.Put(buffer)
 	encoded, err := appendEvent((*buffer)[:0], &own)
 	if err != nil {
-		return fmt.Errorf("encode: %w", err)
+		return fmt.Errorf("cannot encode the audit record: %w", err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -166,7 +167,7 @@ func (l *Log) readyLocked(more int64) error {
 	if l.file == nil {
 		now := l.config.Now()
 		if now.Before(l.again) {
-			return errors.New("the audit log cannot be written: see the earlier error in this hub member's log")
+			return errors.New("the audit log cannot be written. See the earlier error in this hub member's log")
 		}
 		l.again = now.Add(openAgain)
 		if err := l.openLocked(); err != nil {
@@ -272,7 +273,7 @@ func (l *Log) sign() {
 	}
 	if err != nil {
 		l.metrics.failed.Inc()
-		l.config.Logger.Error("audit log cannot be written: requests are served and not recorded", "path", l.config.Path, "error", err)
+		l.config.Logger.Error("the audit log cannot be written, so requests are being served without an audit record", "path", l.config.Path, "error", err)
 	}
 }
 

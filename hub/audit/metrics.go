@@ -17,10 +17,10 @@ func newMetrics() *metrics {
 		return prometheus.NewCounter(prometheus.CounterOpts{Namespace: "tripod", Subsystem: "audit", Name: name, Help: help})
 	}
 	return &metrics{
-		records: counter("records_total", "Records written to this member's audit log."),
-		failed:  counter("failures_total", "Records and signed checkpoints that could not be written to this member's audit log."),
+		records: counter("records_total", "Number of records written to this hub member's audit log."),
+		failed:  counter("failures_total", "Number of records and signed checkpoints that this hub member failed to write to its audit log."),
 		signed: prometheus.NewGauge(prometheus.GaugeOpts{Namespace: "tripod", Subsystem: "audit", Name: "signed_sequence",
-			Help: "Number of the newest record of the audit log that is signed and durable."}),
+			Help: "Sequence number of the newest audit log record that has been signed and flushed to disk."}),
 	}
 }
 

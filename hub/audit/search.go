@@ -53,12 +53,12 @@ func (l *Log) Search(ctx context.Context, query Query) (Found, error) {
 	found := Found{Member: l.config.Member, Events: []auditv1.Event{}}
 	names, err := l.endedFiles()
 	if err != nil {
-		return found, fmt.Errorf("list the audit files: %w", err)
+		return found, fmt.Errorf("cannot list the audit files: %w", err)
 	}
 	for _, name := range slices.Backward(append(names, l.config.Path)) {
 		for line, err := range linesFromEnd(name) {
 			if err != nil {
-				return found, fmt.Errorf("search the audit log: %w", err)
+				return found, fmt.Errorf("cannot search the audit log: %w", err)
 			}
 			at, whole := recordedAt(line)
 			if !whole || !query.Before.IsZero() && !at.Before(query.Before) {

@@ -41,7 +41,8 @@ func readDirectories(path string, clients []Client) ([]directory, error) {
 		err = yaml.Unmarshal(text, &config)
 	}
 	if err != nil { // the cause may quote the file, and anybody may ask
-		return nil, errors.New("this hub member cannot read its authenticationConfigFile: see its log")
+		return nil, errors.New("sign-in is unavailable, because this hub member cannot read its authenticationConfigFile. " +
+			"See the hub member's log for the cause")
 	}
 	var all []directory
 	for _, jwt := range config.JWT {
@@ -114,9 +115,9 @@ func (d directory) discover(ctx context.Context) (found discovery, err error) {
 	defer func() { _ = response.Body.Close() }() // it was read only
 	switch err := json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(&found); {
 	case response.StatusCode != http.StatusOK || err != nil:
-		return found, fmt.Errorf("the identity provider at %s returned %s instead of an OpenID configuration: check the issuer URL", address, response.Status)
+		return found, fmt.Errorf("the identity provider at %s returned %s instead of an OpenID configuration. Check the issuer URL", address, response.Status)
 	case found.Issuer != d.issuer.URL:
-		return found, fmt.Errorf("the OpenID configuration at %s names another issuer, %q: correct the issuer URL in the hub's AuthenticationConfiguration",
+		return found, fmt.Errorf("the OpenID configuration at %s names another issuer, %q. Correct the issuer URL in the hub's AuthenticationConfiguration",
 			address, found.Issuer)
 	case !strings.HasPrefix(found.Authorize, "https://") || !strings.HasPrefix(found.Token, "https://"):
 		return found, errors.New("the identity provider has no HTTPS authorization_endpoint and token_endpoint, so users cannot sign in with it")
@@ -128,7 +129,7 @@ func (d directory) discover(ctx context.Context) (found discovery, err error) {
 func (d directory) flow(ctx context.Context, returnTo string) (*flow, error) {
 	found, err := d.discover(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("query the identity provider %s: %w", d.issuer.URL, err)
+		return nil, fmt.Errorf("cannot query the identity provider %s: %w", d.issuer.URL, err)
 	}
 	scopes := d.client.Scopes
 	if scopes == nil {
@@ -141,7 +142,7 @@ func (d directory) flow(ctx context.Context, returnTo string) (*flow, error) {
 	if d.client.SecretFile != "" {
 		secret, err := textfile.Read(d.client.SecretFile)
 		if err != nil {
-			return nil, fmt.Errorf("read the console's secret for %s: %w", d.issuer.URL, err)
+			return nil, fmt.Errorf("cannot read the console's secret for %s: %w", d.issuer.URL, err)
 		}
 		config.ClientSecret, config.Endpoint.AuthStyle = strings.TrimSpace(string(secret)), oauth2.AuthStyleInHeader
 	}

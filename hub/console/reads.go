@@ -48,7 +48,7 @@ func readMessage[M proto.Message](r *http.Request, read func(context.Context) (M
 	// A selector or a watch would be authorized as a different request. client-go adds the timeout.
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if query.Del("timeout"); err != nil || len(query) > 0 {
-		return nil, refusal{http.StatusBadRequest, fmt.Errorf("endpoint %s takes no parameters except timeout", r.URL.Path)}
+		return nil, refusal{http.StatusBadRequest, fmt.Errorf("endpoint %s accepts no query parameter other than \"timeout\"", r.URL.Path)}
 	}
 	message, err := read(r.Context())
 	if err != nil {
@@ -78,10 +78,10 @@ func auditQuery(values url.Values) (query audit.Query, err error) {
 		case "before":
 			query.Before, err = time.Parse(time.RFC3339, value)
 			if err != nil {
-				return query, fmt.Errorf("parameter before is %q, which is not a valid time: use a value such as 2026-11-21T18:00:00Z", value)
+				return query, fmt.Errorf("the query parameter \"before\" is %q, which is not a valid time. Use a value such as 2026-11-21T18:00:00Z", value)
 			}
 		default:
-			return query, fmt.Errorf("there is no parameter %q: use user, text, reads and before", name)
+			return query, fmt.Errorf("the audit log search has no parameter %q. The valid parameters are \"user\", \"text\", \"reads\" and \"before\"", name)
 		}
 	}
 	return query, nil

@@ -60,14 +60,16 @@ func readLevels(path string) (all levels, err error) {
 		err = textfile.DecodeYAML(text, &all)
 	}
 	if err != nil {
-		return all, fmt.Errorf("read console.recoveryLevelsFile %s: %w", path, err)
+		return all, fmt.Errorf("cannot read console.recoveryLevelsFile %s: %w", path, err)
 	}
 	if len(all.Standards) == 0 {
-		return all, fmt.Errorf("console.recoveryLevelsFile %s has no standards: add an entry under standards, or omit the setting", path)
+		return all, fmt.Errorf("console.recoveryLevelsFile %s defines no standards for rating disaster recovery. "+
+			"Add an entry under \"standards\" in the file, or omit the setting", path)
 	}
 	for _, s := range all.Standards {
 		if s.Name == "" || len(s.Levels) == 0 {
-			return all, fmt.Errorf("console.recoveryLevelsFile %s: the entry %q under standards needs a name and a list of levels", path, s.Name)
+			return all, fmt.Errorf("in console.recoveryLevelsFile %s, the entry %q under \"standards\" is incomplete. "+
+				"Each entry needs a name and a list of levels", path, s.Name)
 		}
 	}
 	return all, nil

@@ -108,12 +108,14 @@ func (s *signIn) serveToken(w http.ResponseWriter, r *http.Request) {
 		fail(w, refusal{http.StatusForbidden,
 			fmt.Errorf("the identity provider %s refused the sign-in: %s", asked.Issuer, cmp.Or(refused.ErrorDescription, refused.ErrorCode))})
 	case err != nil:
-		fail(w, fmt.Errorf("query the identity provider %s: %w", asked.Issuer, err))
+		fail(w, fmt.Errorf("cannot query the identity provider %s: %w", asked.Issuer, err))
 	case token.Extra("id_token") == nil:
 		fail(w, refusal{http.StatusForbidden,
-			fmt.Errorf("the identity provider %s returned no ID token: allow client %s to request the scope openid", asked.Issuer, flow.ClientID)})
+			fmt.Errorf("the sign-in failed, because the identity provider %s returned no ID token. Allow client %s to request the scope \"openid\"",
+				asked.Issuer, flow.ClientID)})
 	case asked.RefreshToken == "" && !asked.answeredBy(fmt.Sprint(token.Extra("id_token"))):
-		fail(w, refusal{http.StatusForbidden, errors.New("the identity provider's authorization code belongs to another sign-in: sign in again")})
+		fail(w, refusal{http.StatusForbidden, errors.New("the sign-in failed, because the identity provider's authorization code belongs to another " +
+			"sign-in attempt. Sign in again")})
 	default:
 		answer(w, map[string]any{"token": token.Extra("id_token"), "refreshToken": token.RefreshToken})
 	}
@@ -132,7 +134,7 @@ func (s *signIn) begin(w http.ResponseWriter, r *http.Request) (asked step, _ *f
 	}
 	_ = connection.SetReadDeadline(time.Time{})
 	if !s.limit.Allow() {
-		return asked, nil, refusal{http.StatusTooManyRequests, errors.New("too many concurrent sign-ins on this hub member: try again in a second")}
+		return asked, nil, refusal{http.StatusTooManyRequests, errors.New("too many concurrent sign-ins on this hub member. Try again in a second")}
 	}
 	all, err := readDirectories(s.file, s.clients)
 	if err != nil {
@@ -140,7 +142,8 @@ func (s *signIn) begin(w http.ResponseWriter, r *http.Request) (asked step, _ *f
 	}
 	i := slices.IndexFunc(all, func(d directory) bool { return d.issuer.URL == asked.Issuer })
 	if i < 0 {
-		return asked, nil, refusal{http.StatusBadRequest, fmt.Errorf("%q is not an issuer in the hub's AuthenticationConfiguration", asked.Issuer)}
+		return asked, nil, refusal{http.StatusBadRequest, fmt.Errorf("the hub does not know the identity provider %q, "+
+			"which is not an issuer in the hub's AuthenticationConfiguration", asked.Issuer)}
 	}
 	// The directory compares this address with those that the client has registered.
 	flow, err := all[i].flow(r.Context(), "https://"+r.Host+consoledoor.Root)

@@ -22,7 +22,7 @@ func (s *signIn) serveRevoke(w http.ResponseWriter, r *http.Request) {
 	}
 	revoked, err := flow.revoke(r.Context(), asked.RefreshToken)
 	if err != nil {
-		fail(w, fmt.Errorf("revoke the token at the identity provider %s: %w", asked.Issuer, err))
+		fail(w, fmt.Errorf("cannot revoke the token at the identity provider %s: %w", asked.Issuer, err))
 		return
 	}
 	answer(w, map[string]bool{"revoked": revoked})

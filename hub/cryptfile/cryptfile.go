@@ -21,7 +21,7 @@ import (
 )
 
 // ErrDamaged is a frame that was not written so, or not at this place.
-var ErrDamaged = errors.New("the file is damaged")
+var ErrDamaged = errors.New("the encrypted file is damaged")
 
 // MostBytes is the size of the largest frame.
 const MostBytes = 32 << 20
@@ -56,7 +56,7 @@ func NewKey(ctx context.Context, hub value.Transformer) (Key, error) {
 func OpenKey(ctx context.Context, hub value.Transformer, wrapped []byte) (Key, error) {
 	plain, stale, err := hub.TransformFromStorage(ctx, slices.Clone(wrapped), purpose)
 	if err != nil {
-		return Key{}, fmt.Errorf("unwrap the key of a file: %w", err)
+		return Key{}, fmt.Errorf("cannot decrypt the file's encryption key: %w", err)
 	}
 	return Key{Wrapped: wrapped, Stale: stale, plain: plain}.ready()
 }
@@ -65,7 +65,7 @@ func OpenKey(ctx context.Context, hub value.Transformer, wrapped []byte) (Key, e
 func (k Key) Rewrap(ctx context.Context, hub value.Transformer) (Key, error) {
 	wrapped, err := hub.TransformToStorage(ctx, slices.Clone(k.plain), purpose)
 	if err != nil {
-		return Key{}, fmt.Errorf("wrap the key of a file: %w", err)
+		return Key{}, fmt.Errorf("cannot encrypt the file's encryption key: %w", err)
 	}
 	return Key{Wrapped: wrapped, plain: k.plain}.ready()
 }
@@ -99,7 +99,8 @@ func NewWriter(to io.Writer, key Key) *Writer { return &Writer{to: to, key: key}
 func (w *Writer) Append(plain []byte) (int, error) {
 	size := len(plain) + w.key.aead.Overhead()
 	if size > MostBytes {
-		return 0, fmt.Errorf("internal error: a frame of the encrypted file has %d bytes, but the limit is %d", size, MostBytes)
+		return 0, fmt.Errorf("internal error: cannot write a block of %d bytes to an encrypted file, because the limit is %d bytes. Report this as a bug",
+			size, MostBytes)
 	}
 	frame := w.key.aead.Seal(binary.BigEndian.AppendUint32(w.buffer[:0], uint32(size)), nonce(w.frames), plain, nil)
 	w.frames++

@@ -13,10 +13,10 @@ const Reserve = 256 << 20
 func Room(folder string, bytes int64) error {
 	var disk unix.Statfs_t
 	if err := unix.Statfs(folder, &disk); err != nil {
-		return fmt.Errorf("measure the disk of %s: %w", folder, err)
+		return fmt.Errorf("cannot determine the free disk space of %s: %w", folder, err)
 	}
 	if free := disk.Bavail * uint64(disk.Bsize); free < uint64(Reserve+bytes) {
-		return fmt.Errorf("the disk of directory %s has only %d MiB free, and %d MiB are reserved for the hub's database: free some space",
+		return fmt.Errorf("the disk of directory %s has only %d MiB free, and %d MiB are reserved for the hub's database. Free some space",
 			folder, free>>20, Reserve>>20)
 	}
 	return nil

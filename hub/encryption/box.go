@@ -49,11 +49,11 @@ func Open(ctx context.Context, path, id string) (*Box, error) {
 func checkBelowAPI(path string) error {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return fmt.Errorf("read the encryption configuration: %w: the same file must be present on every hub member", err)
+		return fmt.Errorf("cannot read the encryption configuration: %w. The same file must be present on every hub member", err)
 	}
 	var c apiserverv1.EncryptionConfiguration
 	if err := yaml.Unmarshal(text, &c); err != nil {
-		return fmt.Errorf("read the encryption configuration %s: %w", path, err)
+		return fmt.Errorf("cannot read the encryption configuration %s: %w", path, err)
 	}
 	for _, resource := range BelowAPI {
 		for _, entry := range c.Resources {
@@ -61,9 +61,8 @@ func checkBelowAPI(path string) error {
 				continue
 			}
 			if slices.ContainsFunc(entry.Providers, func(p apiserverv1.ProviderConfiguration) bool { return p.KMS != nil }) {
-				return fmt.Errorf("the encryption configuration %s encrypts resource %s with a KMS, "+
-					"but the hub must read that resource to fence primaries even when the KMS is down: list it first, in an entry of its own that uses a local key or "+
-					"the identity provider",
+				return fmt.Errorf("the encryption configuration %s must not use a KMS for resource %s, because failovers need that resource even when the "+
+					"KMS is down. List the resource first, in its own entry with a local key or the \"identity\" provider",
 					path, resource)
 			}
 			break // the first entry that matches counts
@@ -80,11 +79,11 @@ func (b *Box) Reload() error {
 	ctx, stop := context.WithCancel(b.lifetime)
 	loaded, err := encryptionconfig.LoadEncryptionConfig(ctx, b.path, true, b.id)
 	if err == nil && len(loaded.HealthChecks) != 1 {
-		err = errors.New("the KMS provider has no health check")
+		err = errors.New("the hub cannot monitor the KMS provider, because the provider has no health check")
 	}
 	if err != nil {
 		stop()
-		return fmt.Errorf("load the encryption configuration %s: %w", b.path, err)
+		return fmt.Errorf("cannot load the encryption configuration %s: %w", b.path, err)
 	}
 	if loaded.EncryptionFileContentHash == b.loaded {
 		stop()
@@ -106,8 +105,8 @@ func (b *Box) Healthy(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("the KMS %s is unhealthy: check that its plugin is running on this machine; until then, "+
-		"objects not read since this hub member started are unreadable, and writes fail after three minutes: %w",
+	return fmt.Errorf("the KMS %s is unhealthy, so uncached objects are unreadable and writes fail after three minutes. "+
+		"Check that the KMS plugin is running on this machine: %w",
 		strings.Join(b.plugins(), ", "), err)
 }
 
@@ -138,7 +137,7 @@ func (b *Box) Transformers() *encryptionconfig.DynamicTransformers { return b.cu
 func (b *Box) Decrypt(ctx context.Context, resource schema.GroupResource, key, stored []byte) ([]byte, error) {
 	plain, _, err := b.current.TransformerForResource(resource).TransformFromStorage(ctx, stored, value.DefaultContext(key))
 	if err != nil {
-		return nil, fmt.Errorf("decrypt %s with the keys in %s: %w", key, b.path, err)
+		return nil, fmt.Errorf("cannot decrypt %s with the keys in %s: %w", key, b.path, err)
 	}
 	return plain, nil
 }

@@ -121,7 +121,7 @@ func (c *Committed) Admitted(cluster string) error {
 	if now := c.clock(); c.admitted == nil || now-c.asked >= admissionAge {
 		clusters, _, _, err := c.clusters.read(context.Background()) // memory and a local file
 		if err != nil {
-			return fmt.Errorf("read the clusters of the hub: %w", err)
+			return fmt.Errorf("cannot read the clusters of the hub: %w", err)
 		}
 		c.asked, c.admitted = now, map[string]error{}
 		for _, cl := range clusters {
@@ -130,7 +130,7 @@ func (c *Committed) Admitted(cluster string) error {
 	}
 	err, known := c.admitted[cluster]
 	if !known {
-		return fmt.Errorf("cluster %q is not known to the hub: register it with `tripodctl join-token %s`, or apply a Cluster of that name", cluster, cluster)
+		return fmt.Errorf("cluster %q is not known to the hub. Register it with `tripodctl join-token %s`, or apply a Cluster of that name", cluster, cluster)
 	}
 	return err
 }
@@ -139,7 +139,7 @@ func Admission(c *v1alpha1.Cluster) error {
 	if c.Spec.Admission == v1alpha1.AdmissionAccepted && c.DeletionTimestamp == nil {
 		return nil
 	}
-	return fmt.Errorf("cluster %q is not accepted: set spec.admission of Cluster %q to Accepted", c.Name, c.Name)
+	return fmt.Errorf("cluster %q is not accepted into the hub. To admit it, set spec.admission of Cluster %q to Accepted", c.Name, c.Name)
 }
 
 type object[T any] interface {
@@ -186,10 +186,10 @@ func (s *shelf[T, P]) read(ctx context.Context) (list []P, revision int64, gener
 			o := P(new(T))
 			value, err := s.reader.Decrypt(ctx, kv)
 			if err != nil {
-				return nil, 0, 0, fmt.Errorf("decrypt %s at revision %d: %w", kv.Key, kv.ModRevision, err)
+				return nil, 0, 0, fmt.Errorf("cannot decrypt %s at revision %d: %w", kv.Key, kv.ModRevision, err)
 			}
 			if err := json.Unmarshal(value, o); err != nil {
-				return nil, 0, 0, fmt.Errorf("decode %s at revision %d: %w", kv.Key, kv.ModRevision, err)
+				return nil, 0, 0, fmt.Errorf("cannot decode %s at revision %d: %w", kv.Key, kv.ModRevision, err)
 			}
 			o.SetResourceVersion(strconv.FormatInt(kv.ModRevision, 10))
 			e = entry[P]{kv.CreateRevision, kv.ModRevision, o}

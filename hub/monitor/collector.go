@@ -67,7 +67,7 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 	defer cancel()
 	fleet, err := c.read(ctx)
 	if err != nil {
-		c.log.Warn("the fleet's metrics are left out of a scrape", "error", err)
+		c.log.Warn("cannot collect the metrics of clusters, applications and datasets, so this scrape omits them", "error", err)
 		return
 	}
 	s := scrape(out)

@@ -15,57 +15,70 @@ import (
 var gauges []*prometheus.Desc
 
 func gauge(name, help string, labels ...string) *prometheus.Desc {
-	desc := prometheus.NewDesc(name, help+" Reported by the leader.", labels, nil)
+	desc := prometheus.NewDesc(name, help+" Only the hub leader reports this metric.", labels, nil)
 	gauges = append(gauges, desc)
 	return desc
 }
 
-const ofCondition = "1 while the condition is True, 0 while it is False; absent while it is Unknown."
+const ofCondition = "State of each status condition: 1 if True, 0 if False. The series is absent while the condition is Unknown."
 
 var (
 	clusterCondition = gauge("tripod_cluster_condition", ofCondition, "cluster", "region", "center", "condition")
-	clusterNodes     = gauge("tripod_cluster_nodes", "Nodes of a cluster, by whether they are ready.", "cluster", "ready")
-	clusterRequested = gauge("tripod_cluster_requested_ratio", "Share of a cluster's cpu or memory that its pods request.", "cluster", "resource")
+	clusterNodes     = gauge("tripod_cluster_nodes", "Number of ready and not ready nodes in each cluster.", "cluster", "ready")
+	clusterRequested = gauge("tripod_cluster_requested_ratio", "Fraction of each cluster's CPU or memory that is requested by pods.", "cluster", "resource")
 
 	applicationCondition = gauge("tripod_application_condition", ofCondition, "namespace", "application", "condition")
-	applicationHealth    = gauge("tripod_application_health", "Always 1; the labels give the application's health state and its worst problem.",
+	applicationHealth    = gauge("tripod_application_health", "Health of each application. The value is always 1, "+
+		"and the labels give the state and the most serious problem.",
 		"namespace", "application", "state", "reason")
-	estimatedRTO      = gauge("tripod_application_estimated_rto_seconds", "The RTO that the application's last drill predicts.", "namespace", "application")
-	nextDrill         = gauge("tripod_application_next_drill_timestamp_seconds", "When the application's next scheduled drill is due.", "namespace", "application")
-	applicationActive = gauge("tripod_application_active", "1 for each cluster where the application is active.", "namespace", "application", "cluster")
-	rtoObjective      = gauge("tripod_application_rto_objective_seconds", "The RTO that the application declares.", "namespace", "application")
-	lastRTO           = gauge("tripod_application_last_rto_seconds", "The RTO that was measured in the application's last failover or "+
-		"switchover.", "namespace", "application")
-	lastDrill = gauge("tripod_application_last_drill_timestamp_seconds", "When the application's last drill ended, by the drill's final phase.",
+	estimatedRTO = gauge("tripod_application_estimated_rto_seconds", "Recovery time (RTO) of the application in seconds, "+
+		"as estimated by its last failover drill.", "namespace", "application")
+	nextDrill = gauge("tripod_application_next_drill_timestamp_seconds", "Unix time at which the application's next scheduled failover drill is due.",
+		"namespace", "application")
+	applicationActive = gauge("tripod_application_active", "Clusters in which each application is currently active (not on standby). The value is always 1.",
+		"namespace", "application", "cluster")
+	rtoObjective = gauge("tripod_application_rto_objective_seconds", "Recovery time objective (RTO) configured for the application, in seconds.",
+		"namespace", "application")
+	lastRTO = gauge("tripod_application_last_rto_seconds", "Recovery time (RTO) measured in the application's last failover or "+
+		"switchover, in seconds.", "namespace", "application")
+	lastDrill = gauge("tripod_application_last_drill_timestamp_seconds", "Unix time at which the application's last failover drill ended. "+
+		"The phase label gives the result.",
 		"namespace", "application", "phase")
 
 	datasetCondition = gauge("tripod_dataset_condition", ofCondition, "namespace", "dataset", "condition")
-	datasetEpoch     = gauge("tripod_dataset_epoch", "The dataset's epoch, which increases with every change of primary.", "namespace", "dataset")
-	datasetCopy      = gauge("tripod_dataset_copy", "Always 1; the labels give the role and the state of each "+
-		"replica.", "namespace", "dataset", "cluster", "role", "state")
-	datasetFault = gauge("tripod_dataset_fault", "1 for each replica whose database does not work, by reason.",
+	datasetEpoch     = gauge("tripod_dataset_epoch", "Failover epoch of the dataset, a counter that increases with every change of primary.",
+		"namespace", "dataset")
+	datasetCopy = gauge("tripod_dataset_copy", "Role and state of each replica of a dataset, given in the labels. The value is always 1.",
+		"namespace", "dataset", "cluster", "role", "state")
+	datasetFault = gauge("tripod_dataset_fault", "Set to 1 for each replica whose database is not working. The reason label gives the cause.",
 		"namespace", "dataset", "cluster", "role", "reason")
-	datasetStandIn = gauge("tripod_dataset_stand_in", "1 for each asynchronous replica that stands in for a synchronous standby.",
+	datasetStandIn = gauge("tripod_dataset_stand_in", "Set to 1 for each normally asynchronous replica that temporarily replaces a synchronous standby.",
 		"namespace", "dataset", "cluster")
-	lagBytes = gauge("tripod_dataset_lag_bytes", "Bytes of WAL or binlog that a replica is missing, as reported in the dataset's status.",
+	lagBytes = gauge("tripod_dataset_lag_bytes", "Replication lag of each replica in bytes of WAL or binlog, as reported in the Dataset's status.",
 		"namespace", "dataset", "cluster")
-	lagSeconds = gauge("tripod_dataset_lag_seconds", "Replication lag of a replica, as reported in the dataset's status.", "namespace", "dataset", "cluster")
+	lagSeconds = gauge("tripod_dataset_lag_seconds", "Replication lag of each replica in seconds, as reported in the Dataset's status.",
+		"namespace", "dataset", "cluster")
 
-	replicaVerified = gauge("tripod_dataset_verification_timestamp_seconds", "When a replica's table contents were last compared with the primary, by result.",
+	replicaVerified = gauge("tripod_dataset_verification_timestamp_seconds", "Unix time at which a replica's table contents were last compared with the "+
+		"primary. The result label gives the outcome.",
 		"namespace", "dataset", "cluster", "result")
-	replicaDifference = gauge("tripod_dataset_replica_difference", "1 for each of the first ten tables in which a replica differs from the primary.",
+	replicaDifference = gauge("tripod_dataset_replica_difference", "Set to 1 for each table whose contents differ between a replica and the primary (at "+
+		"most ten tables per replica).",
 		"namespace", "dataset", "cluster", "table", "key_range")
 
 	serviceCondition = gauge("tripod_service_condition", ofCondition, "namespace", "service", "condition")
 
 	placementCondition = gauge("tripod_placement_condition", ofCondition, "namespace", "placement", "condition")
-	placementPods      = gauge("tripod_placement_ready_pods", "Ready pods of a placement, as each cluster last reported them.",
+	placementPods      = gauge("tripod_placement_ready_pods", "Number of ready pods in the workloads that a Placement distributes, "+
+		"as last reported by each cluster.",
 		"namespace", "placement", "cluster")
 
-	runBreakGlass = gauge("tripod_run_break_glass_timestamp_seconds", "Request time of each break-glass run, which bypasses mandatory plans.", "run", "requester")
-	runsByPhase   = gauge("tripod_runs", "Recovery runs that the hub keeps, by action and phase.", "action", "phase")
-	runStarted    = gauge("tripod_run_start_timestamp_seconds", "Creation time of each unfinished run.", "run", "action", "phase")
-	runWaits      = gauge("tripod_run_waits_for_person", "1 while an unfinished run is waiting for an operator, otherwise 0.", "run")
+	runBreakGlass = gauge("tripod_run_break_glass_timestamp_seconds", "Unix time at which each emergency (break-glass) run was requested. "+
+		"Such a run bypasses mandatory recovery plans.", "run", "requester")
+	runsByPhase = gauge("tripod_runs", "Number of RecoveryRuns (such as failovers, switchovers and drills) stored in the hub, by action and phase.",
+		"action", "phase")
+	runStarted = gauge("tripod_run_start_timestamp_seconds", "Unix time at which each unfinished RecoveryRun was created.", "run", "action", "phase")
+	runWaits   = gauge("tripod_run_waits_for_person", "Whether an unfinished RecoveryRun is waiting for a person to act (1) or not (0).", "run")
 )
 
 func (s scrape) cluster(c *v1alpha1.Cluster) {

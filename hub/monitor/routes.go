@@ -6,13 +6,14 @@ import (
 )
 
 var (
-	routeState = gauge("tripod_service_route_state", "Always 1; the label state says whether a cluster serves a GlobalService's current route: Proven, "+
-		"Pending, Failed or Lost.",
+	routeState = gauge("tripod_service_route_state", "Whether each cluster has applied a GlobalService's current traffic routing. The value is always 1, "+
+		"and the state label is Proven (confirmed), Pending, Failed or Lost.",
 		"namespace", "service", "cluster", "state")
-	gatewayPods = gauge("tripod_service_gateway_pods", "Gateway pods, by whether they were seen to serve the current route. Lost clusters are omitted.",
+	gatewayPods = gauge("tripod_service_gateway_pods", "Number of gateway pods of a GlobalService. The proven label says whether they are confirmed to "+
+		"use the current traffic routing. Lost clusters are omitted.",
 		"namespace", "service", "cluster", "proven")
-	trafficRatio = gauge("tripod_service_traffic_ratio", "Share of the traffic that each entry point (a cluster's gateway, or DNS) sends to each cluster. "+
-		"Header and cookie rules are not counted.",
+	trafficRatio = gauge("tripod_service_traffic_ratio", "Fraction of a GlobalService's traffic that each entry point (a cluster's gateway, "+
+		"or DNS) sends to each cluster. Header and cookie rules are not counted.",
 		"namespace", "service", "entry", "destination")
 )
 

@@ -40,13 +40,15 @@ var embedding = []struct {
 func (l Limits) Cluster(target netip.AddrPort) error {
 	switch address := plain(target.Addr()); {
 	case slices.Contains(l.OwnPorts, target.Port()) && l.own(address):
-		return fmt.Errorf("spec.access.server resolves to %s, which is the hub itself: set the address of the cluster's API server", target)
+		return fmt.Errorf("spec.access.server resolves to %s, which is the hub itself. Set the address of the cluster's API server", target)
 	case within(l.Clusters, address):
 	case len(l.Clusters) > 0:
-		return fmt.Errorf("spec.access.server resolves to %s, which is not listed in directAccess.allow in the hub's configuration", target)
+		return fmt.Errorf("the hub may not connect to the cluster, because spec.access.server resolves to %s. To allow that address, "+
+			"add it to directAccess.allow in the hub's configuration", target)
 	case local(address):
 		return fmt.Errorf(
-			"spec.access.server resolves to %s, which is not allowed by default: if an API server runs there, add it to directAccess.allow in the hub's configuration",
+			"spec.access.server resolves to %s, which the hub may not connect to by default. If the cluster's API server runs there, "+
+				"add the address to directAccess.allow in the hub's configuration",
 			target)
 	}
 	return nil
@@ -57,10 +59,11 @@ func (l Limits) Step(target netip.AddrPort) error {
 	address := plain(target.Addr())
 	switch own := l.own(address); {
 	case own && slices.Contains(l.OwnPorts, target.Port()):
-		return fmt.Errorf("address %s is the hub itself, which a hook may not call: use another server", target)
+		return fmt.Errorf("a hook may not call address %s, which is the hub itself. Point the hook at another server", target)
 	case within(l.Steps, address):
 	case own || local(address):
-		return fmt.Errorf("address %s belongs to a hub member's own machine: call another server, or list %s in stepAccess.allow in every member's configuration",
+		return fmt.Errorf("a hook may not call address %s, which belongs to a hub member's own machine. To allow the call, "+
+			"list %s in stepAccess.allow in every hub member's configuration",
 			address, netip.PrefixFrom(address, address.BitLen()))
 	}
 	return nil

@@ -109,7 +109,7 @@ func (a *Admin) Status(ctx context.Context, request *hubv1.StatusRequest) (*hubv
 	members := a.config.Store.Members()
 	if !slices.ContainsFunc(members, func(m *hubv1.MemberStatus) bool { return m.GetName() == a.config.Self }) {
 		return nil, status.Errorf(codes.FailedPrecondition,
-			"member %s is not in the hub any more: stop it and empty its data directory, and select another hub member with --hub",
+			"the contacted hub member %s is not in the hub any more. Select another member with --hub. Stop the removed member and empty its data directory",
 			a.config.Self)
 	}
 	if leadership.Leader == a.config.Self {
@@ -160,7 +160,7 @@ func (a *Admin) askMember(ctx context.Context, entry *hubv1.MemberStatus) *hubv1
 		return c.Status(ctx, &hubv1.StatusRequest{Local: true})
 	})
 	if err == nil && len(answer.GetMembers()) != 1 {
-		err = errors.New("the hub member did not report its own status: see its log")
+		err = errors.New("the hub member did not report its own status. See its log")
 	}
 	if err != nil {
 		entry.Error = status.Convert(err).Message()
@@ -185,7 +185,7 @@ func (a *Admin) TransferLeadership(ctx context.Context, request *hubv1.TransferL
 	}
 	to := request.GetTo()
 	if to != "" && a.member(to) == nil {
-		return nil, status.Errorf(codes.NotFound, "%q is not a member of this hub: `tripodctl hub status` lists them", to)
+		return nil, status.Errorf(codes.NotFound, "%q is not a member of this hub. To list the members, run `tripodctl hub status`", to)
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
@@ -195,7 +195,7 @@ func (a *Admin) TransferLeadership(ctx context.Context, request *hubv1.TransferL
 	}
 	leader := a.member(before.Leader)
 	if leader == nil {
-		return nil, status.Error(codes.Unavailable, "the hub has no leader now: try again")
+		return nil, status.Error(codes.Unavailable, "the hub has no leader now. Try again after the election, or check `tripodctl hub status`")
 	}
 	if leader.GetName() != a.config.Self {
 		return call(a, leader, func(c hubv1.AdminClient) (*hubv1.TransferLeadershipResponse, error) {
@@ -203,7 +203,7 @@ func (a *Admin) TransferLeadership(ctx context.Context, request *hubv1.TransferL
 		})
 	}
 	if err := a.config.Store.Transfer(ctx, to); err != nil {
-		return nil, status.Errorf(codes.Unavailable, "transfer the leadership to hub member %q: %v", to, err)
+		return nil, status.Error(codes.Unavailable, err.Error())
 	}
 	return a.awaitOtherLeader(ctx, before)
 }
@@ -217,7 +217,7 @@ func (a *Admin) awaitOtherLeader(ctx context.Context, before Leadership) (*hubv1
 		}
 		select {
 		case <-ctx.Done():
-			return nil, status.Error(codes.DeadlineExceeded, "the hub has not elected a new leader yet: check `tripodctl hub status`")
+			return nil, status.Error(codes.DeadlineExceeded, "the hub has not elected a new leader yet. Check `tripodctl hub status`")
 		case <-ticker.C:
 		}
 	}
@@ -239,7 +239,7 @@ func call[T any](a *Admin, to *hubv1.MemberStatus, do func(hubv1.AdminClient) (T
 		grpc.WithTransportCredentials(credentials.NewTLS(a.config.PeerTLS(to.GetName()))), grpc.WithContextDialer(a.config.DialMember))
 	if err != nil {
 		var none T
-		return none, fmt.Errorf("open a connection to %s: %w", to.GetName(), err)
+		return none, fmt.Errorf("cannot open a connection to %s: %w", to.GetName(), err)
 	}
 	defer func() { _ = conn.Close() }()
 	return do(hubv1.NewAdminClient(conn))

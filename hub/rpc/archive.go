@@ -36,15 +36,16 @@ func (a *Admin) Backup(request *hubv1.BackupRequest, stream grpc.ServerStreaming
 	if !request.GetLocal() {
 		if err := a.config.Archive.Linearize(ctx); err != nil {
 			return status.Errorf(codes.Unavailable,
-				"the hub has no leader to confirm the latest state: %v; use --local to back up the possibly stale data of hub member %s", err, a.config.Self)
+				"no backup was taken, because the hub has no leader to confirm that the data is current (%v). "+
+					"Use --local to back up the possibly stale data of hub member %s", err, a.config.Self)
 		}
 	}
 	user, _, _ := caller(ctx) // authorized already
-	a.config.Logger.Info("a backup is taken", "user", user)
+	a.config.Logger.Info("a user requested a backup of the hub's database", "user", user)
 	size, write, release := a.config.Archive.Copy()
 	defer func() {
 		if err := release(); err != nil {
-			a.config.Logger.Warn("release the backup's state", "error", err)
+			a.config.Logger.Warn("cannot release the database snapshot that was used for a backup", "error", err)
 		}
 	}()
 	if err := stream.Send(&hubv1.BackupPart{Origin: &hubv1.BackupOrigin{Member: a.config.Self, Version: a.config.Version, Size: size}}); err != nil {
@@ -53,7 +54,7 @@ func (a *Admin) Backup(request *hubv1.BackupRequest, stream grpc.ServerStreaming
 	hash := sha256.New()
 	out := &pieces.Writer{Size: backupPart, Send: func(piece []byte) error { return stream.Send(&hubv1.BackupPart{Data: piece}) }}
 	if _, err := write(io.MultiWriter(out, hash)); err != nil {
-		return status.Errorf(codes.Aborted, "read the database of member %s: %v", a.config.Self, err)
+		return status.Errorf(codes.Aborted, "cannot read the database of member %s: %v", a.config.Self, err)
 	}
 	if err := out.Flush(); err != nil {
 		return err

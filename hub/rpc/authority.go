@@ -42,14 +42,14 @@ func (a *Admin) RotateAuthority(ctx context.Context, request *hubv1.RotateAuthor
 	leader := a.member(now.Leader)
 	switch {
 	case leader == nil:
-		return nil, status.Error(codes.Unavailable, "the hub has no leader now, so its CA cannot be rotated: try again, or see `tripodctl hub status`")
+		return nil, status.Error(codes.Unavailable, "the hub has no leader now, so its CA cannot be rotated. Try again, or see `tripodctl hub status`")
 	case leader.GetName() != a.config.Self:
 		return call(a, leader, func(c hubv1.AdminClient) (*hubv1.RotateAuthorityResponse, error) {
 			return c.RotateAuthority(ctx, request)
 		})
 	}
 	if verb == "update" {
-		a.told(ctx, "the hub's CA is rotated", a.config.Self)
+		a.told(ctx, "rotate the hub's CA", a.config.Self)
 	}
 	return a.config.Authority.Rotate(ctx, request, a.askStanding)
 }
@@ -82,7 +82,8 @@ func (a *Admin) AuthorityStanding(ctx context.Context, _ *hubv1.AuthorityStandin
 		return nil, err
 	}
 	if !slices.Contains(groups, MembersOrganization) {
-		return nil, status.Error(codes.PermissionDenied, "this call is for hub members only: use `tripodctl hub certificates rotate-ca`")
+		return nil, status.Error(codes.PermissionDenied, "only hub members may call this internal API. To rotate the CA, "+
+			"use `tripodctl hub certificates rotate-ca`")
 	}
 	return a.config.Authority.Standing(ctx), nil
 }

@@ -48,10 +48,11 @@ func (r RBAC) Authorize(ctx context.Context, verb string) error {
 	}, metav1.CreateOptions{})
 	if err != nil {
 		return status.Errorf(codes.Unavailable,
-			"the API server of this hub member cannot check whether user %s is authorized: %v; check its log, or ask another member (--hub)", name, err)
+			"this hub member cannot check the permissions of user %s (%v). Check the member's log, or select another hub member with --hub", name, err)
 	}
 	if !review.Status.Allowed {
-		return status.Errorf(codes.PermissionDenied, "user %q cannot %s the resource members in API group tripod.dev: %s", name, verb, roleFor(verb))
+		return status.Errorf(codes.PermissionDenied, "this request requires an RBAC permission that user %q does not have (the verb %q on "+
+			"members.tripod.dev). %s", name, verb, roleFor(verb))
 	}
 	return nil
 }
@@ -59,9 +60,9 @@ func (r RBAC) Authorize(ctx context.Context, verb string) error {
 // roleFor says how a person gets a verb.
 func roleFor(verb string) string {
 	if verb == "get" {
-		return "bind the role tripod:viewer"
+		return "Ask an administrator to bind the role tripod:viewer"
 	}
-	return "no built-in Tripod role has that verb; ask an administrator for a ClusterRole that grants it"
+	return "Ask an administrator for a custom ClusterRole, because no built-in Tripod role has that verb"
 }
 
 // groupsOf adds the group of everybody, which a certificate does not name.

@@ -143,12 +143,12 @@ func ask(ctx context.Context, authenticate authenticator.Request, request *http.
 func verified(ctx context.Context) (*tls.ConnectionState, error) {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
-		return nil, status.Error(codes.Unauthenticated, "the hub cannot identify the caller: use a client certificate or a bearer token")
+		return nil, status.Error(codes.Unauthenticated, "the hub cannot identify the caller. Use a client certificate or a bearer token")
 	}
 	info, ok := p.AuthInfo.(credentials.TLSInfo)
 	if !ok || len(info.State.PeerCertificates) == 0 || len(info.State.VerifiedChains) == 0 {
 		return nil, status.Error(codes.Unauthenticated,
-			"the request is not authenticated: use a client certificate issued by the hub's CA, such as the one in admin.kubeconfig, or a bearer token")
+			"the request is not authenticated. Use a client certificate issued by the hub's CA, such as the one in admin.kubeconfig, or a bearer token")
 	}
 	return &info.State, nil
 }
@@ -158,7 +158,8 @@ func verified(ctx context.Context) (*tls.ConnectionState, error) {
 func fromCertificate(state *tls.ConnectionState) (user.Info, error) {
 	subject := state.PeerCertificates[0].Subject
 	if strings.TrimSpace(subject.CommonName) == "" {
-		return nil, status.Error(codes.Unauthenticated, fmt.Sprintf("the client certificate %q names no user", subject))
+		return nil, status.Error(codes.Unauthenticated, fmt.Sprintf("the client certificate %q names no user, because its common name (CN) is empty",
+			subject))
 	}
 	return &user.DefaultInfo{Name: subject.CommonName, Groups: subject.Organization}, nil
 }

@@ -33,7 +33,7 @@ func (a *Admin) RotateEncryption(ctx context.Context, request *hubv1.RotateEncry
 		return c.RotateEncryption(ctx, request)
 	},
 		func() (string, error) {
-			a.told(ctx, "the encryption key is rotated", a.config.Self)
+			a.told(ctx, "rotate the encryption key", a.config.Self)
 			return a.config.Encryption.Rotate(ctx, a.giveEncryption)
 		})
 }
@@ -59,7 +59,8 @@ func (a *Admin) SetEncryption(ctx context.Context, request *hubv1.SetEncryptionR
 		return nil, err
 	}
 	if !slices.Contains(groups, MembersOrganization) {
-		return nil, status.Error(codes.PermissionDenied, "this call is for hub members only: use `tripodctl hub encryption rotate`")
+		return nil, status.Error(codes.PermissionDenied, "only hub members may call this internal API. To rotate the encryption key, "+
+			"use `tripodctl hub encryption rotate`")
 	}
 	if err := a.config.Encryption.Set(request.GetConfiguration()); err != nil {
 		return nil, err

@@ -31,9 +31,9 @@ func (a *Admin) AddMember(ctx context.Context, request *hubv1.AddMemberRequest) 
 	}
 	return a.atLeader(ctx, "", func(c hubv1.AdminClient) (*hubv1.ChangeMemberResponse, error) { return c.AddMember(ctx, request) },
 		func() (string, error) {
-			a.told(ctx, "member is added", request.GetName())
-			return fmt.Sprintf("hub member %s may join as a non-voter: start tripod-hub on its machine with the hub token and a configuration that lists all "+
-					"members; `tripodctl hub members` shows when it becomes a voter", request.GetName()),
+			a.told(ctx, "add a hub member", request.GetName())
+			return fmt.Sprintf("hub member %s may now join, at first without a vote. Start tripod-hub on its machine with the shared hub token and a "+
+					"configuration that lists all members. `tripodctl hub members` shows when it becomes a voter", request.GetName()),
 				a.config.Changes.Add(ctx, request)
 		})
 }
@@ -45,7 +45,7 @@ func (a *Admin) PromoteMember(ctx context.Context, request *hubv1.PromoteMemberR
 	}
 	return a.atLeader(ctx, "", func(c hubv1.AdminClient) (*hubv1.ChangeMemberResponse, error) { return c.PromoteMember(ctx, request) },
 		func() (string, error) {
-			a.told(ctx, "member is promoted", request.GetName())
+			a.told(ctx, "promote a hub member to voter", request.GetName())
 			return request.GetName() + " is now a voting member of the hub", a.config.Changes.Promote(ctx, request.GetName())
 		})
 }
@@ -58,15 +58,15 @@ func (a *Admin) RemoveMember(ctx context.Context, request *hubv1.RemoveMemberReq
 	}
 	return a.atLeader(ctx, request.GetName(), func(c hubv1.AdminClient) (*hubv1.ChangeMemberResponse, error) { return c.RemoveMember(ctx, request) },
 		func() (string, error) {
-			a.told(ctx, "member is removed", request.GetName())
-			return fmt.Sprintf("%s is no longer a member of the hub: stop it, and empty its data directory before it joins again", request.GetName()),
+			a.told(ctx, "remove a hub member", request.GetName())
+			return fmt.Sprintf("%s is no longer a member of the hub. Stop it, and empty its data directory before it joins again", request.GetName()),
 				a.config.Changes.Remove(ctx, request.GetName(), request.GetForce())
 		})
 }
 
 func (a *Admin) told(ctx context.Context, what, name string) {
 	user, _, _ := caller(ctx) // authorized already
-	a.config.Logger.Info("a membership change was requested", "change", what, "peer", name, "user", user)
+	a.config.Logger.Info("a user requested an administrative operation on the hub", "change", what, "peer", name, "user", user)
 }
 
 // atLeader does a change here if this member leads, and else passes it on. The
@@ -82,14 +82,15 @@ func (a *Admin) atLeader(ctx context.Context, other string, pass func(hubv1.Admi
 		}
 		leader = moved.GetLeader()
 		if leader == other {
-			return nil, status.Errorf(codes.Unavailable, "hub member %s became the leader again, and a leader cannot remove itself: try again", other)
+			return nil, status.Errorf(codes.Unavailable, "hub member %s must give up the leadership for this operation, "+
+				"but it was elected leader again. Try again", other)
 		}
 	}
 	to := a.member(leader)
 	switch {
 	case to == nil:
 		return nil, status.Error(codes.Unavailable,
-			"the hub has no leader now, so its membership cannot be changed: try again, or see `tripodctl hub status`")
+			"the hub has no leader now, so its membership cannot be changed. Try again, or see `tripodctl hub status`")
 	case leader != a.config.Self:
 		return call(a, to, pass)
 	}

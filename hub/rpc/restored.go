@@ -36,13 +36,14 @@ func (a *Admin) RegisterOperatorKey(ctx context.Context, request *hubv1.Register
 		return nil, err
 	}
 	if len(request.GetPublicKey()) != ed25519.PublicKeySize {
-		return nil, status.Errorf(codes.InvalidArgument, "the operator key has %d bytes, but an Ed25519 public key must have %d",
+		return nil, status.Errorf(codes.InvalidArgument, "the operator's signing key was not registered, "+
+			"because it has %d bytes and an Ed25519 public key must have %d",
 			len(request.GetPublicKey()), ed25519.PublicKeySize)
 	}
 	if err := a.config.Restored.Register(ctx, user, request.GetPublicKey()); err != nil {
 		return nil, status.Error(codes.Unavailable, err.Error())
 	}
-	a.config.Logger.Info("an operator's key was registered", "user", user)
+	a.config.Logger.Info("an operator registered a public key for signing hub recoveries", "user", user)
 	return &hubv1.RegisterOperatorKeyResponse{Operator: user, Operators: a.config.Restored.Operators()}, nil
 }
 
@@ -75,12 +76,13 @@ func (a *Admin) ApproveRestore(ctx context.Context, request *hubv1.ApproveRestor
 	}
 	if len(blocking) > 0 {
 		return nil, status.Errorf(codes.FailedPrecondition,
-			"the restore cannot be approved, because the backup is older than the live state of these objects: %s; `tripodctl hub restore diff` says what to do",
+			"the restore cannot be approved, because the backup is older than the live state of %s. For the next steps, run `tripodctl hub restore diff`",
 			strings.Join(blocking, ", "))
 	}
 	if err := a.config.Restored.Approve(ctx, request.GetIncarnation(), user); err != nil {
 		return nil, status.Error(codes.FailedPrecondition, err.Error())
 	}
-	a.config.Logger.Warn("a restored hub was approved", "user", user, "incarnation", request.GetIncarnation())
+	a.config.Logger.Warn("an operator approved the hub's restore from a backup, so the hub accepts writes again",
+		"user", user, "incarnation", request.GetIncarnation())
 	return &hubv1.ApproveRestoreResponse{ApprovedBy: user}, nil
 }

@@ -30,7 +30,7 @@ func (a *Admin) Compact(ctx context.Context, request *hubv1.CompactRequest) (*hu
 		return nil, status.Error(codes.Unavailable, err.Error())
 	}
 	user, _, _ := caller(ctx) // authorized already
-	a.config.Logger.Info("compacting old revisions on request", "revision", revision, "user", user)
+	a.config.Logger.Info("compacting old revisions of the hub's database at a user's request", "revision", revision, "user", user)
 	return &hubv1.CompactResponse{Revision: revision}, nil
 }
 
@@ -42,7 +42,7 @@ func (a *Admin) Defragment(ctx context.Context, request *hubv1.DefragmentRequest
 	}
 	name := request.GetName()
 	if a.member(name) == nil {
-		return nil, status.Errorf(codes.NotFound, "%q is not a member of this hub: `tripodctl hub members` lists them", name)
+		return nil, status.Errorf(codes.NotFound, "%q is not a member of this hub. To list the members, run `tripodctl hub members`", name)
 	}
 	notLeading := name
 	if len(a.config.Store.Members()) == 1 {
@@ -50,7 +50,7 @@ func (a *Admin) Defragment(ctx context.Context, request *hubv1.DefragmentRequest
 	}
 	return a.atLeader(ctx, notLeading, func(c hubv1.AdminClient) (*hubv1.ChangeMemberResponse, error) { return c.Defragment(ctx, request) },
 		func() (string, error) {
-			a.told(ctx, "member is defragmented", name)
+			a.told(ctx, "defragment a hub member's database", name)
 			return fmt.Sprintf("the database of hub member %s does not need defragmentation", name), a.config.Upkeep.Defragment(ctx, name)
 		})
 }

@@ -9,7 +9,8 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-var errTellAnew = status.Error(codes.Aborted, "another replica of the agent has taken over reporting for this cluster, so this replica must reconnect")
+var errTellAnew = status.Error(codes.Aborted, "the hub closed this agent pod's connection, because another agent pod has taken over reporting for the "+
+	"cluster. This pod must reconnect")
 
 // Bulk implements agentv1.SessionsServer. The stream and its session end together.
 func (s *Server) Bulk(stream agentv1.Sessions_BulkServer) error {
@@ -24,12 +25,12 @@ func (s *Server) Bulk(stream agentv1.Sessions_BulkServer) error {
 	session := s.registry.session(id.Cluster, first.GetHello().GetReplica())
 	if session == nil || !session.bulk {
 		return status.Errorf(codes.PermissionDenied,
-			"protocol error: agent replica %q opened a bulk data stream that belongs to no session: the agent must open the session first",
+			"the hub refused a data stream from agent pod %q, because the pod has no open session with this hub member. The agent must reconnect",
 			first.GetHello().GetReplica())
 	}
 	s.talkers.Go(func() { session.cancel(s.receiveBulk(session, stream)) }) // see converse
 	<-session.done
-	return status.Error(codes.Unavailable, "the agent's session with this hub member has ended")
+	return status.Error(codes.Unavailable, "the agent's session with this hub member has ended, so the agent must reconnect")
 }
 
 func (s *Server) receiveBulk(session *agentSession, stream agentv1.Sessions_BulkServer) error {

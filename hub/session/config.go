@@ -202,7 +202,8 @@ func (c Config) Validate() error {
 	errs := []error{c.Lease.Validate()}
 	missing := func(absent bool, what string) {
 		if absent {
-			errs = append(errs, fmt.Errorf("internal error: the session server of hub member %q is misconfigured: %s is not set", c.Name, what))
+			errs = append(errs, fmt.Errorf("internal error: hub member %q cannot accept agent connections, because the internal setting %s is not set. "+
+				"Report this as a bug", c.Name, what))
 		}
 	}
 	missing(c.Name == "", "Name")

@@ -68,14 +68,15 @@ func (p *pending) resolve(cluster string, result *agentv1.DirectiveResult) {
 // ended or that the directive has no id.
 func (s *Server) Direct(ctx context.Context, cluster string, directive *agentv1.Directive) (*agentv1.DirectiveResult, error) {
 	if directive.GetId() == "" {
-		return nil, fmt.Errorf("internal error: the command for cluster %q has no id of the form RUN/STEP/ATTEMPT", cluster)
+		return nil, fmt.Errorf("internal error: a command was not sent to the agent of cluster %q, because the command has no id. Report this as a bug",
+			cluster)
 	}
 	result := s.directHere(ctx, cluster, directive)
 	if result.GetOutcome() != agentv1.Outcome_OUTCOME_UNREACHABLE {
 		return result, nil
 	}
 	if err := ctx.Err(); err != nil {
-		return nil, fmt.Errorf("wait for the result of command %s in cluster %q: %w", directive.GetId(), cluster, err)
+		return nil, fmt.Errorf("no result was received for command %s from the agent of cluster %q: %w", directive.GetId(), cluster, err)
 	}
 	return s.directElsewhere(ctx, cluster, directive, result)
 }
@@ -84,14 +85,15 @@ func (s *Server) Direct(ctx context.Context, cluster string, directive *agentv1.
 func (s *Server) directHere(ctx context.Context, cluster string, directive *agentv1.Directive) *agentv1.DirectiveResult {
 	session, retired := s.registry.active(cluster)
 	if session == nil {
-		return unreachable(directive, fmt.Sprintf("hub member %s is not connected to an active agent of cluster %s", s.config.Name, cluster))
+		return unreachable(directive, fmt.Sprintf("the command was not delivered, because hub member %s is not connected to an active agent of cluster %s",
+			s.config.Name, cluster))
 	}
 	key := callKey{cluster, directive.GetId()}
 	c, fresh := s.pending.join(key)
 	defer s.pending.leave(key, c)
 	if fresh && !session.out.putDirective(directive) {
 		return unreachable(directive,
-			fmt.Sprintf("the agent of cluster %s is not accepting commands from hub member %s: %d commands are queued; check the agent's log",
+			fmt.Sprintf("the agent of cluster %s is not accepting commands from hub member %s (%d commands are queued). Check the agent's log",
 				cluster, s.config.Name, directiveBacklog))
 	}
 	s.metrics.directives.WithLabelValues(cluster, directive.GetVerb().String()).Inc()
@@ -103,7 +105,8 @@ func (s *Server) directHere(ctx context.Context, cluster string, directive *agen
 			cluster, s.config.Name))
 	case <-retired: // it may be unable to end what it began: the one that is active now is asked
 		return unreachable(directive,
-			fmt.Sprintf("agent replica %s of cluster %s stopped being the active replica before it returned the command's result", session.replica, cluster))
+			fmt.Sprintf("the command's result is unknown, because agent pod %s of cluster %s stopped being the active replica before it answered",
+				session.replica, cluster))
 	case <-ctx.Done():
 		return unreachable(directive, fmt.Sprintf("the agent of cluster %s did not return the command's result before the timeout", cluster))
 	}
@@ -140,7 +143,7 @@ func (s *Server) directThrough(ctx context.Context, member, cluster string, dire
 	}
 	response, err := client.Direct(ctx, &hubv1.DirectRequest{Cluster: cluster, Directive: directive})
 	if err != nil {
-		return unreachable(directive, fmt.Sprintf("the command could not be relayed through hub member %s: %v", member, err))
+		return unreachable(directive, fmt.Sprintf("the command could not be relayed to the cluster's agent through hub member %s: %v", member, err))
 	}
 	return response.GetResult()
 }

@@ -29,7 +29,8 @@ func (d directoryService) GetDirectory(ctx context.Context, request *agentv1.Get
 		return nil, err
 	}
 	if s.config.Sealed() {
-		return nil, status.Error(codes.Unavailable, "the hub was restored from a backup and is not approved yet: see `tripodctl hub restore diff`")
+		return nil, status.Error(codes.Unavailable, "the hub was restored from a backup, and sends no peer addresses or DNS records to agents until an "+
+			"operator approves the restore. See `tripodctl hub restore diff`")
 	}
 	directory := s.config.Directory.Await(ctx, id.Cluster, request.GetCurrent())
 	// The agent may have been revoked while it waited.

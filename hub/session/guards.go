@@ -26,7 +26,7 @@ func (g guardService) Attach(stream agentv1.Guards_AttachServer) error {
 	}
 	if id.Guard == (GuardIdentity{}) {
 		return status.Error(codes.PermissionDenied,
-			"only database guards may make this call: the client certificate must be one that the hub issued for a dataset's guard")
+			"only tripod-guard in a database pod may call this API, and the client certificate was not issued to tripod-guard")
 	}
 	if err := s.admitted(id, id.Guard.Cluster); err != nil {
 		return err
@@ -34,9 +34,10 @@ func (g guardService) Attach(stream agentv1.Guards_AttachServer) error {
 	if first, err := stream.Recv(); err != nil {
 		return err
 	} else if first.GetHello() == nil {
-		return status.Error(codes.InvalidArgument, "protocol error: a guard's first message must be Hello")
+		return status.Error(codes.InvalidArgument, "the hub closed the connection, because tripod-guard did not begin with a \"Hello\" message. "+
+			"Check that the versions of tripod-guard and the hub are compatible")
 	}
-	s.config.Logger.Warn("a guard connected directly to the hub because no agent in its cluster responds",
+	s.config.Logger.Warn("tripod-guard in a database pod connected directly to the hub, because no agent in its cluster responds",
 		"cluster", id.Guard.Cluster, "dataset", id.Guard.Namespace+"/"+id.Guard.Dataset)
 	if err := stream.Send(&agentv1.GuardOrder{Kind: &agentv1.GuardOrder_Welcome{Welcome: &agentv1.GuardWelcome{Replica: s.config.Name}}}); err != nil {
 		return err
@@ -67,7 +68,8 @@ func (s *Server) proveTo(id Identity, stream agentv1.Guards_AttachServer) error 
 			case <-ctx.Done():
 				return ctx.Err()
 			case <-silence.C:
-				return status.Error(codes.DeadlineExceeded, "the hub closed the connection because the guard sent no request for a whole lease period")
+				return status.Error(codes.DeadlineExceeded, "the hub closed an idle connection, because tripod-guard in the database pod stopped sending "+
+					"lease renewal requests")
 			case ask := <-asks:
 				silence.Reset(s.config.Lease.TTL)
 				if err := s.prove(ctx, id, ask, stream.Send); err != nil {

@@ -10,7 +10,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-var errReplaced = status.Error(codes.Aborted, "the hub closed this session because the same agent replica opened a newer session")
+var errReplaced = status.Error(codes.Aborted, "the hub closed this connection, because the same agent pod opened a newer connection")
 
 // Session implements agentv1.SessionsServer.
 func (s *Server) Session(stream agentv1.Sessions_SessionServer) error {
@@ -39,9 +39,9 @@ func (s *Server) Session(stream agentv1.Sessions_SessionServer) error {
 		return err
 	}
 	log := s.config.Logger.With("cluster", session.cluster, "replica", session.replica)
-	log.Info("session opened")
+	log.Info("an agent connected to this hub member")
 	err = s.converse(ctx, session, stream)
-	log.Info("session closed", "error", err)
+	log.Info("an agent disconnected from this hub member", "error", err)
 	return err
 }
 
@@ -54,13 +54,14 @@ func (s *Server) hello(stream agentv1.Sessions_SessionServer) (*agentv1.Hello, e
 	}
 	hello := first.GetHello()
 	if hello.GetReplica() == "" {
-		return nil, status.Error(codes.InvalidArgument, "protocol error: the first message of a session must be Hello with the agent replica's name")
+		return nil, status.Error(codes.InvalidArgument, "the hub refused the connection, because the agent did not begin with a \"Hello\" message that "+
+			"names its pod. Check that the agent and hub versions are compatible")
 	}
 	incarnation := s.config.Incarnation()
 	if hello.GetIncarnation() > incarnation {
 		return nil, status.Errorf(codes.FailedPrecondition,
-			"the hub was recovered without hub member %q (the member has incarnation %d, but the cluster has seen %d; each recovery raises this number): "+
-				"that member must rejoin as a new member",
+			"hub member %q is obsolete, because the hub was recovered without it (the member has hub generation %d, but the cluster has seen %d). "+
+				"Empty the member's data directory and add it again with `tripodctl hub add`",
 			s.config.Name, incarnation, hello.GetIncarnation())
 	}
 	return hello, nil
@@ -108,7 +109,8 @@ func (s *Server) handle(session *agentSession, message *agentv1.AgentMessage) er
 	case *agentv1.AgentMessage_Result:
 		s.pending.resolve(session.cluster, kind.Result)
 	case *agentv1.AgentMessage_Hello:
-		return status.Error(codes.InvalidArgument, "protocol error: Hello may only be the first message of a session")
+		return status.Error(codes.InvalidArgument, "the hub closed the connection, because the agent sent its opening \"Hello\" message twice. "+
+			"Check that the agent and hub versions are compatible")
 	}
 	return nil // a kind of a newer agent is ignored
 }

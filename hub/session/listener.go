@@ -79,7 +79,7 @@ func (s *splitter) run(ctx context.Context) error {
 			if ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 				return ctx.Err()
 			}
-			s.log.Warn("session listener cannot accept", "error", err)
+			s.log.Warn("cannot accept a connection on the port for agents", "error", err)
 			select {
 			case <-ctx.Done():
 				return ctx.Err()
@@ -110,7 +110,7 @@ func (s *splitter) shake(ctx context.Context, raw net.Conn) (serve func()) {
 		s.sentAway()
 	}
 	if err != nil {
-		s.log.Info("session client failed the TLS handshake", "remote", raw.RemoteAddr().String(), "error", err)
+		s.log.Info("a client failed the TLS handshake on the port for agents", "remote", raw.RemoteAddr().String(), "error", err)
 		_ = raw.Close()
 		return nil
 	}
@@ -118,7 +118,7 @@ func (s *splitter) shake(ctx context.Context, raw net.Conn) (serve func()) {
 	protocol := state.NegotiatedProtocol
 	route, ok := s.routes[protocol]
 	if !ok || (s.needsCertificate[protocol] && len(state.VerifiedChains) == 0) {
-		s.log.Info("session client refused: no known protocol, or no certificate of this hub's CA",
+		s.log.Info("refused a client on the port for agents, because it uses an unknown protocol or has no certificate from this hub's CA",
 			"remote", raw.RemoteAddr().String(), "protocol", protocol)
 		_ = conn.Close()
 		return nil
@@ -195,7 +195,7 @@ func newFinishedTLS() credentials.TransportCredentials {
 func (finishedTLS) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	finished, ok := conn.(*tls.Conn)
 	if !ok {
-		return nil, nil, errors.New("internal error: the connection was not handed over by the TLS splitter")
+		return nil, nil, errors.New("internal error: the hub refused a gRPC connection that did not come through its TLS listener. Report this as a bug")
 	}
 	return conn, credentials.TLSInfo{
 		State:          finished.ConnectionState(),

@@ -27,18 +27,21 @@ func newMetrics() *metrics {
 		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: "tripod", Subsystem: "session", Name: name, Help: help}, labels)
 	}
 	return &metrics{
-		sessions:   gauge("live", "Sessions of agent replicas with this member.", "cluster"),
-		tunnels:    gauge("tunnels", "Tunnels of agent replicas to this member.", "cluster"),
-		streams:    counter("tunnel_streams_total", "Connections that this hub member has opened to clusters through their agents' tunnels.", "cluster"),
-		heartbeats: counter("heartbeats_total", "Heartbeats received by this member.", "cluster"),
-		grants:     counter("grants_total", "Lease renewals that agents received through this hub member.", "cluster"),
-		unanswered: counter("heartbeats_unanswered_total", "Agent heartbeats that were dropped without renewing the cluster's lease.", "cluster"),
-		relays:     counter("relays_total", "Requests in which this member forwarded agent heartbeats to the hub leader.", "leader", "outcome"),
-		directives: counter("directives_total", "Commands sent to agents by this hub member.", "cluster", "verb"),
+		sessions: gauge("live", "Number of agent pods that are currently connected to this hub member.", "cluster"),
+		tunnels:  gauge("tunnels", "Number of open tunnels from agent pods, through which this hub member reaches the clusters' API servers.", "cluster"),
+		streams: counter("tunnel_streams_total", "Number of connections that this hub member has opened to clusters through their agents' tunnels.",
+			"cluster"),
+		heartbeats: counter("heartbeats_total", "Number of heartbeats that this hub member has received from agents.", "cluster"),
+		grants: counter("grants_total", "Number of renewals of a cluster's lease (its permission to run database primaries) sent through "+
+			"this hub member.", "cluster"),
+		unanswered: counter("heartbeats_unanswered_total", "Number of agent heartbeats that were dropped without renewing the cluster's lease (its "+
+			"permission to run database primaries).", "cluster"),
+		relays:     counter("relays_total", "Number of requests in which this hub member forwarded agent heartbeats to the hub leader.", "leader", "outcome"),
+		directives: counter("directives_total", "Number of commands that this hub member has sent to agents.", "cluster", "verb"),
 		refused: prometheus.NewCounter(prometheus.CounterOpts{Namespace: "tripod", Subsystem: "session", Name: "refused_total",
-			Help: "Sessions and tunnels refused."}),
+			Help: "Number of agent connections (sessions and tunnels) that this hub member has refused."}),
 		sentAway: prometheus.NewCounter(prometheus.CounterOpts{Namespace: "tripod", Subsystem: "session", Name: "handshakes_sent_away_total",
-			Help: "Connections closed before their TLS handshake because too many had come at once."}),
+			Help: "Number of incoming connections that this hub member closed because too many TLS handshakes were pending."}),
 	}
 }
 

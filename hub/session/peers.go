@@ -65,7 +65,7 @@ func (p *peers) client(member string) (hubv1.PeerClient, error) {
 	all := p.members()
 	i := slices.IndexFunc(all, func(m Member) bool { return m.Name == member })
 	if i < 0 {
-		return nil, status.Errorf(codes.Unavailable, "member %q is not in the hub: `tripodctl hub members` lists the hub's members", member)
+		return nil, status.Errorf(codes.Unavailable, "member %q is not in the hub. To list the members: tripodctl hub members", member)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -98,7 +98,7 @@ func (p *peers) dial(member Member) (*grpc.ClientConn, error) {
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 2 * p.config.Lease.Tick}),
 	)
 	if err != nil {
-		return nil, fmt.Errorf("prepare the connection to member %q at %q: %w", member.Name, member.Address, err)
+		return nil, fmt.Errorf("cannot prepare the connection to member %q at %q: %w", member.Name, member.Address, err)
 	}
 	return conn, nil
 }

@@ -30,7 +30,8 @@ func (r routeService) FollowRoutes(stream agentv1.Routes_FollowRoutesServer) err
 		return err
 	}
 	if s.config.Sealed() {
-		return status.Error(codes.Unavailable, "the hub was restored from a backup, and sends no routes until the restore is approved")
+		return status.Error(codes.Unavailable, "the hub was restored from a backup, and sends no traffic routes to agents until an operator approves the "+
+			"restore. See `tripodctl hub restore diff`")
 	}
 	reports := make(chan *agentv1.RouteReport)
 	// Only the end of this call interrupts Recv, so the call cannot wait for the goroutine.

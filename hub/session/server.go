@@ -58,7 +58,7 @@ func New(config Config) (*Server, error) {
 	m := newMetrics()
 	if config.Registerer != nil {
 		if err := m.register(config.Registerer); err != nil {
-			return nil, fmt.Errorf("register metrics: %w", err)
+			return nil, fmt.Errorf("cannot register metrics: %w", err)
 		}
 	}
 	s := &Server{config: config, registry: newRegistry(config.View, m), pending: newPending(), metrics: m}
@@ -142,7 +142,8 @@ func (s *Server) grpcServer() *grpc.Server {
 func (s *Server) identify(ctx context.Context) (Identity, error) {
 	caller, ok := peer.FromContext(ctx)
 	if !ok {
-		return Identity{}, status.Error(codes.Unauthenticated, "internal error: the gRPC call has no information about its client")
+		return Identity{}, status.Error(codes.Unauthenticated, "internal error: the hub cannot authenticate a gRPC call that has no client information. "+
+			"Report this as a bug")
 	}
 	info, ok := caller.AuthInfo.(credentials.TLSInfo)
 	if !ok {
@@ -170,7 +171,7 @@ func (s *Server) agentOf(id Identity, err error) (Identity, error) {
 	}
 	if id.Cluster == "" {
 		return Identity{}, status.Error(codes.PermissionDenied,
-			"only agents may open a session: the client certificate must be one that the hub issued to a cluster's agent; to join a cluster, "+
+			"only agents may connect to this API, and the client certificate was not issued to an agent. To join a cluster to the hub, "+
 				"run `tripodctl join-token CLUSTER`")
 	}
 	return id, s.admitted(id, id.Cluster)
@@ -194,7 +195,7 @@ func (s *Server) memberOf(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if id.Member == "" {
-		return "", status.Error(codes.PermissionDenied, "this call is for hub members only")
+		return "", status.Error(codes.PermissionDenied, "this API is for hub members only, and the client certificate was not issued to a hub member")
 	}
 	return id.Member, nil
 }

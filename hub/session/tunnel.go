@@ -47,7 +47,7 @@ func (s *Server) serveTunnel(ctx context.Context, conn *tls.Conn) {
 	}
 	defer s.registry.removeTunnel(tunnel.id.Cluster, tunnel.replica, tunnel.Session)
 	err := s.keepTunnel(ctx, tunnel)
-	s.config.Logger.Info("tunnel closed", "cluster", tunnel.id.Cluster, "replica", tunnel.replica, "error", err)
+	s.config.Logger.Info("an agent's tunnel to its cluster's API server was closed", "cluster", tunnel.id.Cluster, "replica", tunnel.replica, "error", err)
 }
 
 // takeTunnel makes a tunnel of conn: the agent sends its replica's name and a
@@ -64,18 +64,18 @@ func (s *Server) takeTunnel(conn *tls.Conn) *agentTunnel {
 	cluster := id.Cluster
 	replica, err := readPreface(conn)
 	if err != nil {
-		s.config.Logger.Info("tunnel refused", "cluster", cluster, "error", err)
+		s.config.Logger.Info("refused an agent's tunnel to its cluster's API server", "cluster", cluster, "error", err)
 		return nil
 	}
 	session, err := yamux.Client(frames.Joined(conn), s.tunnelConfig())
 	if err != nil {
-		s.config.Logger.Error("tunnel cannot start", "cluster", cluster, "error", err)
+		s.config.Logger.Error("cannot start an agent's tunnel to its cluster's API server", "cluster", cluster, "error", err)
 		return nil
 	}
 	if old := s.registry.addTunnel(cluster, replica, session); old != nil {
 		_ = old.Close()
 	}
-	s.config.Logger.Info("tunnel opened", "cluster", cluster, "replica", replica)
+	s.config.Logger.Info("an agent opened a tunnel to its cluster's API server", "cluster", cluster, "replica", replica)
 	return &agentTunnel{session, id, replica}
 }
 
@@ -92,7 +92,7 @@ func (s *Server) keepTunnel(ctx context.Context, tunnel *agentTunnel) error {
 	// Only members open streams. What an agent opened would wait here with its window,
 	// for somebody to accept it.
 	if err := tunnel.GoAway(); err != nil {
-		return fmt.Errorf("refuse streams that the agent opens: %w", err)
+		return fmt.Errorf("cannot restrict the tunnel to connections from the hub: %w", err)
 	}
 	ticker := time.NewTicker(s.config.Lease.Tick)
 	defer ticker.Stop()
@@ -124,7 +124,7 @@ func (s *Server) keepTunnel(ctx context.Context, tunnel *agentTunnel) error {
 // long that may take.
 func answers(tunnel *yamux.Session) error {
 	if _, err := tunnel.Ping(); err != nil {
-		return fmt.Errorf("ping the agent: %w", err)
+		return fmt.Errorf("cannot ping the agent: %w", err)
 	}
 	return nil
 }
@@ -137,10 +137,10 @@ func readPreface(conn net.Conn) (string, error) {
 	// reader takes nothing that belongs to yamux.
 	line, err := bufio.NewReader(io.LimitReader(conn, maxPreface)).ReadString('\n')
 	if err != nil {
-		return "", fmt.Errorf("read the replica's name: %w", err)
+		return "", fmt.Errorf("cannot read the agent pod's name: %w", err)
 	}
 	if _, err := io.WriteString(conn, "OK\n"); err != nil {
-		return "", fmt.Errorf("answer the replica: %w", err)
+		return "", fmt.Errorf("cannot answer the agent pod: %w", err)
 	}
 	return strings.TrimSuffix(line, "\n"), conn.SetDeadline(time.Time{})
 }
@@ -172,9 +172,10 @@ func (s *Server) Dial(ctx context.Context, cluster string) (net.Conn, error) {
 		errs = append(errs, err)
 	}
 	if len(errs) > 0 {
-		return nil, fmt.Errorf("open a stream to cluster %q: %w", cluster, errors.Join(errs...))
+		return nil, fmt.Errorf("cannot connect to cluster %q through its agent: %w", cluster, errors.Join(errs...))
 	}
-	return nil, fmt.Errorf("%w: no agent of cluster %q is connected to hub member %q: see the cluster's conditions with `kubectl get clusters %s -o yaml`",
+	return nil, fmt.Errorf("%w, because no agent of cluster %q is connected to hub member %q. "+
+		"Check the cluster's conditions with `kubectl get clusters %s -o yaml`",
 		ErrNoTunnel, cluster, s.config.Name, cluster)
 }
 

@@ -13,7 +13,7 @@ import (
 // the patience of agents, so that what is begun is finished while somebody waits for it.
 const beginTimeout = 2 * time.Second
 
-var errBusy = errors.New("too many concurrent TLS handshakes: the client was told to retry later")
+var errBusy = errors.New("this hub member is handling too many TLS handshakes, and told the client to retry later")
 
 // turns bound how many TLS handshakes compute at one time. A thousand agents that come
 // back at once are then served one after the other: heartbeats find a processor in

@@ -18,7 +18,7 @@ import (
 // tried again, unless the leader changes before.
 const retryPause = 50 * time.Millisecond
 
-var errNoLeader = status.Error(codes.Unavailable, "the hub has no leader now: `tripodctl hub status` shows which hub members are unreachable")
+var errNoLeader = status.Error(codes.Unavailable, "the hub has no leader now. To see which hub members are unreachable, run `tripodctl hub status`")
 
 // uplink is the way of heartbeats to the leader, whoever that is.
 type uplink struct {
@@ -54,7 +54,8 @@ func (u *uplink) hear(ctx context.Context, cluster string, heartbeat *agentv1.He
 		return nil, err
 	}
 	if len(response.GetGrants()) != 1 {
-		return nil, status.Errorf(codes.Internal, "internal error: the hub leader answered one heartbeat with %d lease grants instead of one",
+		return nil, status.Errorf(codes.Internal, "internal error: an agent's heartbeat failed, because the hub leader returned %d lease grants instead "+
+			"of one. Report this as a bug",
 			len(response.GetGrants()))
 	}
 	u.spare(leader, replica, slices.Equal(response.GetObserved(), []bool{true}))
@@ -152,11 +153,12 @@ func (p peerService) Relay(ctx context.Context, request *hubv1.RelayRequest) (*h
 		return nil, err
 	}
 	if request.GetMember() != member {
-		return nil, status.Errorf(codes.PermissionDenied, "hub member %q may not relay heartbeats in the name of hub member %q", member, request.GetMember())
+		return nil, status.Errorf(codes.PermissionDenied, "the forwarded agent heartbeats were refused, "+
+			"because hub member %q sent them in the name of hub member %q", member, request.GetMember())
 	}
 	// One that was removed may still run; what it hears counts for nothing.
 	if !slices.Contains(p.server.peers.names(), member) {
-		return nil, status.Errorf(codes.PermissionDenied, "member %q is not in the hub any more: stop it, or add it again (tripodctl hub add)", member)
+		return nil, status.Errorf(codes.PermissionDenied, "member %q is not in the hub any more. Stop it, or add it again (tripodctl hub add)", member)
 	}
 	return p.server.config.Leaser.Hear(ctx, request)
 }

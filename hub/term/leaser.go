@@ -85,7 +85,7 @@ type round struct {
 
 func newRound() *round { return &round{clusters: map[string]bool{}, done: make(chan struct{})} }
 
-var errNotLeading = status.Error(codes.Unavailable, "this hub member is not the leader: send the request to the leader")
+var errNotLeading = status.Error(codes.Unavailable, "this hub member is not the leader. Send the request to the leader")
 
 // NewLeaser leads nothing until Run.
 func NewLeaser(config LeaserConfig) *Leaser {
@@ -152,7 +152,7 @@ func (l *Leaser) join(request *hubv1.RelayRequest, admitted []bool) (*round, err
 		if !h.GetHeartbeat().GetObservable() {
 			reason = h.GetHeartbeat().GetUnobservableReason()
 			if reason == "" {
-				reason = "the agent cannot observe its cluster and reported no reason: see the agent's log"
+				reason = "the agent cannot read the state of its cluster and reported no reason. See the agent's log"
 			}
 		}
 		l.config.Vantages.heard(request.GetMember(), h.GetCluster(), h.GetHeartbeat().GetGuard(), reason)
@@ -208,7 +208,8 @@ func (l *Leaser) Run(ctx context.Context, term uint64) error {
 		r := l.take()
 		started := l.config.Clock()
 		if err := l.renew(ctx, r, term); err != nil && ctx.Err() == nil {
-			l.config.Logger.Warn("leases were not renewed", "term", term, "error", err)
+			l.config.Logger.Warn("the hub leader could not renew the clusters' leases (their permission to run database primaries)",
+				"term", term, "error", err)
 		}
 		if len(r.clusters) == 0 {
 			continue // whoever is heard next need not wait
@@ -287,10 +288,11 @@ func (l *Leaser) renew(ctx context.Context, r *round, term uint64) (err error) {
 	}
 	roles, err := l.config.Roster.Roles(ctx)
 	if err != nil {
-		return fmt.Errorf("read the roles after a renewal: %w", err)
+		return fmt.Errorf("cannot read the datasets' primaries and standbys after a lease renewal: %w", err)
 	}
 	if roles.Revision < applied.Revision {
-		return errors.New("internal error: the store returned the datasets' roles at an older revision than that of the lease renewal")
+		return errors.New("internal error: a lease renewal was not sent to the agents, because the hub's database returned an outdated list of primaries. " +
+			"Report this as a bug")
 	}
 	r.term, r.roles = applied.Term, roles
 	if applied.Term == term {

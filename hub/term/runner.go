@@ -106,12 +106,12 @@ func (r *Runner) start(ctx context.Context, term uint64) *reign {
 		defer cancel()
 		log := r.config.Logger.With("term", term)
 		if err := r.barrier(ctx); err != nil {
-			log.Info("the leadership term ended before its tasks started", "error", err)
+			log.Info("this hub member lost the leadership before it could start the leader's controllers", "error", err)
 			return
 		}
-		log.Info("leader work starts")
+		log.Info("this hub member is now the leader and is starting the leader's controllers")
 		r.reign(ctx, term, log)
-		log.Info("leader work has ended")
+		log.Info("this hub member has stopped the controllers that run only on the leader")
 	}()
 	return g
 }
@@ -124,7 +124,7 @@ func (r *Runner) barrier(ctx context.Context) error {
 		if err == nil || ctx.Err() != nil {
 			return errors.Join(err, ctx.Err())
 		}
-		r.config.Logger.Warn("leader barrier failed", "error", err)
+		r.config.Logger.Warn("the new hub leader cannot confirm that its database is up to date, so its controllers have not started yet", "error", err)
 		if !pause(ctx, 100*time.Millisecond) {
 			return ctx.Err()
 		}
@@ -148,7 +148,8 @@ func (r *Runner) reign(ctx context.Context, term uint64, log *slog.Logger) {
 		select {
 		case <-ended[i]:
 		case <-timer.C:
-			log.Error("a leader task is still running after its term ended; the next term waits for it", "runnable", r.config.Runnables[i].Name)
+			log.Error("a controller is still running after this hub member lost the leadership. "+
+				"The member cannot work as the leader again until the controller stops", "runnable", r.config.Runnables[i].Name)
 			<-ended[i]
 		}
 		timer.Stop()
@@ -168,7 +169,7 @@ func (r *Runner) keep(ctx context.Context, runnable Runnable, term uint64, log *
 		if time.Since(started) > fresh.Cap {
 			backoff = fresh
 		}
-		log.Error("a leader task failed and is being restarted", "runnable", runnable.Name, "error", err)
+		log.Error("a controller on the hub leader failed and is being restarted", "runnable", runnable.Name, "error", err)
 		if !pause(ctx, backoff.Step()) {
 			return
 		}

@@ -105,7 +105,7 @@ func (c *ClusterStatus) Run(ctx context.Context, term uint64) error {
 func (c *ClusterStatus) round(ctx context.Context) error {
 	clusters, _, err := c.config.Fleet.Clusters(ctx)
 	if err != nil {
-		return fmt.Errorf("read the clusters: %w", err)
+		return fmt.Errorf("cannot read the clusters: %w", err)
 	}
 	for _, cluster := range clusters {
 		now := c.config.Now()
@@ -179,8 +179,8 @@ func (c *ClusterStatus) fill(cluster *v1alpha1.Cluster, now time.Time) {
 	} {
 		if !heard && !cluster.HasJoined() && fleetstate.Admission(cluster) == nil {
 			condition.Status, condition.Reason = metav1.ConditionUnknown, "NotJoined"
-			condition.Message = fmt.Sprintf("the cluster has not joined yet: apply the output of `tripodctl agent-manifest %s` to it; if you already have, "+
-				"check the agent's pods: `kubectl -n tripod-system describe pods`", name)
+			condition.Message = fmt.Sprintf("the cluster has not joined the hub yet. Apply the output of `tripodctl agent-manifest %s` in the cluster. "+
+				"If you already have, check the agent with `kubectl -n tripod-system describe pods`", name)
 		}
 		condition.ObservedGeneration = cluster.Generation
 		meta.SetStatusCondition(&status.Conditions, condition)
@@ -257,7 +257,8 @@ func (c *ClusterStatus) reached(name string, vantages []v1alpha1.Vantage) metav1
 	case len(deaf) > 0:
 		condition.Status, condition.Reason = metav1.ConditionFalse, "Partial"
 		condition.Message = fmt.Sprintf(
-			"%d of %d hub members are connected to cluster %s, but not %s: check `tripodctl hub members`, and that the cluster can reach port 6444 on those members",
+			"only %d of %d hub members are connected to cluster %s (not connected: %s). Check `tripodctl hub members`, "+
+				"and that the cluster can reach port 6444 on those members",
 			len(hearing), len(members), name, strings.Join(deaf, ", "))
 	default:
 		condition.Message = fmt.Sprintf("all %d hub members are connected to cluster %s", len(members), name)
@@ -266,17 +267,19 @@ func (c *ClusterStatus) reached(name string, vantages []v1alpha1.Vantage) metav1
 }
 
 func leased(cluster *v1alpha1.Cluster, over, renewed bool) metav1.Condition {
-	c := metav1.Condition{Type: v1alpha1.ConditionLeased, Status: metav1.ConditionTrue, Reason: "Renewed", Message: "the hub is renewing the cluster's lease, " +
-		"which allows the cluster to run primaries"}
+	c := metav1.Condition{Type: v1alpha1.ConditionLeased, Status: metav1.ConditionTrue, Reason: "Renewed", Message: "the hub is renewing the cluster's " +
+		"lease, which is its permission to run database primaries"}
 	switch {
 	case !over && !renewed:
 		c.Status, c.Reason = metav1.ConditionUnknown, "LeaderStarted"
-		c.Message = "the current hub leader has not renewed the cluster's lease yet; a lease from an earlier leader may still be valid"
+		c.Message = "the current hub leader has not yet renewed the cluster's lease (its permission to run database primaries). " +
+			"A lease from an earlier leader may still be valid"
 	case over && fleetstate.Admission(cluster) != nil:
 		c.Status, c.Reason, c.Message = metav1.ConditionFalse, "NotAccepted", fleetstate.Admission(cluster).Error()
 	case over:
 		c.Status, c.Reason = metav1.ConditionFalse, "Expired"
-		c.Message = "the cluster has no lease, because no agent is connected to the hub; check the Deployment tripod-agent in namespace tripod-system of the cluster"
+		c.Message = "the cluster has no lease (permission to run database primaries), because no agent is connected to the hub. " +
+			"Check the Deployment tripod-agent in namespace tripod-system of the cluster"
 	}
 	return c
 }
@@ -304,7 +307,7 @@ func ready(name string, over, heard bool, unobservable string, k *v1alpha1.Kuber
 		c.Reason, c.Message = "NotReported", "the agent has not reported the cluster's nodes yet"
 	case k.ReadyNodes == 0:
 		c.Status, c.Reason = metav1.ConditionFalse, "NoReadyNode"
-		c.Message = fmt.Sprintf("0 of %d nodes are ready: look at the nodes of cluster %s", k.Nodes, name)
+		c.Message = fmt.Sprintf("0 of %d nodes are ready. Run `kubectl describe nodes` in cluster %s to find the cause", k.Nodes, name)
 	default:
 		c.Status, c.Reason, c.Message = metav1.ConditionTrue, "Serving", fmt.Sprintf("%d of %d nodes are ready", k.ReadyNodes, k.Nodes)
 	}

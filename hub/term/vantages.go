@@ -120,7 +120,8 @@ func (v *Vantages) Unobservable(cluster string) string {
 	case s == nil:
 		return ""
 	case s.last-s.agent > v.gap:
-		return "the cluster's agent is disconnected, although its database guards still reach the hub: check the Deployment tripod-agent in namespace tripod-system"
+		return "the cluster's agent is disconnected, although tripod-guard in its database pods still reaches the hub. " +
+			"Check the Deployment tripod-agent in namespace tripod-system"
 	}
 	return s.unobservable
 }

@@ -36,10 +36,11 @@ func (c Config) Validate() error {
 	if u, err := c.url(); err != nil {
 		wrong = append(wrong, err)
 	} else if u.Scheme == "http" && c.CAFile != "" {
-		wrong = append(wrong, errors.New("tracing.caFile is set for an endpoint without TLS: write https://, or leave caFile out"))
+		wrong = append(wrong, errors.New("tracing.caFile is set, but tracing.endpoint is an address without TLS. Use an https:// endpoint, "+
+			"or remove tracing.caFile"))
 	}
 	if c.RequestsPerMillion < 0 || c.RequestsPerMillion > million {
-		wrong = append(wrong, fmt.Errorf("tracing.requestsPerMillion is %d: use 0 to %d", c.RequestsPerMillion, million))
+		wrong = append(wrong, fmt.Errorf("tracing.requestsPerMillion is %d, but this sampling rate must be between 0 and %d", c.RequestsPerMillion, million))
 	}
 	return errors.Join(wrong...)
 }
@@ -63,10 +64,11 @@ func (c Config) credentials(scheme string) (credentials.TransportCredentials, er
 	if c.CAFile != "" {
 		pem, err := textfile.Read(c.CAFile)
 		if err != nil {
-			return nil, fmt.Errorf("read tracing.caFile: %w", err)
+			return nil, fmt.Errorf("cannot read tracing.caFile: %w", err)
 		}
 		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("tracing.caFile %s holds no certificate: give the receiver's CA as PEM", c.CAFile)
+			return nil, fmt.Errorf("tracing.caFile %s contains no certificate. The file must contain the CA certificate of the trace collector in PEM format",
+				c.CAFile)
 		}
 	}
 	return credentials.NewTLS(config), nil

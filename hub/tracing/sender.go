@@ -50,11 +50,12 @@ func newSender(config Config, member Member) (*sender, error) {
 		),
 		log: member.Log,
 		batches: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "tripod_trace_batches_total", Help: "Batches of spans for the receiver of traces, by result: sent or failed.",
+			Name: "tripod_trace_batches_total", Help: "Number of span batches that this hub member exported to the trace collector, " +
+				"by result (sent or failed).",
 		}, []string{"result"}),
 	}
 	if err := member.Registerer.Register(s.batches); err != nil {
-		return nil, fmt.Errorf("register the metrics of tracing: %w", err)
+		return nil, fmt.Errorf("cannot register the metrics of tracing: %w", err)
 	}
 	return s, nil
 }
@@ -75,7 +76,7 @@ func (s *sender) UploadTraces(ctx context.Context, batch []*tracev1.ResourceSpan
 	}
 	s.batches.WithLabelValues(result).Inc()
 	if !s.failing.Swap(err != nil) && err != nil {
-		s.log.Warn("the receiver at tracing.endpoint is not accepting traces", "error", err)
+		s.log.Warn("cannot export traces to the collector configured in tracing.endpoint", "error", err)
 	}
 	return err
 }

@@ -50,7 +50,7 @@ func New(ctx context.Context, config Config, member Member) (*Tracer, error) {
 	}
 	exporter, err := otlptrace.New(ctx, dropping{sender})
 	if err != nil {
-		return nil, fmt.Errorf("open the exporter of traces: %w", err)
+		return nil, fmt.Errorf("cannot open the exporter of traces: %w", err)
 	}
 	return &Tracer{sender: sender, provider: sdktrace.NewTracerProvider(
 		sdktrace.WithBatcher(exporter, sdktrace.WithBatchTimeout(sendEvery)),

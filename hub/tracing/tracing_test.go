@@ -209,7 +209,7 @@ func TestValidate(t *testing.T) {
 		{RequestsPerMillion: 1}:             "tracing.endpoint must be",
 		{Endpoint: "https://otel.example.test:4318/v1/traces"}:       "without a path",
 		{Endpoint: "http://127.0.0.1:4317", CAFile: "ca.pem"}:        "tracing.caFile",
-		{Endpoint: "http://127.0.0.1:4317", RequestsPerMillion: 1e7}: "use 0 to 1000000",
+		{Endpoint: "http://127.0.0.1:4317", RequestsPerMillion: 1e7}: "between 0 and 1000000",
 	} {
 		if err := config.Validate(); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%+v: got %v, want %s", config, err, want)

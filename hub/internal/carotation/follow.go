@@ -31,7 +31,7 @@ func (r *Rotation) Follow(ctx context.Context) error {
 			said = ""
 		case err.Error() != said:
 			said = err.Error()
-			r.Log.Warn("the member has not loaded the hub's CAs yet", "member", r.Member, "error", err)
+			r.Log.Warn("this hub member cannot load the hub's current CA certificates yet", "member", r.Member, "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -81,11 +81,11 @@ func caSetOf(record *raftlogv1.AuthoritiesRecord) (identity.CASet, error) {
 	caSet := identity.CASet{Generation: record.GetGeneration(), Stage: identity.Stage(record.GetStage())}
 	var err error
 	if caSet.Present, err = identity.ParseCA(record.GetPresent()); err != nil {
-		return caSet, fmt.Errorf("read the current CA from the hub's CA record: %w", err)
+		return caSet, fmt.Errorf("cannot read the current CA from the hub's CA record: %w", err)
 	}
 	if len(record.GetNext()) > 0 {
 		if caSet.Next, err = identity.ParseCA(record.GetNext()); err != nil {
-			return caSet, fmt.Errorf("read the next CA from the hub's CA record: %w", err)
+			return caSet, fmt.Errorf("cannot read the next CA from the hub's CA record: %w", err)
 		}
 	}
 	return caSet, caSet.Validate()

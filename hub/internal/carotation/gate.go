@@ -32,9 +32,9 @@ func (g gate) members() (waits []string) {
 		standing := g.standings[name]
 		switch {
 		case standing.GetGeneration() < g.caSet.Generation:
-			waits = append(waits, fmt.Sprintf("hub member %s has not reached this stage of the CA rotation: see its log", name))
+			waits = append(waits, fmt.Sprintf("hub member %s has not reached this stage of the CA rotation. See its log", name))
 		case g.caSet.Next != nil && !standing.GetHasNext():
-			waits = append(waits, fmt.Sprintf("hub member %s does not have the key of the new CA: see its log", name))
+			waits = append(waits, fmt.Sprintf("hub member %s does not have the key of the new CA. See its log", name))
 		}
 		if g.caSet.Stage != identity.StageServe {
 			continue
@@ -85,14 +85,15 @@ func (g gate) cluster(cluster string) (waits []string) {
 	}
 	if len(newest) == 0 {
 		return []string{fmt.Sprintf(
-			"cluster %s: its agent is disconnected: wait until it reconnects, or skip it (--without %s), in which case it will need a new join token",
+			"cluster %s: its agent is disconnected. Wait until the agent reconnects, or skip the cluster with --without %s. "+
+				"A skipped cluster needs a new join token",
 			cluster, cluster)}
 	}
 	for _, name := range slices.Sorted(maps.Keys(newest)) {
 		agent := newest[name]
 		switch {
 		case !agent.GetKnown():
-			waits = append(waits, fmt.Sprintf("cluster %s: its agent %s runs a version that does not support CA rotation: upgrade it", cluster, name))
+			waits = append(waits, fmt.Sprintf("cluster %s: its agent %s runs a version that does not support CA rotation. Upgrade it", cluster, name))
 		case agent.GetGeneration() < g.caSet.Generation:
 			waits = append(waits, fmt.Sprintf("cluster %s: its agent %s does not know the new CA yet", cluster, name))
 		default:
@@ -121,7 +122,8 @@ func (g gate) people() (waits []string) {
 	list := slices.SortedFunc(maps.Values(last), func(a, b use) int { return strings.Compare(a.name+a.serial, b.name+b.serial) })
 	for _, u := range list {
 		waits = append(waits,
-			fmt.Sprintf("client %s connected with a certificate of the old CA (serial %s) at %s: issue a new kubeconfig for it, or skip it (--without %s)",
+			fmt.Sprintf("client %s still used a certificate of the old CA (serial %s) at %s. Issue a new kubeconfig for the client, "+
+				"or skip it with --without %s",
 				u.name, u.serial, time.Unix(u.at, 0).UTC().Format(time.RFC3339), u.name))
 	}
 	return waits

@@ -60,7 +60,7 @@ func TestWhatARotationOfTheCAWaitsFor(t *testing.T) {
 		"an old program": {gate{caSet: issue, standings: two(member(issue), member(issue, &hubv1.AgentStanding{Cluster: "north"})),
 			clusters: []string{"north"}}, []string{"upgrade it"}},
 		"somebody comes with old": {gate{caSet: issue, standings: two(member(issue), old), clusters: []string{"north"}},
-			[]string{"anna connected with a certificate of the old CA (serial 1) at 1970-01-01T00:00:10Z"}},
+			[]string{"anna still used a certificate of the old CA (serial 1) at 1970-01-01T00:00:10Z"}},
 		"and is left behind, as told": {gate{caSet: issue, standings: two(member(issue), old), clusters: []string{"north"}, without: []string{"anna"}}, nil},
 		"a port shows the old": {gate{caSet: serve, standings: two(member(serve), showing)},
 			[]string{"member b still presents a certificate issued by another CA: sha256:old"}},

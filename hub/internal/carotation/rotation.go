@@ -80,7 +80,7 @@ func (r *Rotation) shownBy(ctx context.Context, address string) string {
 // Rotate implements rpc.Authority.
 func (r *Rotation) Rotate(ctx context.Context, request *hubv1.RotateAuthorityRequest, ask rpc.AskStanding) (*hubv1.RotateAuthorityResponse, error) {
 	if !r.acting.TryLock() {
-		return nil, status.Error(codes.FailedPrecondition, "another CA rotation command is in progress: wait for it to finish")
+		return nil, status.Error(codes.FailedPrecondition, "another CA rotation command is in progress. Wait for it to finish")
 	}
 	defer r.acting.Unlock()
 	act := request.GetBegin() || request.GetFinish()
@@ -115,7 +115,7 @@ func (r *Rotation) Rotate(ctx context.Context, request *hubv1.RotateAuthorityReq
 			return nil, status.Error(codes.Internal, err.Error())
 		}
 		if err := r.commit(ctx, caSet, next); err != nil {
-			return nil, status.Errorf(codes.Unavailable, "%v; the command can be repeated", err)
+			return nil, status.Errorf(codes.Unavailable, "%v. It is safe to run the command again", err)
 		}
 		begun = true
 	}
@@ -140,7 +140,7 @@ func (r *Rotation) caSet() (identity.CASet, error) {
 		if own := r.Identity.CASet(); own.Generation == 0 {
 			return own, nil
 		}
-		return identity.CASet{}, errors.New("the hub is still starting, and has not stored its CA state yet: try again shortly")
+		return identity.CASet{}, errors.New("the hub is still starting, and has not stored its CA state yet. Try again shortly")
 	}
 	return caSetOf(record)
 }
@@ -153,7 +153,7 @@ func (r *Rotation) commit(ctx context.Context, read, next identity.CASet) error 
 	if err := r.Store.Authorities().Commit(ctx, before, recordOf(next)); err != nil {
 		return err
 	}
-	r.Log.Info("the hub's CA is rotated", "stage", next.Stage.String(), "generation", next.Generation)
+	r.Log.Info("the rotation of the hub's CA reached a new stage", "stage", next.Stage.String(), "generation", next.Generation)
 	return nil
 }
 
@@ -211,9 +211,9 @@ func (r *Rotation) ask(ctx context.Context, ask rpc.AskStanding) (standings map[
 			defer mu.Unlock()
 			switch {
 			case status.Code(err) == codes.Unimplemented:
-				silent[info.Name] = "runs a version that cannot rotate its CA: upgrade it"
+				silent[info.Name] = "runs a version that does not support CA rotation; upgrade it"
 			case err != nil:
-				silent[info.Name] = "does not answer: bring it back, or remove it (tripodctl hub remove)"
+				silent[info.Name] = "does not answer. Bring the member back, or remove it with `tripodctl hub remove`"
 			default:
 				standings[info.Name] = standing
 			}
@@ -227,7 +227,7 @@ func (r *Rotation) ask(ctx context.Context, ask rpc.AskStanding) (standings map[
 func (r *Rotation) clusters(ctx context.Context) (names []string) {
 	clusters, _, err := r.Fleet.Clusters(ctx)
 	if err != nil {
-		return []string{fmt.Sprintf("(the clusters cannot be read: %v)", err)}
+		return []string{fmt.Sprintf("the list of clusters, which the hub cannot read (%v)", err)}
 	}
 	for _, c := range clusters {
 		if c.HasJoined() && c.Spec.Admission == v1alpha1.AdmissionAccepted {

@@ -66,7 +66,7 @@ func (p *Publisher) Run(ctx context.Context) error {
 	for {
 		if incarnation, revision := p.config.Applied(); revision != published {
 			if err := p.refresh(ctx, incarnation, revision); err != nil {
-				p.config.Log.Debug("the agents' directories were not refreshed", "error", err)
+				p.config.Log.Debug("cannot refresh the peer addresses and DNS records that agents use while the hub is down", "error", err)
 			} else {
 				published = revision
 			}
@@ -118,7 +118,7 @@ func sameContent(a, b *agentv1.Directory) bool {
 func digest(prefix []byte, message proto.Message) ([]byte, error) {
 	data, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend(slices.Clone(prefix), message)
 	if err != nil {
-		return nil, fmt.Errorf("encode a directory: %w", err)
+		return nil, fmt.Errorf("cannot encode the peer addresses and DNS records for an agent: %w", err)
 	}
 	sum := sha256.Sum256(data)
 	return sum[:], nil

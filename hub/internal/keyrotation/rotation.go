@@ -58,7 +58,7 @@ func (r *Rotation) Set(configuration []byte) error {
 	if err := errors.Join(r.Identity.SetEncryption(configuration), r.Box.Reload(), r.RewrapFiles(context.Background())); err != nil {
 		return status.Error(codes.Internal, err.Error())
 	}
-	r.Log.Info("encryption keys are in force", "keys", ring.Names())
+	r.Log.Info("this hub member activated a new set of encryption keys", "keys", ring.Names())
 	return nil
 }
 
@@ -68,14 +68,15 @@ func (r *Rotation) ownKeys() error {
 		return nil
 	}
 	return status.Errorf(codes.FailedPrecondition,
-		"hub member %s uses your own encryption configuration, %s: rotate the key in that file on all hub members, as the Kubernetes documentation describes",
+		"the hub cannot rotate the key, because hub member %s uses your own encryption configuration, %s. Rotate the key in that file on all hub members, "+
+			"as for a Kubernetes API server",
 		r.Member, r.ConfigFile)
 }
 
 // Rotate implements rpc.Encryption.
 func (r *Rotation) Rotate(ctx context.Context, give func(context.Context, string, []byte) error) (string, error) {
 	if !r.acting.TryLock() {
-		return "", status.Error(codes.FailedPrecondition, "a rotation of the encryption key is already in progress: wait for it to finish")
+		return "", status.Error(codes.FailedPrecondition, "a rotation of the encryption key is already in progress. Wait for it to finish")
 	}
 	defer r.acting.Unlock()
 	if err := r.ownKeys(); err != nil {
@@ -96,18 +97,18 @@ func (r *Rotation) Rotate(ctx context.Context, give func(context.Context, string
 	}
 	count, err := r.rewrite(ctx, alone[0].Name, time.After(settle))
 	if err != nil {
-		return "", status.Errorf(codes.Unavailable, "%v; the old keys are kept, and the command can be repeated", err)
+		return "", status.Errorf(codes.Unavailable, "%v. The old keys are kept, and it is safe to run the command again", err)
 	}
 	// What is superseded is still encrypted with the old key, and nobody may read it
 	// when that is forgotten.
 	if _, err := r.Store.Maintenance().Compact(ctx, 0); err != nil {
-		return "", status.Errorf(codes.Unavailable, "%v; the old keys are kept, and the command can be repeated", err)
+		return "", status.Errorf(codes.Unavailable, "%v. The old keys are kept, and it is safe to run the command again", err)
 	}
 	if err := r.everywhere(ctx, alone, give); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("the new key %s encrypts %d objects, and the old keys are discarded; save a new copy of the pki directory with the next backup, "+
-		"and keep the old copy as long as you keep the older backups", alone[0].Name, count), nil
+	return fmt.Sprintf("the new key %s now encrypts %d objects, and the old keys were discarded. "+
+		"Save a new copy of the pki directory with the next backup. Keep the old copy, because older backups need its keys", alone[0].Name, count), nil
 }
 
 // everywhere returns when all members have the ring in force.
@@ -125,7 +126,7 @@ func (r *Rotation) everywhere(ctx context.Context, ring encryption.Ring, give fu
 		}
 		if err != nil {
 			return status.Errorf(codes.FailedPrecondition,
-				"hub member %s did not receive the encryption keys: %s; a new key is used only when all members have it, so fix that member and repeat the command",
+				"the key rotation stopped, because hub member %s did not receive the encryption keys (%s). Fix that member and run the command again",
 				info.Name, status.Convert(err).Message())
 		}
 	}
@@ -167,7 +168,7 @@ func (r *Rotation) rewrite(ctx context.Context, name string, settled <-chan time
 		if len(left) == 0 {
 			return count, nil
 		}
-		err = fmt.Errorf("%d objects are still encrypted with an older key: %s: delete them or fix what prevents them from being rewritten",
+		err = fmt.Errorf("%d objects are still encrypted with an older key, including %s. Delete them, or fix what prevents updates to them",
 			len(left), strings.Join(left[:min(len(left), 5)], ", "))
 	}
 	return 0, err

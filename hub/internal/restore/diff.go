@@ -39,11 +39,11 @@ type differences struct {
 func (r *Review) difference(ctx context.Context) (differences, error) {
 	var d differences
 	if err := r.WaitSynced(ctx); err != nil {
-		return d, fmt.Errorf("this hub member has just started and is still loading its state; try again shortly: %w", err)
+		return d, fmt.Errorf("this hub member has just started and is still loading its state (%w). Try again shortly", err)
 	}
 	clusters, _, err := r.Fleet.Clusters(ctx)
 	if err != nil {
-		return d, fmt.Errorf("read the clusters: %w", err)
+		return d, fmt.Errorf("cannot read the clusters: %w", err)
 	}
 	for _, c := range clusters {
 		applied := r.Applied(c.Name)
@@ -59,7 +59,7 @@ func (r *Review) difference(ctx context.Context) (differences, error) {
 	}
 	datasets, _, err := r.Fleet.Datasets(ctx)
 	if err != nil {
-		return d, fmt.Errorf("read the datasets: %w", err)
+		return d, fmt.Errorf("cannot read the datasets: %w", err)
 	}
 	found, adoptions := datasetDifferences(datasets, r.Observations.All())
 	d.list, d.adoptions = append(d.list, found...), adoptions
@@ -138,12 +138,12 @@ func datasetDifferences(datasets []*v1alpha1.Dataset, observed map[fleetstate.Co
 		found := difference{
 			Subject: "Dataset", Name: key.String(), Cluster: newest.Primary,
 			Hub: fmt.Sprintf("epoch %d, primary %s", d.Status.Epoch, d.Status.Primary), InCluster: fmt.Sprintf("epoch %d, primary %s", newest.Epoch, newest.Primary),
-			Consequence: "the hub will adopt the primary, synchronous standbys and epoch that the clusters report",
+			Consequence: "the hub will adopt the primary, synchronous standbys and failover epoch that the clusters report",
 		}
 		if newest.Primary == "" {
 			found.Cluster, found.Blocks = "-", true
 			found.InCluster = fmt.Sprintf("epoch %d, primary unknown (its cluster is not reporting)", newest.Epoch)
-			found.Consequence = "the restore cannot be approved until the primary's cluster reports: bring that cluster back"
+			found.Consequence = "the restore cannot be approved until the cluster that runs the primary reports to the hub. Bring that cluster back"
 		} else {
 			adoptions = append(adoptions, newest)
 		}
@@ -157,7 +157,7 @@ func (r *Review) adopt(ctx context.Context, adoptions []adoption) error {
 	for _, a := range adoptions {
 		var d v1alpha1.Dataset
 		if err := r.Client.Get(ctx, a.Dataset, &d); err != nil {
-			return fmt.Errorf("take over the roles of dataset %s: %w", a.Dataset, err)
+			return fmt.Errorf("cannot adopt the primary and standbys that the clusters report for dataset %s: %w", a.Dataset, err)
 		}
 		if d.Status.Epoch >= a.Epoch {
 			continue
@@ -167,9 +167,10 @@ func (r *Review) adopt(ctx context.Context, adoptions []adoption) error {
 		d.Status.PreviousPrimary, d.Status.Run, d.Status.RunUID, d.Status.FenceProof = "", "", "", ""
 		d.Status.SyncGeneration++
 		if err := r.Client.Status().Update(ctx, &d); err != nil {
-			return fmt.Errorf("take over the roles of dataset %s: %w", a.Dataset, err)
+			return fmt.Errorf("cannot adopt the primary and standbys that the clusters report for dataset %s: %w", a.Dataset, err)
 		}
-		r.Log.Warn("roles were taken over from the clusters", "dataset", a.Dataset.String(), "epoch", a.Epoch, "primary", a.Primary)
+		r.Log.Warn("the restored hub adopted a dataset's current primary and standbys from the clusters, because the backup was outdated",
+			"dataset", a.Dataset.String(), "epoch", a.Epoch, "primary", a.Primary)
 	}
 	return nil
 }

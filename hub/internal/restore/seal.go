@@ -82,7 +82,8 @@ func (s *Seal) Guard(next http.Handler) http.Handler {
 		_ = json.NewEncoder(w).Encode(metav1.Status{ // the client is gone if this fails
 			TypeMeta: metav1.TypeMeta{Kind: "Status", APIVersion: "v1"}, Status: metav1.StatusFailure,
 			Code: http.StatusServiceUnavailable, Reason: metav1.StatusReasonServiceUnavailable,
-			Message: "this hub was restored from a backup and is read-only until it is approved: run `tripodctl hub restore diff`, then `tripodctl hub restore approve`",
+			Message: "this hub was restored from a backup and is read-only until an operator approves the restore. Review `tripodctl hub restore diff`, " +
+				"then run `tripodctl hub restore approve`",
 		})
 	})
 }

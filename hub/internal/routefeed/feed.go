@@ -58,7 +58,7 @@ func New(config Config) *Feed { return &Feed{config: config, streams: map[string
 func (f *Feed) Run(ctx context.Context) error {
 	services, err := f.config.Source(&v1alpha1.GlobalService{})
 	if err != nil {
-		return fmt.Errorf("watch the GlobalServices: %w", err)
+		return fmt.Errorf("cannot watch the GlobalServices: %w", err)
 	}
 	cache.NewNamedReflector("routes", services, &v1alpha1.GlobalService{}, reflectorStore{f}, 0).RunWithContext(ctx)
 	return ctx.Err()
@@ -97,7 +97,7 @@ func (s reflectorStore) change(object any, deleted bool) error {
 func (s reflectorStore) Replace(objects []any, resourceVersion string) error {
 	revision, err := strconv.ParseInt(resourceVersion, 10, 64)
 	if err != nil {
-		return fmt.Errorf("parse the resource version of the GlobalServices: %w", err)
+		return fmt.Errorf("cannot parse the resource version of the GlobalServices: %w", err)
 	}
 	routes := map[string]*route{}
 	for _, object := range objects {

@@ -30,7 +30,8 @@ type report struct {
 func (f *Feed) accept(s *stream, message *agentv1.RouteReport) error {
 	r := report{uid: types.UID(message.GetUid())}
 	if len(message.GetStatus()) > maxReportBytes || json.Unmarshal(message.GetStatus(), &r.status) != nil {
-		return status.Errorf(codes.InvalidArgument, "the agent's report on GlobalService %.320q is malformed or too large", message.GetService())
+		return status.Errorf(codes.InvalidArgument, "the hub rejected the agent's routing status for GlobalService %.320q, "+
+			"because the status is malformed or too large", message.GetService())
 	}
 	r.status.Cluster = s.cluster
 	sanitize(&r.status.ClusterRoute)
@@ -39,8 +40,8 @@ func (f *Feed) accept(s *stream, message *agentv1.RouteReport) error {
 	excessive := len(s.reports) > len(f.routes)+maxUnknownReports
 	f.mu.Unlock()
 	if excessive {
-		return status.Error(codes.ResourceExhausted, "the agent's route reports were refused, because too many of them name GlobalServices that this hub "+
-			"member does not know")
+		return status.Error(codes.ResourceExhausted, "the hub rejected the agent's routing status reports, "+
+			"because too many of them name GlobalServices that this hub member does not know")
 	}
 	f.config.Reported(message.GetService())
 	return nil

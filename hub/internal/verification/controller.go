@@ -50,7 +50,7 @@ type controller struct {
 func (c Config) Run(ctx context.Context) error {
 	feed, err := c.Feed(&v1alpha1.Dataset{})
 	if err != nil {
-		return fmt.Errorf("watch the datasets: %w", err)
+		return fmt.Errorf("cannot watch the datasets: %w", err)
 	}
 	datasets, informer := toolscache.NewInformerWithOptions(toolscache.InformerOptions{
 		ListerWatcher: feed, ObjectType: &v1alpha1.Dataset{}, Handler: toolscache.ResourceEventHandlerFuncs{}})
@@ -105,7 +105,7 @@ func (c *controller) start(ctx context.Context, d *v1alpha1.Dataset) {
 		defer j.finished.Store(true)
 		defer cancel(nil)
 		if err := j.run(ctx, work, slots); err != nil && ctx.Err() == nil {
-			c.Log.Warn("verification failed", "dataset", j.name.String(), "error", err)
+			c.Log.Warn("cannot compare a dataset's replicas with its primary", "dataset", j.name.String(), "error", err)
 		}
 	})
 }

@@ -25,7 +25,7 @@ const (
 )
 
 var (
-	errCancelled = errors.New("the verification was cancelled")
+	errCancelled = errors.New("the comparison of the replica with the primary was cancelled")
 	// errUnchanged makes update skip the write.
 	errUnchanged = errors.New("the status needs no update")
 )
@@ -97,9 +97,10 @@ func (j *job) compareReplicas(term, work context.Context) error {
 func (j *job) compare(term, ctx context.Context, d *v1alpha1.Dataset, cluster string) verify.Report {
 	switch {
 	case !d.Verifiable():
-		return verify.Report{Err: fmt.Errorf("verification is not supported by driver %q", d.Spec.Driver)}
+		return verify.Report{Err: fmt.Errorf("comparing replicas with the primary is not supported by driver %q", d.Spec.Driver)}
 	case d.Status.Phase != v1alpha1.DatasetSteady:
-		return verify.Report{Err: errors.New("the dataset has no stable primary; verify again when the failover or switchover has finished")}
+		return verify.Report{Err: errors.New("the replica was not compared, because the dataset has no stable primary. " +
+			"Verify again when the failover or switchover has finished")}
 	}
 	options := verify.Options{Progress: j.progressWriter(ctx, cluster)}
 	if policy := d.Spec.Verification; policy != nil {

@@ -17,7 +17,8 @@ const maxRequestLength = 128
 func Validate(d *v1alpha1.Dataset) field.ErrorList {
 	policy := d.Spec.Verification
 	if policy != nil && !d.Verifiable() {
-		return field.ErrorList{field.Forbidden(field.NewPath("spec", "verification"), "only the drivers postgresql and mariadb support verification")}
+		return field.ErrorList{field.Forbidden(field.NewPath("spec", "verification"), "only the drivers postgresql and mariadb can compare replicas with "+
+			"the primary. Remove this field")}
 	}
 	if policy == nil || policy.Schedule == "" {
 		return nil
@@ -32,11 +33,11 @@ func Validate(d *v1alpha1.Dataset) field.ErrorList {
 func parseSchedule(text string) (cron.Schedule, error) {
 	text = strings.ToLower(strings.TrimSpace(text))
 	if strings.Contains(text, "=") || strings.HasPrefix(text, "@every") {
-		return nil, errors.New("the schedule must use fixed times in UTC")
+		return nil, errors.New("the cron schedule must use fixed times in UTC, without \"@every\" or a time zone")
 	}
 	schedule, err := cron.ParseStandard(text)
 	if err == nil && schedule.Next(time.Date(2024, time.January, 1, 0, 0, 0, 0, time.UTC)).IsZero() {
-		return nil, errors.New("the schedule names a day that does not exist")
+		return nil, errors.New("the cron schedule would never run, because it names a day that does not exist")
 	}
 	return schedule, err
 }

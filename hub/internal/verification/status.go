@@ -27,7 +27,7 @@ func (j *job) update(ctx context.Context, change func(*v1alpha1.Dataset) error) 
 			return err
 		}
 		if d.UID != j.uid {
-			return errors.New("the dataset was replaced during the verification")
+			return errors.New("the Dataset was deleted and re-created while its replicas were being compared with the primary")
 		}
 		if err := change(d); err != nil {
 			return err
@@ -40,7 +40,8 @@ func (j *job) update(ctx context.Context, change func(*v1alpha1.Dataset) error) 
 func (j *job) updateStatus(ctx context.Context, change func(*v1alpha1.VerificationStatus)) (*v1alpha1.Dataset, error) {
 	return j.update(ctx, func(d *v1alpha1.Dataset) error {
 		if d.Status.Verification == nil {
-			return errors.New("status.verification was removed from the dataset during the verification")
+			return errors.New("the result of comparing the replica with the primary cannot be saved, " +
+				"because the Dataset's status.verification was removed in the meantime")
 		}
 		change(d.Status.Verification)
 		return nil
@@ -53,7 +54,7 @@ func (j *job) record(ctx context.Context, d *v1alpha1.Dataset, cluster string, r
 	if _, err := j.updateStatus(ctx, func(status *v1alpha1.VerificationStatus) { setResult(status, result) }); err != nil {
 		return err
 	}
-	j.Log.Info("replica verified", "dataset", j.name.String(), "cluster", cluster, "result", string(result.Result))
+	j.Log.Info("finished comparing a replica with its primary", "dataset", j.name.String(), "cluster", cluster, "result", string(result.Result))
 	kind := corev1.EventTypeWarning
 	if result.Result == v1alpha1.VerificationEqual {
 		kind = corev1.EventTypeNormal
@@ -66,7 +67,7 @@ func (j *job) record(ctx context.Context, d *v1alpha1.Dataset, cluster string, r
 		Source:  corev1.EventSource{Component: "tripod-verification"},
 	}
 	if err := j.Hub.Create(ctx, event); err != nil {
-		j.Log.Debug("event dropped", "dataset", j.name.String(), "error", err)
+		j.Log.Debug("cannot create the Kubernetes event for a replica verification", "dataset", j.name.String(), "error", err)
 	}
 	return nil
 }
