@@ -223,7 +223,7 @@ func TestWhatACopySaysOfItselfIsNotTheWholeLoss(t *testing.T) {
 	}
 	told := 0
 	for _, n := range w.notes {
-		if strings.Contains(n.Text, "lacks at most the writes that cluster north-1 acknowledged in its last 6 s") {
+		if strings.Contains(n.Text, "loses at most the writes that the old primary in cluster north-1 acknowledged in its last 6 s") {
 			told++
 		}
 	}

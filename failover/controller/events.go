@@ -43,7 +43,8 @@ func (c *Controller) announce(ctx context.Context, run *v1alpha1.RecoveryRun) {
 	}
 	if run.Spec.Slots != nil {
 		about.Kind, about.Name = "KeySpace", run.Spec.Slots.KeySpace
-		c.record(ctx, about, kind, "SlotMove"+string(phase), strings.TrimSuffix(fmt.Sprintf("run %s is %s; %s", run.Name, phase, run.Status.Message), "; "))
+		message := fmt.Sprintf("resharding run %s is now in phase %s; %s", run.Name, phase, run.Status.Message)
+		c.record(ctx, about, kind, "SlotMove"+string(phase), strings.TrimSuffix(message, "; "))
 		return
 	}
 	if run.Spec.Action == v1alpha1.ActionMaintenance {

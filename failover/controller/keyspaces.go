@@ -109,15 +109,15 @@ func (r *keySpaceReporter) announceMove(ctx context.Context, name types.Namespac
 		return
 	}
 	r.moves.WithLabelValues(name.Namespace, name.Name, string(m.Phase)).Inc()
-	kind, message := corev1.EventTypeNormal, fmt.Sprintf("run %s moved slots %s from cell %s to cell %s", m.Run, m.Slots, m.From, m.To)
+	kind, message := corev1.EventTypeNormal, fmt.Sprintf("run %s moved the rows of key slots %s from cell (shard) %s to %s", m.Run, m.Slots, m.From, m.To)
 	if m.Phase == v1alpha1.SlotsReturned {
-		kind, message = corev1.EventTypeWarning, fmt.Sprintf("run %s did not move slots %s from cell %s to cell %s, because %s",
+		kind, message = corev1.EventTypeWarning, fmt.Sprintf("run %s did not move the rows of key slots %s from cell (shard) %s to %s, because %s",
 			m.Run, m.Slots, m.From, m.To, m.Message)
 	}
 	if m.ClosedAt != nil && m.OpenedAt != nil {
 		pause := m.OpenedAt.Sub(m.ClosedAt.Time)
 		r.pauses.WithLabelValues(name.Namespace, name.Name).Observe(pause.Seconds())
-		message += fmt.Sprintf("; the write pause was %v", pause.Round(time.Millisecond))
+		message += fmt.Sprintf(". Writes to these rows were paused for %v", pause.Round(time.Millisecond))
 	}
 	r.announce(ctx, "KeySpace", name, kind, "Slots"+string(m.Phase), message)
 }

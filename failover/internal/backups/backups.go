@@ -117,7 +117,7 @@ func EstimateLoss(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string
 	}
 	age := Age(s, b.StartedAt)
 	return v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(age + s.Config.Answer), Message: fmt.Sprintf(
-		"dataset %s loses data if cluster %s restores backup %s from %s. Every later write to the old primary in cluster %s is lost. "+
+		"dataset %s loses data if cluster %s restores backup %s from %s. All writes since that backup to the primary in cluster %s would be lost. "+
 			"If stopping that primary takes longer than %v, the run asks for approval again",
 		snapshot.Key(d), target, b.Name, b.StartedAt.UTC().Format(time.RFC3339), d.Status.Primary, s.Config.Answer)}, snapshot.CeilSeconds(age)
 }

@@ -105,7 +105,7 @@ func failoverCheck(center string, lost []cell) v1alpha1.PreflightCheck {
 		ready := cmp.Or(meta.FindStatusCondition(c.app.Status.Conditions, v1alpha1.ConditionReady), &metav1.Condition{Reason: "NotReported"})
 		why := fmt.Sprintf("its Application is not Ready (%s)", ready.Reason)
 		if c.target == "" {
-			why = "no replica in another center can take over"
+			why = "no replica in another data center can take over"
 		} else if ready.Status == metav1.ConditionTrue {
 			continue
 		}

@@ -33,7 +33,7 @@ func spreadChecks(s *snapshot.Snapshot, centers []string, cells []cell) (checks 
 		for _, c := range primaries[center] {
 			for _, member := range c.dataset.Spec.Members {
 				if other := s.CenterOf(member.Cluster); other != "" && len(primaries[center]) > len(primaries[other])+1 {
-					warn(&check, fmt.Sprintf("data center %s runs more primaries than %s, so its loss would affect more users than necessary. "+
+					warn(&check, fmt.Sprintf("data center %s runs more primaries than data center %s, so its loss would affect more users than necessary. "+
 						"Move one with tripodctl switchover %s --to %s", center, other, snapshot.Key(c.app), member.Cluster))
 				}
 			}

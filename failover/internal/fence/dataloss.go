@@ -118,7 +118,8 @@ func dataLossOf(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision 
 	}
 	grown.Bytes = st.Loss.Bytes
 	grown.Message = fmt.Sprintf(
-		"the run may lose more than the approved %s of writes, because cluster %s may lack the last writes from the old primary in cluster %s. The loss is %s",
+		"the run needs an approval to lose more than %s of writes. Cluster %s may lack the last writes of the old primary in cluster %s. "+
+			"The possible loss is %s",
 		snapshot.DescribeLoss(st.Loss), target, cluster, found)
 	return dataLoss{found: &loss, grown: &grown, question: describeExcess(c, d, &grown, grown.Message)}
 }
@@ -135,14 +136,14 @@ func describeExcess(c *runstate.Case, d *v1alpha1.Dataset, loss *v1alpha1.LossEs
 func recordDataLoss(j *runstate.Journal, d *v1alpha1.Dataset, t dataLoss) {
 	st := j.Status()
 	if t.accepted != "" {
-		j.Finish(snapshot.StepLoss, d.Status.Primary, d.Name, t.accepted+". An approver has accepted this loss")
+		j.Finish(snapshot.StepLoss, d.Status.Primary, d.Name, "an approver has accepted the data loss. The request was: "+t.accepted)
 	}
 	if t.found != nil && t.found.Extent != v1alpha1.LossUnknown { // an unknown data loss has no bound
 		for i := range st.Datasets {
 			if rd := &st.Datasets[i]; rd.Name == d.Name {
 				rd.LossSeconds = &t.found.Seconds
 				j.Note(snapshot.NoteObservation, snapshot.Key(d).String(),
-					fmt.Sprintf("cluster %s lacks at most the writes that cluster %s acknowledged in its last %d s as the primary",
+					fmt.Sprintf("the failover to cluster %s loses at most the writes that the old primary in cluster %s acknowledged in its last %d s",
 						rd.Target, rd.PreviousPrimary, t.found.Seconds), 0)
 			}
 		}

@@ -21,7 +21,7 @@ func UpdateJournal(x *runstate.Step) {
 		switch ended := snapshot.Finished(st.Phase); {
 		case result.Outcome == snapshot.Done && (ended || x.InPhase(v1alpha1.RunPaused)):
 			x.Finish(s.Name, "", "", result.Message)
-			x.Note(snapshot.NoteResult, s.HookName(), id+": "+result.Message, 0)
+			x.Note(snapshot.NoteResult, s.HookName(), "the hook succeeded: "+result.Message+" (call ID "+id+")", 0)
 		case h == nil || s.Asks != "" && h.Ask == nil:
 			abandon(x, s, "the hook was removed from the plan before it returned a result")
 		case ended:
@@ -62,7 +62,7 @@ func SkipInDrill(x *runstate.Step) {
 		if !h.BelongsTo(v1alpha1.ActionDrill) && h.OfWholePlan() == whole && (whole || planning.HookApplies(&h, x.Committed.App)) {
 			x.Status().Steps = append(x.Status().Steps,
 				v1alpha1.RunStep{Name: snapshot.StepHook + h.Name, State: v1alpha1.StepSkipped, Message: why, StartedAt: *x.Timestamp()})
-			x.Note(snapshot.NoteDecision, h.Name, "skipped: "+why, 0)
+			x.Note(snapshot.NoteDecision, h.Name, why, 0)
 		}
 	}
 }

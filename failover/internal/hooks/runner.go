@@ -198,7 +198,7 @@ func ReportFailed(x *runstate.Step) {
 
 // applyFailurePolicy applies the hook's failure policy after its last attempt.
 func applyFailurePolicy(x *runstate.Step, h *v1alpha1.PlanHook, why string) {
-	text := fmt.Sprintf("hook %s (stage %s) failed on attempt %d, its last: %s", h.Name, h.At, max(1, h.Attempts), why)
+	text := fmt.Sprintf("hook %s (stage %s) failed on attempt %d of %[3]d: %[4]s", h.Name, h.At, max(1, h.Attempts), why)
 	before := !outages.HasChanged(x.Snapshot, x.Committed.Run)
 	closed := x.IsPlanned() && slices.Contains([]v1alpha1.RunPhase{v1alpha1.RunClosing, v1alpha1.RunFencing, v1alpha1.RunPromoting}, x.Committed.Run.Status.Phase)
 	switch {

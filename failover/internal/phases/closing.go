@@ -99,7 +99,8 @@ func catchUp(x *runstate.Step, d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	result, _ := x.Result(snapshot.StepCatchUp, d.Name)
 	c := x.Next.Dataset(d.Name).Status.CatchUp
 	c.TargetPosition, c.TargetBytes = result.Position, result.PositionBytes
-	text := fmt.Sprintf("nothing is missing on the new primary. It has replicated up to position %s of dataset %s, and the old primary stopped at %s",
+	text := fmt.Sprintf("the standby that will take over has caught up, so nothing is missing. "+
+		"It is at position %s of dataset %s, and the old primary stopped at %s",
 		result.Position, snapshot.Key(d), was.FinalPosition)
 	x.Finish(snapshot.StepCatchUp, rd.Target, d.Name, text)
 	x.Note(snapshot.NoteResult, rd.Target, text, 0)

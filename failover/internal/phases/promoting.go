@@ -35,7 +35,7 @@ func (x promoting) advance() {
 		case d.Status.Phase == v1alpha1.DatasetSteady && d.Status.Epoch == rd.Epoch:
 			x.recordEarlierSteps(d, rd)
 			rd.Promoted = true
-			x.Finish(snapshot.StepPromote, rd.Target, rd.Name, "promoted")
+			x.Finish(snapshot.StepPromote, rd.Target, rd.Name, "the replica was promoted to primary")
 		case d.Status.Phase == v1alpha1.DatasetPromoting:
 			if x.promote(d, rd); !x.InPhase(v1alpha1.RunPromoting) {
 				return

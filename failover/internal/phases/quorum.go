@@ -87,7 +87,7 @@ func (x fencing) fetch(d *v1alpha1.Dataset, ends map[string]snapshot.Result) (wa
 		x.Finish(snapshot.StepFetch, target, d.Name, fmt.Sprintf("the failover target fetched %d bytes of missing WAL from the standby in cluster %s",
 			end.PositionBytes-ends[target].PositionBytes, ahead))
 	}
-	text := fmt.Sprintf("cluster %s can be promoted without data loss. It has WAL up to position %s, and no other synchronous standby has more",
+	text := fmt.Sprintf("the failover target, cluster %s, has WAL up to position %s, and no other synchronous standby has more",
 		target, end.Position)
 	for _, step := range []string{snapshot.StepCompare, snapshot.StepFetch, snapshot.StepLoss} {
 		if step == snapshot.StepCompare || snapshot.FindStep(x.Status(), step, d.Name) != nil {

@@ -65,7 +65,7 @@ func (x sideRestore) await(b backups.Stored) {
 		x.Abort(snapshot.ReasonRejected, "the restore was rejected by "+attested.Rejected)
 	case attested.Enough:
 		for _, by := range attested.By {
-			x.Note(snapshot.NoteApproval, by, "approved", 0)
+			x.Note(snapshot.NoteApproval, by, "the user approved the restore", 0)
 		}
 		x.Status().Timeline.ApprovedAt = x.Timestamp()
 		x.Finish(snapshot.StepApprove, "", "", "approved by "+strings.Join(attested.By, ", "))

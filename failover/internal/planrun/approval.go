@@ -47,7 +47,8 @@ func (x approvalRound) showLoss() {
 		losers = append(losers, fmt.Sprintf("%s (%s, %d bytes)", a.Key(), snapshot.DescribeLoss(a.Loss), a.Loss.Bytes))
 	}
 	if loss.Possible {
-		loss.Message = fmt.Sprintf("%d applications may lose writes if the run continues. The longest period of lost writes is %s, and the total is %d bytes: %s",
+		loss.Message = fmt.Sprintf("%d applications may lose writes if the run continues. "+
+			"The largest possible loss is %s, and their replicas lag by %d bytes in total: %s",
 			len(losers),
 			snapshot.DescribeLoss(&loss), loss.Bytes, snapshot.JoinFirst(losers))
 	}

@@ -75,7 +75,7 @@ func (x progressTracker) summary() string {
 		text += ". These applications moved last because of a dependency cycle: " + snapshot.JoinFirst(cycle)
 	}
 	if len(not) > 0 {
-		text += ", but " + snapshot.JoinFirst(not)
+		text += ". However, " + snapshot.JoinFirst(not)
 	}
 	return text
 }

@@ -237,7 +237,7 @@ func (p *reconciler) protected() (bool, string, string) {
 	if len(missing) > 0 {
 		return true, v1alpha1.ReasonStandIn,
 			fmt.Sprintf("the replica in cluster %s temporarily replaces the synchronous standby in cluster %s (%s). "+
-				"Writes remain protected, but commits are slower if the replacement is farther away",
+				"Replication remains synchronous, but commits are slower if the replacement is farther away",
 				strings.Join(standIns, ", "), strings.Join(missing, ", "), waitReporter{p}.describe(missing[0]))
 	}
 	if q := p.next.Status.Quorum; q != nil && open == "" {

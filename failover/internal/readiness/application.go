@@ -249,7 +249,7 @@ func readyCondition(checks []v1alpha1.PreflightCheck, run *v1alpha1.RecoveryRun,
 			continue
 		}
 		failed[c.Target] = true
-		why = append(why, fmt.Sprintf("cluster %s fails the preflight check %s: %s", c.Target, c.Check, c.Message))
+		why = append(why, fmt.Sprintf("cluster %s does not pass the preflight check %s: %s", c.Target, c.Check, c.Message))
 		if c.Check == "FenceCoverage" {
 			return false, "FenceCoverage", c.Message
 		}

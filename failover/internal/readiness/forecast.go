@@ -132,7 +132,7 @@ func (o forecast) classThen(c detection.Cluster) detection.Class {
 func (o forecast) confirmation() *snapshot.Refusal {
 	if n := planning.ReportingCenters(o.Snapshot, o.center); n < o.Config.VantageCenters && o.Fleet.Watching > o.Config.VantageAge {
 		return &snapshot.Refusal{Reason: snapshot.ReasonTooFewVantages, Message: fmt.Sprintf(
-			"automatic failover is not possible now. If data center %s were lost, hub members in %d other data centers would have to confirm the outage, "+
+			"if data center %s were lost, no automatic failover would start. Hub members in %d other data centers must confirm an outage, "+
 				"but members in only %d are reporting. Restore or add hub members (see tripodctl hub status)",
 			o.center, o.Config.VantageCenters, n)}
 	}

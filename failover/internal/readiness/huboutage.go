@@ -56,7 +56,7 @@ func assessHubOutage(s *snapshot.Snapshot, det detection.Detection, app *v1alpha
 func hubOutageRisk(f detection.Fleet, det detection.Detection, d *v1alpha1.Dataset) *outageRisk {
 	stops := func(reason, why string) *outageRisk {
 		return &outageRisk{metav1.ConditionFalse, reason, fmt.Sprintf(
-			"the primary of dataset %s would stop during a hub outage. Without the hub, it runs only while in contact with its standbys' clusters, but %s", d.Name, why)}
+			"the primary of dataset %s would stop during a hub outage. To keep running, it needs contact with its standbys' clusters, but %s", d.Name, why)}
 	}
 	primary, pledgers := d.Status.Primary, replicas.Pledgers(f, d)
 	if len(pledgers) == 0 {
@@ -84,7 +84,7 @@ func hubOutageRisk(f detection.Fleet, det detection.Detection, d *v1alpha1.Datas
 	}
 	if unverified == nil && !d.Status.Failsafe {
 		return stops("PledgesNotEnabled",
-			"that feature is not enabled for the dataset yet. If this persists, upgrade all hub members and agents (see tripodctl hub members)")
+			"the hub has not enabled this fallback yet. If this persists, upgrade all hub members and agents (see tripodctl hub members)")
 	}
 	return unverified
 }

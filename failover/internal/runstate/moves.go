@@ -21,7 +21,7 @@ import (
 func ApprovalText(c *Case, t targets.Target) string {
 	text := t.NeedsApproval
 	if t.Loss.Possible {
-		text += fmt.Sprintf(". Approving accepts the possible loss (%s): %s", snapshot.DescribeLoss(&t.Loss), t.Loss.Message)
+		text += fmt.Sprintf(". The approver must accept the possible loss (%s): %s", snapshot.DescribeLoss(&t.Loss), t.Loss.Message)
 	}
 	return fmt.Sprintf("the run needs an approval, because %s. Approve with: tripodctl approve %s", text, c.Committed.Run.Name)
 }

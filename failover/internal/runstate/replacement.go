@@ -82,8 +82,8 @@ func awaitReplacedRun(c *Case) *Blocker {
 	case spec.InsteadOf == "":
 		return nil
 	case slices.ContainsFunc(c.Committed.Datasets, func(d *v1alpha1.Dataset) bool { return Inherits(c, d) && d.Status.UnsettledAfter == 0 }):
-		return ending("this failover was refused, because it would replace the unfinished run %s, which an older hub version started and which cannot be "+
-			"redirected safely. Nothing was changed. Reconnect that run's target cluster, so that it can finish",
+		return ending("this failover cannot safely replace the unfinished run %s, which an older hub version started. "+
+			"Nothing was changed. Reconnect that run's target cluster, so that it can finish",
 			spec.InsteadOf)
 	case old == nil:
 		return nil

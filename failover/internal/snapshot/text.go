@@ -22,7 +22,7 @@ func DescribeClass(c detection.Class) string {
 	case detection.Lost:
 		return "unreachable and declared lost"
 	default:
-		return "not registered and accepted in the hub"
+		return "unknown to the hub or not accepted by it"
 	}
 }
 

@@ -54,7 +54,7 @@ func ChooseBetween(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	for _, m := range datasets[0].Spec.Members {
 		c, reason := Evaluate(s, det, app, datasets, m.Cluster)
 		if site, _ := s.Fleet.Cluster(m.Cluster); reason == "" && !detection.MayTarget(site, from, to) {
-			reason = fmt.Sprintf("cluster %s is ruled out by the source or destination that was requested for the run", m.Cluster)
+			reason = fmt.Sprintf("cluster %s is at the site being left or outside the requested destination", m.Cluster)
 		}
 		if reason != "" {
 			if m.Cluster != datasets[0].Status.Primary {
