@@ -96,7 +96,7 @@ func New(cfg Config, parts Parts) (*Guard, error) {
 	return &Guard{
 		cfg: cfg, parts: parts.withDefaults(), work: make(chan job, 16), verifyJobs: make(chan job, 4), cellJobs: make(chan job, 16),
 		core: NewCore(memory, cfg.Margin), askEvery: cfg.Tick, results: map[string]*agentv1.GuardResult{},
-		lastStop: "the database is not running yet, because its container has just started", changed: make(chan struct{}), ended: make(chan struct{}, 1),
+		lastStop: "the database has not run since its container started", changed: make(chan struct{}), ended: make(chan struct{}, 1),
 	}, nil
 }
 
@@ -309,7 +309,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 }
 
 func (g worker) proveStopped(ctx context.Context) error {
-	if left := g.kill("fenced"); len(left) > 0 {
+	if left := g.kill("the database was stopped (fenced) so that it cannot accept writes"); len(left) > 0 {
 		return fmt.Errorf("the database cannot be stopped, because %d of its processes survived SIGKILL. "+
 			"Power the node off so that the database cannot accept writes (processes: %v)", len(left), left)
 	}

@@ -216,7 +216,7 @@ func (c *Center) remove(ctx context.Context, place, run string) error {
 		case apierrors.IsNotFound(err):
 			return nil
 		case err == nil && space.Annotations[runAnnotation] != run:
-			return fmt.Errorf("namespace %s was not deleted during drill cleanup, because no drill created it", place)
+			return fmt.Errorf("namespace %s was not deleted during drill cleanup, because this drill did not create it", place)
 		case err == nil && space.DeletionTimestamp == nil:
 			err = spaces.Delete(ctx, place, metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &space.UID}})
 		}

@@ -68,7 +68,7 @@ func (e certifier) refresh(ctx context.Context, s *replica, now time.Time) (err 
 	name := GuardSecret(s.key.name)
 	data, err := e.cfg.Secrets.Secret(ctx, s.key.namespace, name)
 	if err != nil {
-		return fmt.Errorf("cannot read Secret %s/%s: %w", s.key.namespace, name, err)
+		return err
 	}
 	good := usable(data, identity, e.cfg.Identity.Authority(), now)
 	outdated, due := false, false
@@ -132,7 +132,7 @@ func (e certifier) issue(ctx context.Context, identity guard.Identity, name stri
 	certificate, authority, err := e.cfg.Certificates.GuardCertificate(ctx, identity.Namespace, identity.Dataset,
 		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: request}))
 	if err != nil {
-		return fmt.Errorf("cannot request the certificate of %s from the hub: %w", identity.CommonName(), err)
+		return err
 	}
 	return e.put(ctx, identity, name, map[string][]byte{
 		"tls.crt": certificate, "tls.key": pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), "ca.crt": authority,
@@ -141,10 +141,7 @@ func (e certifier) issue(ctx context.Context, identity guard.Identity, name stri
 }
 
 func (e certifier) put(ctx context.Context, identity guard.Identity, name string, data map[string][]byte) error {
-	if err := e.cfg.Secrets.PutSecret(ctx, identity.Namespace, name, data); err != nil {
-		return fmt.Errorf("cannot write Secret %s/%s: %w", identity.Namespace, name, err)
-	}
-	return nil
+	return e.cfg.Secrets.PutSecret(ctx, identity.Namespace, name, data)
 }
 
 // GuardsBehind describes the guards that do not trust all of the hub's CAs yet, or whose certificate is

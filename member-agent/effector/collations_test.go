@@ -97,5 +97,5 @@ func TestCollationVersionsAreChecked(t *testing.T) {
 
 	t.Log("An image without a database's locale cannot serve that database.")
 	f.restartWith("north-2")
-	f.collationCheck("north-2", "is not installed. A promotion", fails)
+	f.collationCheck("north-2", "is not installed. If this replica were promoted", fails)
 }

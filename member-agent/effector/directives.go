@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -64,7 +65,8 @@ func resultOf(d *agentv1.Directive, err error) *agentv1.DirectiveResult {
 	r := &agentv1.DirectiveResult{Id: d.GetId(), Outcome: agentv1.Outcome_OUTCOME_DONE}
 	switch {
 	case errors.Is(err, driver.ErrOlder), errors.Is(err, driver.ErrRefused):
-		r.Outcome, r.Message = agentv1.Outcome_OUTCOME_REFUSED, err.Error()
+		// The outcome already says that the command was refused.
+		r.Outcome, r.Message = agentv1.Outcome_OUTCOME_REFUSED, strings.TrimSuffix(err.Error(), ": "+driver.ErrRefused.Error())
 	case err != nil:
 		r.Outcome, r.Message = agentv1.Outcome_OUTCOME_FAILED, err.Error()
 	}
@@ -124,7 +126,7 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 		}
 	case agentv1.Verb_VERB_WITHHOLD:
 		err := e.cfg.Pledges.Yield(ctx, d.GetIncarnation(), d.GetDataset(), d.GetEpoch())
-		return nil, "the former primary can no longer use this standby's consent to keep running while cut off from the hub (failsafe mode)", err
+		return nil, "this standby no longer lets the former primary keep running while cut off from the hub (failsafe mode)", err
 	case agentv1.Verb_VERB_CLOSE, agentv1.Verb_VERB_FETCH:
 		s.preempt()
 	case agentv1.Verb_VERB_DRILL_START:
@@ -304,6 +306,13 @@ func seen(o driver.Observation, err error) *driver.Observation {
 	return &o
 }
 
+var resyncMessages = map[driver.Method]string{
+	driver.MethodNone:   "the replica was already replicating from the primary",
+	driver.MethodAttach: "the replica was attached to the primary without a rewind or a new clone",
+	driver.MethodRewind: "the replica was rewound and attached to the primary",
+	driver.MethodCopy:   "the replica was cloned from the primary",
+}
+
 func resynced(r driver.Resynced, err error) (*driver.Observation, string, error) {
 	var diverged *driver.Diverged
 	if errors.As(err, &diverged) {
@@ -312,10 +321,10 @@ func resynced(r driver.Resynced, err error) (*driver.Observation, string, error)
 	if err != nil {
 		return nil, "", err
 	}
-	message := "the replica was resynchronized with method " + string(r.Method)
+	message := cmp.Or(resyncMessages[r.Method], "the replica was resynchronized with the primary")
 	if r.Divergence.Bytes > 0 {
 		message += fmt.Sprintf(". The resynchronization discarded %d bytes (%d transactions) after position %s that the primary does not have, "+
-			"and saved a copy of that WAL or binlog",
+			"and saved a copy of the discarded data",
 			r.Divergence.Bytes,
 			r.Divergence.Commits, r.Divergence.Fork)
 	}

@@ -267,7 +267,7 @@ func (p *pledger) yield(ctx context.Context, incarnation uint64, dataset string,
 		case <-ctx.Done():
 			timer.Stop()
 			return fmt.Errorf("dataset %s: this standby cannot be promoted for another %v, "+
-				"because the former primary has permission to accept writes until then (failsafe mode): %w",
+				"because the former primary may still accept writes until then (failsafe mode): %w",
 				dataset, free.Round(time.Millisecond), ctx.Err())
 		}
 	}

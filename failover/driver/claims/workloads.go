@@ -60,7 +60,7 @@ func (s Set) eachWorkload(ctx context.Context, change func(*unstructured.Unstruc
 				continue
 			}
 			if _, err := api.Update(ctx, &w, metav1.UpdateOptions{}); err != nil {
-				return fmt.Errorf("cannot scale %s %s: %w", w.GetKind(), w.GetName(), err)
+				return fmt.Errorf("cannot stop or start %s %s: %w", w.GetKind(), w.GetName(), err)
 			}
 		}
 	}

@@ -110,7 +110,7 @@ func (r *replication) observeReplica(o *driver.Observation) {
 	m := r.memory
 	o.Role, o.Message = driver.RoleReplica, r.says()
 	if m.Settled {
-		o.Position.Text = fmt.Sprintf("what the storage has sent of epoch %d", m.Epoch)
+		o.Position.Text = fmt.Sprintf("the data replicated so far in failover epoch %d", m.Epoch)
 	}
 	switch {
 	case r.copying():

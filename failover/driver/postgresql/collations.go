@@ -41,7 +41,7 @@ func (d *Driver) observeInspection(ctx context.Context, conn *pgx.Conn, set driv
 	d.record(set.Key(), func(r *record) {
 		if err != nil {
 			now = r.inspection
-			now.pending, now.Collations.Error = true, "the agent cannot read the result of the check from the database: "+err.Error()
+			now.pending, now.Collations.Error = true, "the agent cannot read the result: "+err.Error()
 		}
 		if now.pending {
 			now.Collations.Mismatches = r.inspection.Collations.Mismatches
@@ -105,8 +105,8 @@ func (i inspection) collationChecks(set driver.Dataset) []driver.Check {
 	checks := []driver.Check{i.collationCheck(accepted)}
 	if i.pending && i.replica {
 		checks = append(checks, driver.Check{Name: checkCollationPending, Advisory: accepted,
-			Problem: "Tripod has not yet checked for collation version mismatches, which can corrupt indexes, " +
-				"since PostgreSQL started: " + cmp.Or(i.Collations.Error, "the check is in progress")})
+			Problem: "this replica has not been checked for collation version mismatches since PostgreSQL started (" +
+				cmp.Or(i.Collations.Error, "the check is in progress") + "). A mismatch can corrupt indexes"})
 	}
 	return checks
 }

@@ -122,7 +122,7 @@ func (d *Driver) repoint(ctx context.Context, c driver.Call) (guarded, error) {
 	case err != nil:
 		return g, err
 	case !g.Status.GetSupportsQuorum() || !g.Status.GetStandby():
-		return g, fmt.Errorf("dataset %s: cannot disconnect this database from the primary for the failover. Either it is not a standby, "+
+		return g, fmt.Errorf("dataset %s: cannot change this database's replication source for the failover. Either it is not a standby, "+
 			"or its tripod-guard is too old for quorum commit: %w", c.Dataset.Key(), driver.ErrRefused)
 	}
 	return g, g.follow(ctx, nil)

@@ -155,11 +155,11 @@ func (d *Driver) await(ctx context.Context, set driver.Dataset, step func(contex
 	ticker := time.NewTicker(pace)
 	defer ticker.Stop()
 	defer d.tell(set, "")
-	for last := "the Kubernetes API server has not responded"; ; {
+	for last := "is waiting for the Kubernetes API server to respond"; ; {
 		waits, err := step(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return fmt.Errorf("dataset %s: the operation has not finished yet (last status: %s)", set.Key(), last)
+			return fmt.Errorf("dataset %s: the operation has not finished yet. The cluster %s", set.Key(), last)
 		case err != nil:
 			return fmt.Errorf("dataset %s: %w", set.Key(), err)
 		case waits == "":

@@ -59,7 +59,7 @@ func (s *stopper) step(ctx context.Context) (waits string, _ error) {
 	// Admission goes by the quota's status, and learns of it a moment later.
 	most, counted := fence.Status.Hard[podCount]
 	if err := s.tryPod(ctx, s.namespace); !counted || !most.IsZero() || !apierrors.IsForbidden(err) && !apierrors.IsInvalid(err) {
-		return fmt.Sprintf("the application is not confirmed as stopped yet, because ResourceQuota %s/%s does not block new pods yet",
+		return fmt.Sprintf("is stopping the application, but ResourceQuota %s/%s does not block new pods yet",
 			s.namespace, fenceName), nil
 	}
 	var pods corev1.PodList
@@ -77,7 +77,7 @@ func (s *stopper) step(ctx context.Context) (waits string, _ error) {
 	before := s.empty
 	switch s.empty = len(pods.Items) == 0; {
 	case !s.empty:
-		return fmt.Sprintf("pod %s on node %q has not terminated", pods.Items[0].Name, pods.Items[0].Spec.NodeName), nil
+		return fmt.Sprintf("is stopping the application, but pod %s on node %q has not terminated", pods.Items[0].Name, pods.Items[0].Spec.NodeName), nil
 	case !before: // a pod that was admitted before the fence closed may be stored after the list
 		return "is confirming that all pods in the namespace have stopped", nil
 	}
@@ -91,7 +91,7 @@ func (d *Driver) Unused(ctx context.Context, set driver.Dataset) (string, error)
 		return "", fmt.Errorf("cannot list the pods: %w", err)
 	}
 	if len(pods.Items) > 0 {
-		return "", fmt.Errorf("the application is not confirmed as stopped, because pod %s/%s still exists", set.Namespace, pods.Items[0].Name)
+		return "", fmt.Errorf("pod %s/%s still exists", set.Namespace, pods.Items[0].Name)
 	}
 	return fmt.Sprintf("no pods remain in namespace %s", set.Namespace), nil
 }
@@ -106,15 +106,15 @@ func (s *stopper) restoreAtWork(ctx context.Context) (string, error) {
 	case client.IgnoreNotFound(err) != nil:
 		return "", err
 	case err == nil && !velero.Ended(r):
-		return fmt.Sprintf("the application is not confirmed as stopped, because Velero's restore %s may still start pods. "+
+		return fmt.Sprintf("is stopping the application, but Velero's restore %s may still start pods. "+
 			"Wait for the restore to finish, or delete it", s.restore), nil
 	}
 	// It may have ended since the namespace was looked for.
 	if namespace, err := s.namespaceNamed(ctx, s.namespace); namespace == nil {
 		return "", err
 	}
-	return fmt.Sprintf("Velero's restore %s created the namespace while the application was being stopped, "+
-		"so the agent is checking again that no pods run there", s.restore), nil
+	return fmt.Sprintf("is checking again that no pods are running, "+
+		"because Velero's restore %s created the namespace while the application was being stopped", s.restore), nil
 }
 
 // foreignPods leaves a namespace alone that the cluster does not lend to the hub.
@@ -123,7 +123,7 @@ func (s *stopper) foreignPods(ctx context.Context) (string, error) {
 	if err := s.cluster.List(ctx, &pods, client.InNamespace(s.namespace), client.Limit(1)); err != nil || len(pods.Items) == 0 {
 		return "", err
 	}
-	return "pods are still running, and Tripod has no permission to stop them: " + notLent(s.namespace), nil
+	return "still has running pods, and Tripod has no permission to stop them: " + notLent(s.namespace), nil
 }
 
 // tryPod asks the API server whether it would take a pod that the strictest PodSecurity allows.

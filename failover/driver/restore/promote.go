@@ -247,7 +247,7 @@ func (p *promotion) open(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("cannot remove the ResourceQuota that blocks new pods: %w", err)
 	}
 	if err := p.tryPod(ctx, namespace); err != nil && strings.Contains(err.Error(), "quota: "+fenceName) {
-		return "the API server still rejects new pods in the namespace, because it has not noticed that Tripod's blocking ResourceQuota was removed", nil
+		return "is waiting for the API server to admit pods again, now that Tripod's blocking ResourceQuota has been removed", nil
 	}
 	return "", nil
 }

@@ -3,6 +3,7 @@ package socket
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -84,9 +85,9 @@ func fromStatus(name string, err error) error {
 	s := status.Convert(err)
 	switch s.Code() {
 	case codes.Aborted:
-		return fmt.Errorf("driver %s: %s: %w", name, s.Message(), driver.ErrOlder)
+		return fmt.Errorf("driver %s: %s: %w", name, strings.TrimSuffix(s.Message(), ": "+driver.ErrOlder.Error()), driver.ErrOlder)
 	case codes.FailedPrecondition, codes.InvalidArgument, codes.Unimplemented:
-		return fmt.Errorf("driver %s: %s: %w", name, s.Message(), driver.ErrRefused)
+		return fmt.Errorf("driver %s: %s: %w", name, strings.TrimSuffix(s.Message(), ": "+driver.ErrRefused.Error()), driver.ErrRefused)
 	case codes.Unavailable:
 		return fmt.Errorf("driver %s is unavailable (%s). Check that its container runs in the agent's pod and shares its socket with the agent",
 			name, s.Message())

@@ -158,7 +158,7 @@ func keepUp(ctx context.Context, pause time.Duration, task string, step func() e
 	_ = every(ctx, pause, func() (bool, error) { // until ctx ends
 		err := step()
 		if err != nil && err.Error() != logged && ctx.Err() == nil {
-			slog.Warn("background task failed and is retried", "task", task, "error", err)
+			slog.Warn("a background task of tripod-guard failed; retrying", "task", task, "error", err)
 		}
 		logged = fmt.Sprint(err)
 		return false, nil

@@ -201,8 +201,7 @@ func (s *snapshot) replayUntil(ctx context.Context, wanted binlogPosition) error
 		}
 		reached, err := s.isAt(ctx, wanted)
 		if err == nil && !reached && !r.Applies {
-			err = fmt.Errorf("the replica cannot be compared with the primary, "+
-				"because its SQL thread did not stop at the position of the primary's snapshot: %q", r.Error)
+			err = fmt.Errorf("the replication SQL thread stopped at a different position (last error: %q)", r.Error)
 		}
 		return reached, err
 	})

@@ -32,7 +32,7 @@ func newCellService(p *place) cellService {
 func (s cellService) Do(ctx context.Context, encoded []byte) ([]byte, error) {
 	var request cellcommand.Request
 	if err := json.Unmarshal(encoded, &request); err != nil {
-		return nil, fmt.Errorf("tripod-guard cannot decode the hub's KeySpace command (%w). Check that both run the same Tripod version (%w)",
+		return nil, fmt.Errorf("tripod-guard cannot decode the hub's KeySpace command (%w). Check that both run the same Tripod version: %w",
 			err, guard.ErrRefused)
 	}
 	response, err := s.Service.Do(ctx, request)

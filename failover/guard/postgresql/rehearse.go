@@ -43,7 +43,7 @@ func Rehearse(ctx context.Context, e *Engine, c *Copies, source string, options 
 	}
 	began := time.Now()
 	if err := c.Copy(ctx, &agentv1.SourceFacts{Address: source}, 0, false); err != nil {
-		return r, fmt.Errorf("cannot clone the standby: %w", err)
+		return r, err
 	}
 	// What ALTER SYSTEM has set on the source would come after apart.
 	if err := e.writeOwned(e.data("postgresql.auto.conf"), nil, 0o600); err != nil {
@@ -87,7 +87,7 @@ func (r *Rehearsal) count(ctx context.Context, e *Engine) error {
 	for line := range strings.FieldsSeq(string(out)) {
 		n, err := strconv.ParseInt(line, 10, 64)
 		if err != nil {
-			return fmt.Errorf("the test query on the drill's test database returned the unexpected result %q", line)
+			return fmt.Errorf("counting rows in the drill's test database returned the unexpected result %q", line)
 		}
 		r.Tables++
 		r.Rows += n
