@@ -96,7 +96,7 @@ func (t turn) judgeFresh() {
 	switch last := t.status.LastGood; {
 	case last == nil:
 		t.condition(v1alpha1.ConditionFresh, "NoGoodBackup",
-			"the application has no verified off-site backup. No readable backup outside its data center has passed a test restore. "+see)
+			"no verified off-site backup is available. No reachable store outside the application's data center has a backup that passed a test restore. "+see)
 	case t.Now.Sub(last.Time) > t.spec.MaxAge():
 		t.condition(v1alpha1.ConditionFresh, "TooOld",
 			fmt.Sprintf("the newest verified backup outside the application's data center is too old. "+

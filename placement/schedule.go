@@ -111,7 +111,7 @@ func (w *work) filter() error {
 			continue
 		}
 		if slices.Contains(w.previous.Left, c.Name) {
-			reasons = append(reasons, "the cluster is not used again yet, because it still has the old workloads from before its outage. "+
+			reasons = append(reasons, "the cluster still has the old workloads from before its outage. "+
 				"To delete them, give the Cluster a taint with effect Evacuate")
 		}
 		w.rejected = append(w.rejected, v1alpha1.RejectedCluster{Cluster: c.Name, Reasons: reasons})
@@ -262,9 +262,13 @@ func (w *work) shortage(d *division, t Template) string {
 	for i, c := range d.clusters {
 		parts = append(parts, fmt.Sprintf("%s %d", c.Name, d.limit[i]))
 	}
-	return fmt.Sprintf("placement %s/%s lacks the free capacity for %s with %d replicas (sized to survive %d data center failures). "+
+	spare := ""
+	if d.survive > 0 {
+		spare = fmt.Sprintf(", plus spare replicas to survive the loss of %d of the data centers", d.survive)
+	}
+	return fmt.Sprintf("the clusters of placement %s/%s lack the free capacity for %s with %d replicas%s. "+
 		"The replicas that fit in each cluster are: %s. Add capacity, lower replicas or requests, or select more clusters",
-		w.placement.Namespace, w.placement.Name, t.Key(), d.declared, d.survive, strings.Join(parts, ", "))
+		w.placement.Namespace, w.placement.Name, t.Key(), d.declared, spare, strings.Join(parts, ", "))
 }
 
 // left keeps track of clusters that lost their share by loss alone. One leaves

@@ -56,7 +56,7 @@ func (o *order) repeat(ctx context.Context) error {
 		return err
 	}
 	if run.Status.Phase != v1alpha1.RunAborted {
-		return Failure(codes.FailedPrecondition, "", "run %s cannot be repeated, because only an aborted run can be repeated%s", run.Name, run.Signpost())
+		return Failure(codes.FailedPrecondition, "", "run %s cannot be repeated, because it is not aborted%s", run.Name, run.Signpost())
 	}
 	*o.spec = run.Spec
 	o.spec.Requester, o.spec.Impersonator, o.spec.Parent, o.spec.ParentUID = "", "", "", ""
@@ -130,7 +130,8 @@ func (o *order) ofApplication(ctx context.Context) error {
 	if o.spec.Action == v1alpha1.ActionFailback {
 		d := datasets[max(0, slices.IndexFunc(datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Primary != "" && d.Status.Primary != d.Home() }))]
 		from, to, already = d.Status.Primary, d.Home(),
-			"there is nothing to fail back, because every dataset of application %s already has its primary in its home (preferred) cluster, such as %s"
+			"there is nothing to fail back, because every dataset of application %s already has its primary in its home (preferred) cluster. "+
+				"The first dataset's home is %s"
 	}
 	o.spec.From.Cluster, o.spec.To.Cluster = from, to
 	if from == to && o.spec.Action != v1alpha1.ActionDrill {

@@ -57,11 +57,11 @@ func validateSlotMoves(r *hubv1.StartRunRequest) error {
 	case err != nil:
 		return invalid("move_slots.slots", "%w", err)
 	case len(set) == 0 && m.GetDrainCell() == "" && !m.GetRebalance():
-		return invalid("move_slots", "the request does not say which slots to move: specify slots, a cell to drain, or a rebalancing")
+		return invalid("move_slots", "the request does not say which data to move between cells (shards). Specify key slots, a cell to drain, or a rebalancing")
 	case len(set) > 0 && m.GetToCell() == "":
-		return invalid("move_slots.to_cell", "the request does not name the cell that receives the slots")
+		return invalid("move_slots.to_cell", "the request does not name the cell (shard) that receives the key slots. Set to_cell")
 	case m.GetRebalance() && m.GetToCell() != "":
-		return invalid("move_slots.to_cell", "a rebalancing chooses the target cells itself: omit to_cell")
+		return invalid("move_slots.to_cell", "a rebalancing chooses the target cells (shards) automatically. Omit to_cell")
 	}
 	return validatePauseLimit(r)
 }
@@ -77,14 +77,14 @@ func (o *order) planSlotMoves(ctx context.Context) error {
 	var satisfied string
 	switch {
 	case m.GetRebalance():
-		plan, satisfied = moves.Rebalance(k), "every cell already has its share"
+		plan, satisfied = moves.Rebalance(k), "every cell already has its share of the keys"
 	case m.GetDrainCell() != "":
 		plan, err = moves.Drain(k, m.GetDrainCell(), m.GetToCell())
 		satisfied = "cell " + m.GetDrainCell() + " is already empty"
 	default:
 		set, _ := slots.Parse(m.GetSlots()) // validateSlotMoves has checked the syntax.
 		plan, err = moves.To(k, set, m.GetToCell())
-		satisfied = "cell " + m.GetToCell() + " already owns the requested slots"
+		satisfied = "cell " + m.GetToCell() + " already owns the requested key slots"
 	}
 	if err != nil {
 		return invalid("move_slots", "%w", err)
@@ -108,7 +108,7 @@ func (o *order) planRemainingMoves(ctx context.Context, aborted *v1alpha1.Recove
 	if err != nil {
 		return invalid("repeat", "%w", err)
 	}
-	return o.setSlotMoves(k, plan, "the slots of run "+aborted.Name+" have already moved")
+	return o.setSlotMoves(k, plan, "the key slots of run "+aborted.Name+" have already moved")
 }
 
 // idleKeySpace returns a KeySpace whose slot map exists and is not changing. Admission cannot recognize a repeated
@@ -119,7 +119,8 @@ func (o *order) idleKeySpace(ctx context.Context, name string) (*v1alpha1.KeySpa
 	case err != nil:
 		return nil, err
 	case len(k.Status.Ranges) == 0:
-		return nil, Failure(codes.FailedPrecondition, "", "KeySpace %s has no slot map yet: `tripodctl cells %[1]s` shows what the hub is waiting for",
+		return nil, Failure(codes.FailedPrecondition, "",
+			"KeySpace %s has not assigned its keys to cells (shards) yet, so no data can be moved. `tripodctl cells %[1]s` shows what the hub is waiting for",
 			client.ObjectKeyFromObject(k))
 	case k.Status.Move == nil:
 		return k, nil
@@ -133,8 +134,8 @@ func (o *order) idleKeySpace(ctx context.Context, name string) (*v1alpha1.KeySpa
 		conflict = conflicts[v1alpha1.ReasonSameOrder]
 	}
 	conflict.run = current.Name
-	conflict.error = fmt.Errorf("run %s is already moving slots of KeySpace %s: follow the run with `tripodctl run %[1]s -w`, or abort it with "+
-		"`tripodctl run abort %[1]s`", current.Name, client.ObjectKeyFromObject(k))
+	conflict.error = fmt.Errorf("run %s is already moving slots (groups of keys) between the shards of KeySpace %s. "+
+		"Follow the run with `tripodctl run %[1]s -w`, or abort it with `tripodctl run abort %[1]s`", current.Name, client.ObjectKeyFromObject(k))
 	return nil, &conflict
 }
 
@@ -142,12 +143,14 @@ func (o *order) idleKeySpace(ctx context.Context, name string) (*v1alpha1.KeySpa
 func (o *order) setSlotMoves(k *v1alpha1.KeySpace, plan []v1alpha1.SlotMove, satisfied string) error {
 	key := client.ObjectKeyFromObject(k)
 	if len(plan) == 0 {
-		return Failure(codes.FailedPrecondition, hubv1.ReasonNothingToDo, "no slot of KeySpace %s has to move, because %s", key, satisfied)
+		return Failure(codes.FailedPrecondition, hubv1.ReasonNothingToDo,
+			"no data has to move between the cells (shards) of KeySpace %s, because %s", key, satisfied)
 	}
 	source := plan[0].From
 	i := slices.IndexFunc(k.Status.Cells, func(c v1alpha1.CellStatus) bool { return c.Name == source && c.Primary != "" })
 	if i < 0 {
-		return Failure(codes.FailedPrecondition, "", "cell %s has no primary, so its slots cannot be copied: see `tripodctl cells %s`", source, key)
+		return Failure(codes.FailedPrecondition, "",
+			"cell (shard) %s has no primary database, so its data cannot be copied to another cell. See `tripodctl cells %s`", source, key)
 	}
 	o.spec.Application = v1alpha1.ApplicationReference{Namespace: k.Namespace, Name: source}
 	o.spec.From = v1alpha1.Place{Cluster: k.Status.Cells[i].Primary}

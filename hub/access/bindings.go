@@ -48,7 +48,7 @@ func checkNoEscalation(ctx context.Context, c *check, template *unstructured.Uns
 	beyond := template.Object["aggregationRule"] != nil ||
 		role != nil && grant.Namespace == "" && slices.ContainsFunc(role.Rules, func(r rbacv1.PolicyRule) bool { return len(r.NonResourceURLs) > 0 })
 	if role == nil || beyond || slices.ContainsFunc(permissionsOf(role.Rules, grant.Namespace), func(r permission) bool { return !c.may(ctx, r) }) {
-		c.require(ctx, grant, fmt.Sprintf("distributing %s %s to clusters, which grants permissions that the user does not have,",
+		c.require(ctx, grant, fmt.Sprintf("distributing %s %s, which grants permissions that the user does not have,",
 			template.GetKind(), template.GetName()))
 	}
 	return err

@@ -16,11 +16,11 @@ import (
 func checkKeySpace(ctx context.Context, c *check, before, after *v1alpha1.KeySpace) error {
 	c.strict = true
 	for _, k := range present(before, after) {
-		c.require(ctx, permission{Verb: "get", Resource: "secrets", Namespace: k.Namespace}, "letting the hub read and change the cells' databases")
+		c.require(ctx, permission{Verb: "get", Resource: "secrets", Namespace: k.Namespace}, "letting the hub read and change the databases of a KeySpace's shards")
 		// A cell's objects may be created later, so the permissions cannot be limited to names.
-		c.require(ctx, onTripod("patch", "datasets", k.Namespace, ""), "letting the hub read and change the cells' databases")
+		c.require(ctx, onTripod("patch", "datasets", k.Namespace, ""), "letting the hub read and change the databases of a KeySpace's shards")
 		if k.Spec.Routing != nil {
-			c.require(ctx, onTripod("patch", "globalservices", k.Namespace, ""), "routing requests by key")
+			c.require(ctx, onTripod("patch", "globalservices", k.Namespace, ""), "routing requests to a KeySpace's shards")
 		}
 		if err := requireCellClusters(ctx, c, k); err != nil {
 			return err
@@ -101,7 +101,7 @@ func checkSlotMoves(ctx context.Context, c *check, run *v1alpha1.RecoveryRun) er
 	slices.Sort(cells)
 	namespace := run.Spec.Application.Namespace
 	for _, cell := range slices.Compact(cells) {
-		c.require(ctx, onTripod(v1alpha1.VerbMove, "applications", namespace, cell), "moving slots from or to cell "+cell)
+		c.require(ctx, onTripod(v1alpha1.VerbMove, "applications", namespace, cell), "moving data from or to cell (shard) "+cell)
 		app, err := get[v1alpha1.Application](ctx, c.rules, tripod("applications"), namespace, cell)
 		if app != nil {
 			err = requireDatasetClusters(ctx, c, app)

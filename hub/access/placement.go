@@ -39,7 +39,7 @@ func checkPlacement(ctx context.Context, c *check, before, after *v1alpha1.Place
 	next := after.DeepCopy() // as it will be once the rules are enforced
 	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationClusters, usableClusters(ctx, c, before, after))
 	if next.Annotations[v1alpha1.AnnotationClusters] == "" && len(after.Spec.Clusters.Names)+len(holders(after)) == 0 {
-		c.require(ctx, toUse("", after.Namespace), "distributing objects to any cluster")
+		c.require(ctx, toUse("", after.Namespace), "distributing objects to clusters")
 	}
 	warnAboutSecrets(c, after)
 	return checkSelection(ctx, c, next)

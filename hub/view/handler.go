@@ -92,7 +92,7 @@ func NewHandler(config HandlerConfig) (*Handler, error) {
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	info, ok := request.RequestInfoFrom(r.Context())
 	if !ok {
-		refuse(w, apierrors.NewInternalError(errors.New("internal error: the hub's API server did not parse the request's verb and resource. Report this bug")))
+		refuse(w, apierrors.NewInternalError(errors.New("the hub's API server did not parse the request's verb and resource. Report this bug")))
 		return
 	}
 	if search.IsRoute(r.URL.Path) {

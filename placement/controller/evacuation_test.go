@@ -53,9 +53,9 @@ func TestEvacuateDeletesNeitherAPrimaryNorTheLastSynchronousStandby(t *testing.T
 	if err := h.client.Patch(t.Context(), &v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "n1"}}, taint); err != nil {
 		t.Fatal(err)
 	}
-	stays("it has the primary of dataset pay/db")
+	stays("the cluster runs the primary of dataset pay/db")
 	roles("n2")
-	stays("it has the synchronous standby of dataset pay/db")
+	stays("the cluster runs the synchronous standby of dataset pay/db")
 	roles("n2", "n3")
 	h.shares("db", "n2=all n3=all")
 	h.tombstones("api@n1", "db@n1")

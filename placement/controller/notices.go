@@ -21,7 +21,7 @@ import (
 func (c *Controller) describeNotices(b *placementState, p *v1alpha1.Placement) {
 	notices := sets.New(b.blockedDrains(p)...)
 	for cluster, why := range b.required {
-		notices.Insert("cluster " + cluster + " is not evacuated yet: " + why)
+		notices.Insert("cluster " + cluster + " is not evacuated yet, because " + why)
 	}
 	for cluster, t := range b.counters {
 		for _, o := range t.troubled {
@@ -67,8 +67,9 @@ func (b *placementState) blockedDrains(p *v1alpha1.Placement) (notices []string)
 		for _, share := range p.Status.Decisions {
 			if here := b.podsOf(d.budget, share); here > 0 && here <= d.budget.minAvailable && d.budget.minAvailable < all {
 				notices = append(notices,
-					fmt.Sprintf("node drains cannot finish, because PodDisruptionBudget %s has minAvailable %d, and cluster %s runs %d of the %d pods. "+
-						"Use maxUnavailable or a percentage, which work per cluster", id.Name, d.budget.minAvailable, share.Cluster, here, all))
+					fmt.Sprintf("node drains cannot finish in cluster %s, because PodDisruptionBudget %s has minAvailable %d, "+
+						"and the cluster runs %d of the %d pods. "+
+						"Use maxUnavailable or a percentage, which work per cluster", share.Cluster, id.Name, d.budget.minAvailable, here, all))
 			}
 		}
 	}

@@ -173,7 +173,8 @@ func (w *writer) note(write standby.Write, version string, err error) {
 	case err != nil:
 		a.refused, result = reasonOf(err, write.Key.Resource == "secrets"), "failed"
 	case write.Act == standby.Bury || write.Act != standby.Copy && halt.Workload(write.Live):
-		w.log.Info("the hub started, stopped or deleted an object of an application that has standby clusters", "act", write.Act, "object", write.Key.String())
+		w.log.Info("the hub started, stopped, updated or deleted an object of an application that has standby clusters",
+			"act", write.Act, "object", write.Key.String())
 	}
 	w.counted.WithLabelValues(w.site.cluster, string(write.Act), result).Inc()
 	w.mu.Lock()

@@ -71,7 +71,7 @@ func (p Proxy) connect(conn net.Conn, member string) error {
 		return err
 	}
 	if answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("the proxy returned %s. The proxy must allow CONNECT to the ports %s and %s", answer.Status, APIPort, RPCPort)
+		return fmt.Errorf("the response was %s. The proxy must allow CONNECT to the ports %s and %s", answer.Status, APIPort, RPCPort)
 	}
 	return nil
 }

@@ -21,10 +21,10 @@ func (d *Dataset) WhyRequires(cluster string) string {
 	case st.Run != "":
 		return fmt.Sprintf("run %s is moving dataset %s", st.Run, name)
 	case st.Primary == cluster:
-		return fmt.Sprintf("it has the primary of dataset %s; move it with tripodctl switchover %s/APPLICATION", name, d.Namespace)
+		return fmt.Sprintf("the cluster runs the primary of dataset %s. Move the primary with `tripodctl switchover %s/APPLICATION`", name, d.Namespace)
 	case awaited, d.Spec.Protection != Asynchronous && member.Link != LinkAsynchronous && len(st.SyncSet) == 1:
-		return fmt.Sprintf("it has the synchronous standby of dataset %s, which another replica must replace first; if there is no other replica, "+
-			"add one or remove cluster %s from spec.members",
+		return fmt.Sprintf("the cluster runs the synchronous standby of dataset %s, which another replica must replace first. If there is no other replica, "+
+			"add one or remove cluster %s from the Dataset's spec.members",
 			name, cluster)
 	}
 	return ""

@@ -104,15 +104,16 @@ func (r *RecoveryRun) EndCommand() string { return "tripodctl maintenance end " 
 func (r *RecoveryRun) whyNotEnd() string {
 	switch {
 	case r.Spec.Action != ActionMaintenance:
-		return "is not a maintenance, so there is nothing to end"
+		return "is not a maintenance run, so there is no maintenance to end"
 	case r.Status.Phase.Finished(), r.Status.Phase == RunRestoring:
-		return "is " + r.phaseText() + ": the maintenance has already ended"
+		return "is in phase " + r.phaseText() + ", so its maintenance has already ended"
 	}
 	return ""
 }
 
 func secondMaintenance(first *RecoveryRun) string {
 	return fmt.Sprintf(
-		"%s is under maintenance (run %s), and a second maintenance could break the hub's quorum or stop a database's last replica. End the first one with: %s",
+		"%s is under maintenance (run %s), and a second maintenance could break the hub's quorum or stop a database's last replica. "+
+			"End the current maintenance first with: %s",
 		first.Spec.From.Name(), first.Name, first.EndCommand())
 }

@@ -51,10 +51,10 @@ func (s *RecoveryRunSpec) BypassedPlan(app *Application, plans []*RecoveryPlan) 
 		switch {
 		case !plan.Governs(app):
 		case plan.Name != s.Plan:
-			why = fmt.Sprintf("plan %s is mandatory for application %s/%s: add --plan %[1]s", plan.Name, app.Namespace, app.Name)
+			why = fmt.Sprintf("recovery plan %s is mandatory for moving application %s/%s, so add --plan %[1]s", plan.Name, app.Namespace, app.Name)
 		case !s.ForPlan() && s.Parent == "" && slices.ContainsFunc(plan.Spec.Hooks, gatesWaves):
-			why = fmt.Sprintf("plan %s is mandatory for application %s/%s, and has hooks that run only for a whole center or region: "+
-				"use --plan %[1]s with --from-center or --from-region", plan.Name, app.Namespace, app.Name)
+			why = fmt.Sprintf("application %[2]s/%[3]s cannot move alone, because its mandatory plan %[1]s has hooks for a whole data center or region. "+
+				"Use --plan %[1]s with --from-center or --from-region", plan.Name, app.Namespace, app.Name)
 		default:
 			return ""
 		}
@@ -62,7 +62,7 @@ func (s *RecoveryRunSpec) BypassedPlan(app *Application, plans []*RecoveryPlan) 
 	if why == "" {
 		return ""
 	}
-	return why + ", or in an emergency use --break-glass with --reason"
+	return why + ". In an emergency, bypass the plan with --break-glass and --reason"
 }
 
 func gatesWaves(h PlanHook) bool {

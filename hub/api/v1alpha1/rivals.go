@@ -117,12 +117,12 @@ func (s *RecoveryRunSpec) Displaces(first *RecoveryRunSpec) bool {
 // RefusedFor explains why s is rejected while the conflicting run first is in progress, and what the user can do.
 func (s *RecoveryRunSpec) RefusedFor(first *RecoveryRun) (reason, message string) {
 	if s.Repeats(&first.Spec) {
-		return ReasonSameOrder, fmt.Sprintf("the same request is already in progress as run %s: follow it with tripodctl run %[1]s -w", first.Name)
+		return ReasonSameOrder, fmt.Sprintf("the same request is already in progress as run %s. Follow that run with tripodctl run %[1]s -w", first.Name)
 	}
 	if first.Spec.Action == ActionMaintenance {
 		return ReasonOtherRun, secondMaintenance(first)
 	}
-	message = fmt.Sprintf("run %s (%s) is in progress, and only one move can run at a time: follow it with tripodctl run %[1]s -w",
+	message = fmt.Sprintf("run %s (%s) is in progress and conflicts with this request. Follow that run with tripodctl run %[1]s -w",
 		first.Name, first.Spec.Action)
 	canReturn := first.Spec.Action.Planned() && first.Status.Stands() != RunRouting && first.Status.Stands() != RunVerifying
 	switch {

@@ -159,7 +159,7 @@ func (r *ReplicaVerification) Summary() string {
 	case len(r.Skipped) > 0:
 		return first(r.Skipped, r.SkippedTables)
 	}
-	return fmt.Sprintf("%d rows in %d tables are equal", r.EqualRows, r.EqualTables)
+	return fmt.Sprintf("%d rows in %d tables match the primary", r.EqualRows, r.EqualTables)
 }
 
 // Verifiable is true if the dataset's driver can compare table contents.

@@ -120,9 +120,10 @@ func (r *RecoveryRun) Refuses(word *ApprovalSpec) string {
 	case step == StepEnd && word.Decision == DecisionApprove:
 		why = r.whyNotEnd()
 	case !stops && step != StepResume && step != StepRetry:
-		why = fmt.Sprintf("is %s and is not waiting for an approval of step %q", r.phaseText(), step)
+		why = fmt.Sprintf("is not waiting for an approval of step %q. The run is in phase %s", step, r.phaseText())
 	case stops != (word.Decision == DecisionReject):
-		why = fmt.Sprintf("does not accept the action %s with the decision %s", step, word.Decision)
+		why = fmt.Sprintf("does not accept an Approval that combines the step %q with the decision %q. "+
+			"Use Reject to pause or abort, and Approve to resume or retry", step, word.Decision)
 	default:
 		why = r.unsteerable(step)
 	}
@@ -140,9 +141,9 @@ func (r *RecoveryRun) discounts(q Question, word *ApprovalSpec) string {
 	case ordered && yes:
 		return fmt.Sprintf("was requested by %s, so another user must approve it", word.Approver)
 	case !ordered && !member && word.Approver != "":
-		return fmt.Sprintf("requires an approver in the groups %v, and %s is in none of them", groups, word.Approver)
+		return fmt.Sprintf("requires an approver from one of the groups %s, and user %s is in none of them", strings.Join(groups, ", "), word.Approver)
 	case yes && !q.Loss.AcceptedBy(word.AcceptLoss):
-		return fmt.Sprintf("may lose writes (%s): repeat with %s if you accept that", q.Loss.Message, acceptFlag(q.Loss))
+		return fmt.Sprintf("may lose writes (%s). To accept that loss, repeat the command with %s", q.Loss.Message, acceptFlag(q.Loss))
 	}
 	return ""
 }
@@ -161,10 +162,10 @@ func (r *RecoveryRun) ToAttest(named string) (cluster, why string) {
 	}
 	switch {
 	case len(clusters) == 0:
-		return "", "is " + r.phaseText() + " and is not waiting for proof that a primary has stopped"
+		return "", "is in phase " + r.phaseText() + " and is not waiting for a confirmation that a database primary has stopped"
 	// A run instead of another one may also wait for an earlier primary, which only the Dataset names.
 	case named != "" && !slices.Contains(clusters, named) && r.Spec.InsteadOf == "":
-		return "", fmt.Sprintf("is waiting for the primary to stop in clusters %v, not in cluster %q", slices.Compact(clusters), named)
+		return "", fmt.Sprintf("is waiting for the primary to stop in cluster %s, not in cluster %q", strings.Join(slices.Compact(clusters), " and "), named)
 	}
 	return cmp.Or(named, clusters[0]), ""
 }
@@ -177,15 +178,15 @@ func (r *RecoveryRun) unsteerable(step string) string {
 	case step == StepAbort:
 		return r.unabortable()
 	case st.Phase.Finished():
-		return "is " + r.phaseText() + ": there is nothing to " + step
+		return "has already ended (phase " + r.phaseText() + "), so there is nothing to " + step
 	case step == StepPause:
 		return r.unpausable()
 	case step == StepRetry && (st.Stands() != RunWaves || !slices.ContainsFunc(st.Applications, failed)):
-		return "is " + r.phaseText() + ": there is nothing to retry"
+		return "is in phase " + r.phaseText() + " and has no failed application that can be retried now"
 	case step == StepResume && st.Phase != RunPaused:
-		return "is " + r.phaseText() + ", not paused"
+		return "cannot be resumed, because it is in phase " + r.phaseText() + ", not paused"
 	case step == StepResume && !r.OneWordResumes():
-		return "is paused with the reason " + st.Reason + ", and resumes automatically when that is resolved"
+		return "cannot be resumed manually. The run resumes automatically when the cause of its pause (" + st.Reason + ") is resolved"
 	}
 	return ""
 }
@@ -195,14 +196,14 @@ func (r *RecoveryRun) unpausable() string {
 	case st.Phase == RunPaused && st.Reason != ReasonFenceUnproven && st.Reason != ReasonTargetLost:
 		return "is paused already"
 	case r.Spec.Action == ActionMaintenance:
-		return "is a maintenance, which cannot be paused: pause its switchover run instead"
+		return "is a maintenance run, which cannot be paused. Pause the switchover run that it started instead"
 	case r.Spec.Action == ActionMoveSlots:
-		return "is a move of slots, which cannot be paused: abort it instead, which keeps the moves that are complete"
+		return "moves data between cells (shards) and cannot be paused. You can abort the run instead, and the completed moves stay in effect"
 	case r.Spec.ForPlan():
 	case r.Spec.Action == ActionDrill:
-		return "is the drill of one application, which cannot be paused"
+		return "is a failover drill of a single application, and such drills cannot be paused"
 	case r.Spec.Action.Planned() && r.Changed(), st.Phase == RunRouting:
-		return "is " + r.phaseText() + " and cannot be paused, because that would prolong the downtime: it completes or rolls back automatically"
+		return "cannot be paused in phase " + r.phaseText() + ", because a pause would prolong the downtime. The run completes or rolls back automatically"
 	}
 	return ""
 }
@@ -212,17 +213,17 @@ func (r *RecoveryRun) unabortable() string {
 	if len(st.Datasets) > 0 {
 		from = st.Datasets[0].PreviousPrimary
 	}
-	back := "to go back: tripodctl switchover " + app.Namespace + "/" + app.Name + " --to " + from
+	back := "move the application back with: tripodctl switchover " + app.Namespace + "/" + app.Name + " --to " + from
 	switch moves := !r.Spec.ForPlan() && r.Spec.Action != ActionDrill && r.Spec.Action != ActionMoveSlots; {
 	case st.Phase == RunCompleted && moves:
-		return "is completed; " + back
+		return "is completed and can no longer be aborted. You can " + back
 	case st.Phase.Finished():
 		return "is " + strings.ToLower(string(st.Phase)) + " already"
 	case !moves || !r.Changed():
 	case st.Stands() == RunRouting || st.Stands() == RunVerifying:
-		return "has moved the primary already; when it is completed, " + back
+		return "cannot be aborted, because the primary has already moved. After the run completes, you can " + back
 	case !r.Spec.Action.Planned():
-		return "is a failover in progress, which cannot be undone; when it is completed, " + back
+		return "is a failover in progress, which cannot be undone. After the run completes, you can " + back
 	}
 	return ""
 }
