@@ -94,8 +94,8 @@ func (f *fleet) keySpaceCannotEscalate(t *testing.T) {
 	f.root.rightsHold(t)
 	refused(t, team.patch(ctx, name, "status: {epoch: 9}", "status"), "only the hub may write")
 	must(t, team.patch(ctx, name, "spec: {approvals: {required: 1}}"))
-	refused(t, team.patch(ctx, name, "spec: {approvals: null}"), "verb mandate")
-	refused(t, team.delete(ctx, name), "verb mandate")
+	refused(t, team.patch(ctx, name, "spec: {approvals: null}"), `verb "mandate"`)
+	refused(t, team.delete(ctx, name), `verb "mandate"`)
 	must(t, f.holder(t, "authors", "tripod:plan-owner").delete(ctx, name))
 }
 

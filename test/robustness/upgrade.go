@@ -86,11 +86,11 @@ func (u *upgrade) steps(ctx context.Context) error {
 	for _, step := range []func() error{
 		func() error { return u.install(ctx, m[0], newLevel) },
 		func() error {
-			return u.stays(ctx, m[0], "m1 runs v0.1.0, which supports only an older replication format (Raft command set level 1); hub member m2 runs v0.1.0")
+			return u.stays(ctx, m[0], "m1 runs v0.1.0, which supports only an older replication format (level 1); hub member m2 runs v0.1.0")
 		},
 		func() error { return u.install(ctx, m[1], newLevel) },
 		func() error {
-			return u.stays(ctx, m[1], "m2 runs v0.1.0, which supports only an older replication format (Raft command set level 1)")
+			return u.stays(ctx, m[1], "m2 runs v0.1.0, which supports only an older replication format (level 1)")
 		},
 		// Second thoughts.
 		func() error { return u.install(ctx, m[0], oldLevel) },
