@@ -48,8 +48,7 @@ func (c comparer) hold(ctx context.Context) error {
 		return err
 	}
 	if !s.Copied {
-		// A crash can undo the last commit of a table's copy after its replication slot was dropped. PostgreSQL then retries
-		// forever, and counts no error.
+		// PostgreSQL cannot finish this copy again: see checkCopySlots.
 		return refused("the copy in cell %s is no longer complete, probably because its primary has crashed", c.Cell)
 	}
 	all, err := c.openRows(ctx)

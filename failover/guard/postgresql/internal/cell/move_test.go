@@ -158,6 +158,7 @@ func damagedCopy(r *rig) {
 	r.expect(r.request("b", cellcommand.Hold), cellcommand.Refused, "lost")
 	r.superuser("b").run("UPDATE pg_subscription_rel SET srsubstate = 'f'") // A crash just after the copy leaves this state.
 	r.expect(r.request("b", cellcommand.Hold), cellcommand.Refused, "no longer complete")
+	r.awaitRefusedCopy("lost its replication slot")
 	r.superuser("b").run("UPDATE pg_subscription_rel SET srsubstate = 'r'")
 	r.superuser("a").run("ALTER ROLE tripod_move NOLOGIN").
 		run("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_replication").run("SELECT pg_drop_replication_slot('tripod_move_2')")
@@ -197,11 +198,15 @@ func failingCopy(r *rig) {
 	r.client("b").run("ALTER TABLE accounts ADD CHECK (id < 0)")
 	r.beginMove(0, 4, "a", "b")
 	r.publish()
+	r.awaitRefusedCopy("copying the tables failed")
+}
+
+func (r *rig) awaitRefusedCopy(phrase string) {
 	var response cellcommand.Response
 	for began := time.Now(); response.Outcome != cellcommand.Refused && time.Since(began) < time.Minute; {
 		response = r.servers["b"].In(r.T).Do(r.request("b", cellcommand.Subscribe))
 	}
-	r.mentions(response, "copying the tables failed")
+	r.mentions(response, phrase)
 }
 
 func largeMove(r *rig) {

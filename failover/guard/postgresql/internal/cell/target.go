@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -91,7 +92,35 @@ func (c target) subscribe(ctx context.Context) error {
 	if err := c.estimateRows(ctx, s); err != nil || s.Copied {
 		return err
 	}
+	if err := c.checkCopySlots(ctx, connection); err != nil {
+		return err
+	}
 	return s.waiting()
+}
+
+// checkCopySlots refuses a copy that can never finish. PostgreSQL drops the replication slot of a table's copy before it commits the
+// end of that copy. After a crash or a lost connection in between, it retries with the dropped slot forever, and counts no error.
+func (c target) checkCopySlots(ctx context.Context, connection string) error {
+	idleCopies := render("idle_copies.sql", nil)
+	needed, err := column[string](ctx, c.db, idleCopies, objectName(c.Move))
+	if err != nil || len(needed) == 0 {
+		return err
+	}
+	remote, err := c.connectToSource(ctx, connection)
+	if err != nil {
+		return err
+	}
+	defer remote.close()
+	missing, err := column[string](ctx, remote, "SELECT unnest($1::text[]) EXCEPT SELECT slot_name FROM pg_replication_slots", needed)
+	if err != nil {
+		return err
+	}
+	// A worker may have finished a table, and dropped its slot, since the first query.
+	needed, err = column[string](ctx, c.db, idleCopies, objectName(c.Move))
+	if slices.ContainsFunc(needed, func(slot string) bool { return slices.Contains(missing, slot) }) {
+		return interrupted("the copy of a table lost its replication slot in a crash or a network failure")
+	}
+	return err
 }
 
 // estimateRows uses PostgreSQL's statistics, which also count the cell's own inserts.
@@ -126,15 +155,23 @@ func (c target) connectionString() (string, error) {
 		quote(host), quote(port), quote(c.Database), quote(c.cfg.Passfile), MoveUser, authenticateSource, objectName(c.Move), sourceOptions), nil
 }
 
-func (c target) createSubscription(ctx context.Context, connection string) error {
+func (c target) connectToSource(ctx context.Context, connection string) (remote conn, _ error) {
 	config, err := pgx.ParseConfig(connection)
 	if err != nil {
-		return err
+		return remote, err
 	}
 	config.Password = c.Password
-	var remote conn
 	if remote.Conn, err = pgx.ConnectConfig(ctx, config); err != nil {
-		return pending("the rows cannot be copied yet because the primary cannot connect to the primary of cell %s at %s (%v)", c.Move.From, c.SourceAddress, err)
+		return remote, pending("the rows cannot be copied yet because the primary cannot connect to the primary of cell %s at %s (%v)",
+			c.Move.From, c.SourceAddress, err)
+	}
+	return remote, nil
+}
+
+func (c target) createSubscription(ctx context.Context, connection string) error {
+	remote, err := c.connectToSource(ctx, connection)
+	if err != nil {
+		return err
 	}
 	defer remote.close()
 	if err := c.cfg.storePassword(c.Password); err != nil {
