@@ -406,7 +406,7 @@ bench-traffic: toolbox build traefik ## Route changes and a lost center beside H
 	@$(AS_ROOT) nice -n -15 bin/multikind --name traffic bench-traffic --only '$(ONLY)' $(BENCH); code=$$?; $(MULTIKIND) --name traffic down >/dev/null; exit $$code
 
 .PHONY: bench-cells
-bench-cells: toolbox build traefik ## Three cells during moves and faults, a JSON line a row; ONLY='commit|move|lost-center|faults' chooses; BENCH="--moves 5 --faults 7"
+bench-cells: toolbox build traefik ## Three cells during moves and faults, a JSON line a row; ONLY='commit|move|lost-center|check|faults' chooses; BENCH="--moves 5 --faults 7"
 	@$(AS_ROOT) nice -n -15 bin/multikind --name cells bench-cells --only '$(ONLY)' $(BENCH); code=$$?; $(MULTIKIND) --name cells down >/dev/null; exit $$code
 	@$(if $(ONLY),,$(MAKE) --no-print-directory bench-cell-check simulate-cells)
 

@@ -120,7 +120,7 @@ func benchCells(which *selection) *cobra.Command {
 			return cellbench.Run(cmd.Context(), config)
 		},
 	}
-	command.Flags().StringVar(&only, "only", "", "regular expression that selects among the rows commit, move, lost-center and faults")
+	command.Flags().StringVar(&only, "only", "", "regular expression that selects among the rows commit, move, lost-center, replicated-check and faults")
 	command.Flags().IntVar(&config.Rounds, "rounds", 3, "number of power losses in the row lost-center; the centers take turns")
 	command.Flags().IntVar(&config.Moves, "moves", 20, "number of moves by Tripod and by each script in the row move")
 	command.Flags().IntVar(&config.Faults, "faults", 50, "number of moves in the row faults, each with one fault")

@@ -55,10 +55,11 @@ func Run(ctx context.Context, config Config) error {
 	defer priority.Raise()()
 	b := &bench{Config: config, start: time.Now()}
 	steps := slices.DeleteFunc([]step{
-		{"cells/commit", b.measureCommits}, {"cells/move", b.measureMoves}, {"cells/lost-center", b.measureLostCenters}, {"cells/faults", b.measureFaults},
+		{"cells/commit", b.measureCommits}, {"cells/move", b.measureMoves}, {"cells/lost-center", b.measureLostCenters},
+		{"cells/replicated-check", b.measureCheck}, {"cells/faults", b.measureFaults},
 	}, func(s step) bool { return !b.Only.MatchString(s.row) })
 	if len(steps) == 0 {
-		return fmt.Errorf("%q matches none of the rows commit, move, lost-center and faults", b.Only)
+		return fmt.Errorf("%q matches none of the rows commit, move, lost-center, replicated-check and faults", b.Only)
 	}
 	if min(b.Rounds, b.Moves, b.Faults) < 1 {
 		return errors.New("--rounds, --moves and --faults must be at least 1")
