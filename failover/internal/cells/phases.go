@@ -119,6 +119,9 @@ func (x mover) follow() {
 		m.Reason, m.Message = snapshot.ReasonApproval, ""
 		return
 	}
+	if m.Reason == snapshot.ReasonApproval {
+		x.enter(v1alpha1.SlotsFollowing) // The wait for the approval does not count against the gateways' timeout.
+	}
 	published := x.source.lookup(cellcommand.Publish, x.committed.Status.Epoch, 1)
 	published.send(cellcommand.Request{}, progressInterval)
 	if !x.allDone(published) {

@@ -88,6 +88,9 @@ func TestKeySpacesCannotClaimTheSameRequests(t *testing.T) {
 		if got := fmt.Sprint(n.ValidateKeySpace(nil, k).ToAggregate()); !strings.Contains(got, want) {
 			t.Errorf("beside %q, got %s, want %s", routing, got, want)
 		}
+		if errs := n.ValidateKeySpace(k, k); len(errs) > 0 {
+			t.Errorf("beside %q, an update that keeps the routing is rejected: %v", routing, errs)
+		}
 	}
 }
 

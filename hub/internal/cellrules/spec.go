@@ -9,6 +9,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/utils/ptr"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/celltemplate/render"
@@ -32,7 +33,7 @@ type Namespace struct {
 
 // ValidateKeySpace validates a KeySpace that has passed its schema. before is nil for a new one.
 func (n Namespace) ValidateKeySpace(before, k *v1alpha1.KeySpace) field.ErrorList {
-	errs := slices.Concat(validateTables(k), validatePins(k), n.validateRouting(k), n.validateCells(k))
+	errs := slices.Concat(validateTables(k), validatePins(k), n.validateRouting(before, k), n.validateCells(k))
 	if len(k.Name) > validation.LabelValueMaxLength {
 		errs = append(errs, field.TooLong(field.NewPath("metadata", "name"), k.Name, validation.LabelValueMaxLength))
 	}
@@ -80,9 +81,9 @@ func validatePins(k *v1alpha1.KeySpace) (errs field.ErrorList) {
 
 func mayOwnSlots(cell *v1alpha1.Cell) bool { return cell != nil && cell.Role != v1alpha1.CellGlobal }
 
-func (n Namespace) validateRouting(k *v1alpha1.KeySpace) field.ErrorList {
+func (n Namespace) validateRouting(before, k *v1alpha1.KeySpace) field.ErrorList {
 	r, path := k.Spec.Routing, specPath.Child("routing")
-	if r == nil {
+	if r == nil || before != nil && ptr.Equal(before.Spec.Routing, r) {
 		return nil
 	}
 	if len(slices.DeleteFunc([]string{r.Header, r.Cookie, r.PathPrefix}, func(s string) bool { return s == "" })) != 1 {

@@ -10,6 +10,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
+	"tripod.dev/tripod/internal/slots/keyspaces"
 	"tripod.dev/tripod/internal/slots/moves"
 )
 
@@ -89,5 +90,5 @@ func (o *operation) declare(k *v1alpha1.KeySpace, cell v1alpha1.Cell) error {
 	if listed.Role == v1alpha1.CellDraining {
 		listed.Role = v1alpha1.CellKeyed
 	}
-	return moves.CheckTarget(k, cell.Name)
+	return keyspaces.CheckTarget(k, cell.Name)
 }

@@ -3,6 +3,7 @@ package keyspaces
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
@@ -15,13 +16,33 @@ func ReceivesSlots(c *v1alpha1.Cell) bool {
 	return cmp.Or(c.Role, v1alpha1.CellKeyed) == v1alpha1.CellKeyed
 }
 
+// CheckTarget returns an error unless a cell may receive slots.
+func CheckTarget(k *v1alpha1.KeySpace, cell string) error {
+	switch c := k.Cell(cell); {
+	case c == nil:
+		return UnknownCell(k, cell)
+	case !ReceivesSlots(c):
+		return fmt.Errorf("cell (shard) %s has the role %s, so it cannot receive keys. Choose a cell with the role Keyed", cell, c.Role)
+	}
+	return nil
+}
+
+// UnknownCell returns the error for a cell that the KeySpace does not list.
+func UnknownCell(k *v1alpha1.KeySpace, cell string) error {
+	var names []string
+	for _, c := range k.Spec.Cells {
+		names = append(names, c.Name)
+	}
+	return fmt.Errorf("KeySpace %s/%s has no cell %q. Its cells (shards) are %s", k.Namespace, k.Name, cell, strings.Join(names, ", "))
+}
+
 // ValidateMoves checks each move of a run against the map that the earlier ones leave. The error's Detail can be shown alone.
 func ValidateMoves(k *v1alpha1.KeySpace, moves ...v1alpha1.SlotMove) *field.Error {
 	m, name, epoch := Map(k), k.Namespace+"/"+k.Name, k.Status.Epoch
 	for i, move := range moves {
 		path := field.NewPath("spec", "slots", "moves").Index(i)
 		set, err := slots.Parse(move.Slots)
-		switch foreign, target := set.Without(m.OwnedBy(move.From)), k.Cell(move.To); {
+		switch foreign, badTarget := set.Without(m.OwnedBy(move.From)), CheckTarget(k, move.To); {
 		case err != nil:
 			return field.Invalid(path.Child("slots"), move.Slots, err.Error())
 		case len(set) == 0:
@@ -31,12 +52,8 @@ func ValidateMoves(k *v1alpha1.KeySpace, moves ...v1alpha1.SlotMove) *field.Erro
 				fmt.Sprintf("cell (shard) %s does not own the key slots %s. See their owners with tripodctl cells %s", move.From, foreign, name))
 		case move.To == move.From:
 			return field.Invalid(path.Child("to"), move.To, fmt.Sprintf("cell (shard) %s already owns these key slots. Choose another target", move.To))
-		case target == nil:
-			return field.Invalid(path.Child("to"), move.To,
-				fmt.Sprintf("KeySpace %s has no cell (shard) %s. Add it with tripodctl cells add %[1]s %[2]s", name, move.To))
-		case !ReceivesSlots(target):
-			return field.Invalid(path.Child("to"), move.To,
-				fmt.Sprintf("cell (shard) %s has the role %s, so it cannot receive keys. Choose a cell with the role Keyed", move.To, target.Role))
+		case badTarget != nil:
+			return field.Invalid(path.Child("to"), move.To, badTarget.Error())
 		}
 		epoch++
 		m = m.Merge(slots.Assign(set, slots.Range{Cell: move.To, Epoch: epoch}))

@@ -5,7 +5,6 @@ package moves
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/slots"
@@ -17,7 +16,7 @@ const maxSpans = 80
 
 // To returns the moves that bring slots to a cell, grouped by their current owner.
 func To(k *v1alpha1.KeySpace, wanted slots.Set, cell string) ([]v1alpha1.SlotMove, error) {
-	if err := CheckTarget(k, cell); err != nil {
+	if err := keyspaces.CheckTarget(k, cell); err != nil {
 		return nil, err
 	}
 	all := slots.Set{{Last: k.Spec.Slots + int32(len(k.Status.PinnedKeys)) - 1}}
@@ -46,7 +45,7 @@ func Drain(k *v1alpha1.KeySpace, cell, target string) ([]v1alpha1.SlotMove, erro
 	owned := keyspaces.Map(k).OwnedBy(cell)
 	switch c := k.Cell(cell); {
 	case c == nil:
-		return nil, unknownCell(k, cell)
+		return nil, keyspaces.UnknownCell(k, cell)
 	case c.Role == v1alpha1.CellGlobal:
 		return nil, fmt.Errorf("cell %s cannot be drained, because it has the role Global and stores no sharded data", cell)
 	case target == cell:
@@ -87,26 +86,6 @@ func Remaining(k *v1alpha1.KeySpace, run *v1alpha1.RecoveryRun) ([]v1alpha1.Slot
 		owners = owners.Merge(slots.Assign(set, slots.Range{Cell: move.To, Epoch: k.Status.Epoch + int64(i) + 1}))
 	}
 	return fromTransfers(transfers), nil
-}
-
-// CheckTarget returns an error unless a cell may receive slots.
-func CheckTarget(k *v1alpha1.KeySpace, cell string) error {
-	switch c := k.Cell(cell); {
-	case c == nil:
-		return unknownCell(k, cell)
-	case c.Role != v1alpha1.CellKeyed:
-		return fmt.Errorf("data cannot be moved to cell (shard) %s, because it has the role %s. Choose a cell with the role Keyed in the KeySpace's spec.cells",
-			cell, c.Role)
-	}
-	return nil
-}
-
-func unknownCell(k *v1alpha1.KeySpace, cell string) error {
-	var names []string
-	for _, c := range k.Spec.Cells {
-		names = append(names, c.Name)
-	}
-	return fmt.Errorf("KeySpace %s/%s has no cell %q. Its cells (shards) are %s", k.Namespace, k.Name, cell, strings.Join(names, ", "))
 }
 
 // shares leaves out pinned keys, and gives the weight 0 to each cell that may not receive slots.
