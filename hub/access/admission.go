@@ -81,7 +81,7 @@ func (r *Rules) Validate(ctx context.Context, a admission.Attributes, o admissio
 		return admission.NewForbidden(a, errors.New(verdict))
 	}
 	warning.AddWarning(ctx, "",
-		"this request is allowed for now, but will be refused after `tripodctl access enforce` turns on the hub's stricter access rules: "+verdict)
+		"this request is allowed for now, but will be refused after `tripodctl access enforce` turns on the hub's stricter access rules. Reason: "+verdict)
 	audit.AddAuditAnnotation(ctx, annotationRefused, verdict)
 	return nil
 }

@@ -39,6 +39,6 @@ func checkRestored(ctx context.Context, c *check, d *v1alpha1.Dataset) {
 	c.strict = true
 	for _, resource := range []string{"pods", "persistentvolumeclaims"} {
 		c.require(ctx, permission{Verb: "delete", Resource: resource, Namespace: d.Namespace},
-			"letting agents replace the namespace's pods and volumes during a restore")
+			"letting agents stop and replace all of the namespace's workloads and volumes")
 	}
 }

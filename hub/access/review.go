@@ -187,6 +187,6 @@ func (v *review) serviceAccount(ctx context.Context, namespace string, b boundSu
 			v1alpha1.InClusters(name)))
 	}
 	if namespace == "" && v.today(b).may(ctx, onTripod("approve", "recoveryruns", "", "")) {
-		note(serviceAccountRefusal("it"))
+		note(serviceAccountRefusal("this account"))
 	}
 }

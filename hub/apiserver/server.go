@@ -82,10 +82,10 @@ func listen(ctx context.Context, address string) (net.Listener, error) {
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", address)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("address %s is in use by another process. Stop that process (`ss -ltnp` shows it), or set another API address: %w",
+		return nil, fmt.Errorf("address %s is in use by another process. Stop that process (`ss -ltnp` shows it), or set another API address. Cause: %w",
 			address, err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return nil, fmt.Errorf("%s is not an address of this machine: correct the API address: %w", address, err)
+		return nil, fmt.Errorf("%s is not an address of this machine, so correct the API address. Cause: %w", address, err)
 	case err != nil:
 		return nil, fmt.Errorf("cannot listen on %s: %w", address, err)
 	}

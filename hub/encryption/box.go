@@ -106,7 +106,7 @@ func (b *Box) Healthy(ctx context.Context) error {
 		return nil
 	}
 	return fmt.Errorf("the KMS %s is unhealthy, so uncached objects are unreadable and writes fail after three minutes. "+
-		"Check that the KMS plugin is running on this machine: %w",
+		"Check that the KMS plugin is running on this machine. Cause: %w",
 		strings.Join(b.plugins(), ", "), err)
 }
 

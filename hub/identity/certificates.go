@@ -68,7 +68,7 @@ func (i *Identity) Problems() []string {
 	var out []string
 	for _, c := range i.Certificates() {
 		if problem := c.Problem(i.config.Now()); c.Shown.IsZero() && problem != "" {
-			out = append(out, fmt.Sprintf("certificate %s %s. See this hub member's log for the cause", c.Name, problem))
+			out = append(out, fmt.Sprintf("certificate %s %s. Check this hub member's log for renewal errors", c.Name, problem))
 		}
 	}
 	for _, ca := range i.trust.Load().lacking() {

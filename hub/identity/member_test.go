@@ -327,7 +327,7 @@ func TestAMemberOfAnotherHubIsTheOneThatStops(t *testing.T) {
 		t.Fatal("c goes on with another hub's CA")
 	}
 	for _, want := range []string{"member \"c\"", c.Authority().Fingerprint(), a.Authority().Fingerprint(), "a (a:6444)",
-		"b (b:6444)", "move the directory away"} {
+		"b (b:6444)", "move its whole data directory away"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("error %q does not say %q", err, want)
 		}

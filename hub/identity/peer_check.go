@@ -72,6 +72,6 @@ func (p *peerCheck) verdict(own string) error {
 		return nil
 	}
 	return fmt.Errorf("hub member %q has a CA that its peers do not have, so its data belongs to another hub (CA %s in directory %s, but %s). "+
-		"To join the peers, stop this member, move the directory away and start it again",
+		"To join the peers, stop this member, move its whole data directory away and start it again",
 		config.Name, own, p.identity.directory, strings.Join(p.others, ", "))
 }

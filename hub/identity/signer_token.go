@@ -22,20 +22,20 @@ func (s *Signer) token(ctx context.Context, granted grant, uid types.UID) (*core
 	again := jointoken.Remedy(cluster)
 	secret, err := s.kube.CoreV1().Secrets(jointoken.Namespace).Get(ctx, jointoken.SecretName(granted.tokenID), metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		return nil, refuse("the join token %q for cluster %q was revoked or has expired: %s", granted.tokenID, cluster, again)
+		return nil, refuse("the join token %q for cluster %q was revoked or has expired. To join, %s", granted.tokenID, cluster, again)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the join token: %w", err)
 	}
 	if bound := secret.Annotations[jointoken.AnnotationCluster]; bound != cluster {
-		return nil, refuse("the join token is for cluster %q and cannot be used for cluster %q: %s", bound, cluster, again)
+		return nil, refuse("the join token is for cluster %q and cannot be used for cluster %q. To join, %s", bound, cluster, again)
 	}
 	if user := secret.Annotations[jointoken.AnnotationUsedBy]; user != "" && user != string(uid) {
-		return nil, refuse("the join token for cluster %q was used already: %s", cluster, again)
+		return nil, refuse("the join token for cluster %q was used already. To join, %s", cluster, again)
 	}
 	expires, err := time.Parse(time.RFC3339, string(secret.Data["expiration"]))
 	if err != nil || !s.now().Before(expires) {
-		return nil, refuse("the join token for cluster %q has expired: %s", cluster, again)
+		return nil, refuse("the join token for cluster %q has expired. To join, %s", cluster, again)
 	}
 	return secret, nil
 }

@@ -69,10 +69,10 @@ func (i *Incarnations) Approve(ctx context.Context, incarnation uint64, by strin
 		},
 	}))
 	if err != nil {
-		return fmt.Errorf("cannot approve the restore (hub generation %d): %w", incarnation, err)
+		return fmt.Errorf("the write that records the approval (hub generation %d) failed: %w", incarnation, err)
 	}
 	if response, ok := result.Response.(*pb.TxnResponse); !ok || !response.Succeeded {
-		return errors.New("another user has already approved the hub's restore from a backup. No action is needed")
+		return errors.New("another request has already approved the hub's restore from a backup. No action is needed")
 	}
 	return nil
 }

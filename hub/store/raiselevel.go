@@ -118,10 +118,9 @@ func waitsFor(next uint32, incarnation uint64, members []MemberInfo, announced m
 		said := announced[m.Name]
 		switch {
 		case said == nil:
-			waits = append(waits, m.Name+" does not answer")
+			waits = append(waits, "hub member "+m.Name+" does not answer")
 		case said.GetIncarnation() != 0 && said.GetIncarnation() != incarnation:
-			waits = append(waits, fmt.Sprintf("hub member %s has data that does not come from the hub's latest recovery or restore (the data has "+
-				"hub generation %d)",
+			waits = append(waits, fmt.Sprintf("hub member %s missed the hub's latest recovery or restore (its data has hub generation %d)",
 				m.Name, said.GetIncarnation()))
 		case said.GetCommandVersion() < next:
 			waits = append(waits, fmt.Sprintf("hub member %s runs %s, which supports only an older replication format (level %d)",

@@ -25,7 +25,7 @@ func TestTheLevelWaitsForEveryMember(t *testing.T) {
 		"a member without a vote does not": {all, map[string]announcement{"a": says(2, 4), "b": says(2, 4), "c": says(1, 4)}, "c runs v1"},
 		"one does not answer":              {all, map[string]announcement{"a": says(2, 4), "b": says(2, 4)}, "c does not answer"},
 		"one is of another incarnation": {all, map[string]announcement{"a": says(2, 4), "b": says(2, 3), "c": says(2, 4)},
-			"b has data that does not come from the hub's latest recovery or restore (the data has hub generation 3)"},
+			"b missed the hub's latest recovery or restore (its data has hub generation 3)"},
 		"one is from before levels": {all, map[string]announcement{"a": says(2, 4), "b": {}, "c": says(2, 4)}, "b runs a binary without a version"},
 		"nobody is known":           {nil, nil, "members is not known yet"},
 	}

@@ -77,9 +77,9 @@ func objection(rule v1alpha1.TerminalRule, spec *v1alpha1.TerminalSessionSpec) s
 		switch {
 		case !fits(program, spec.Command):
 		case launchers(spec.Command[0]) && !slices.Equal(program.Command, spec.Command):
-			why = "allows " + spec.Command[0] + " only exactly as listed, because that command can start other programs"
+			why = "allows " + spec.Command[0] + " only exactly as listed (that command can start other programs)"
 		case optionLaunchers(spec.Command[0]) && len(spec.Command) > len(program.Command):
-			why = "allows " + spec.Command[0] + " only without further arguments, because they can start other programs"
+			why = "allows " + spec.Command[0] + " only without further arguments (they can start other programs)"
 		case spec.Input && (program.Input != v1alpha1.PermissionAllowed || launchers(spec.Command[0])):
 			why = "allows this command only without input (leave out -i)"
 		default:

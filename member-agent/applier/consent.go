@@ -23,7 +23,7 @@ import (
 // lentFor is how long a namespace that was found lent counts as lent, unless the watch says otherwise.
 const lentFor = 10 * time.Second
 
-var errNotLent = errors.New("the object's namespace is not opted in to management by the hub")
+var errNotLent = errors.New("the agent may not change this object")
 
 // consent asks the cluster whether an order may touch what the cluster's own people have: their
 // namespaces and their roles. It is safe for concurrent use.
@@ -125,7 +125,7 @@ func (c *consent) enter(ctx context.Context, o order) (notice string, _ error) {
 		return "", fmt.Errorf("namespace %s: %w", o.namespace.Name, err)
 	}
 	if !o.namespace.Has(live.GetLabels()) {
-		return "", fmt.Errorf("%w: %s", errNotLent, o.namespace.Refusal(live.GetLabels()))
+		return "", fmt.Errorf("%w, because %s", errNotLent, o.namespace.Refusal(live.GetLabels()))
 	}
 	if live, notice, err = c.relabel(ctx, o, live); err != nil {
 		return "", fmt.Errorf("cannot label namespace %s: %w", o.namespace.Name, err)

@@ -232,7 +232,7 @@ func (p *play) followed(ctx context.Context) error {
 		}
 		for _, c := range one.Status.Clusters {
 			for _, template := range selected {
-				refusal := regexp.MustCompile(`\b` + template.GetName() + `: (the object's namespace is not opted in|an override cannot change|the role binding refers to)`)
+				refusal := regexp.MustCompile(`\b` + template.GetName() + `: (the agent may not change this object|an override cannot change|the role binding refers to)`)
 				there, _ := map[string]*actor{"north-1": p.north, "south-1": p.south}[c.Cluster].read(ctx, template.GetKind()+" "+p.name+"/"+template.GetName())
 				entry := one.Status.Placed[slices.IndexFunc(one.Status.Placed, func(e v1alpha1.PlacedTemplate) bool { return e.Name == template.GetName() })]
 				current := strings.Contains(there, fmt.Sprintf(`revision":"%d"`, one.Status.RevisionOf(entry, c.Cluster))) &&

@@ -95,8 +95,8 @@ func (c *runCheck) mayDelete(ctx context.Context, a admission.Attributes) error 
 		return apierrors.NewInternalError(fmt.Errorf("cannot check whether user %q may delete runs: %w", a.GetUserInfo().GetName(), err))
 	}
 	return admission.NewForbidden(a,
-		errors.New("you may not set an owner on a run, because deleting the owner deletes the run and you lack the RBAC verb \"delete\" on recoveryruns. "+
-			"Omit metadata.ownerReferences"))
+		errors.New("you may not set an owner on a run, because you lack the RBAC verb \"delete\" on recoveryruns. "+
+			"Deleting the owner would also delete the run. Omit metadata.ownerReferences"))
 }
 
 // removes is true for a deletion, and for the update that takes the last finalizer off an

@@ -110,7 +110,7 @@ func (f Founding) authorize(b *base, text []byte, signatures []statement.Signatu
 		}
 		return fmt.Errorf(
 			"the hub cannot be recovered this way, because only %d operators have registered a signing key and %d must sign. Instead, "+
-				"run `tripod-hub backup` and then `tripod-hub restore`",
+				"run `tripod-hub backup` and then `tripod-hub restore`. The restored hub is read-only until you approve it",
 			len(keys), statement.Required)
 	}
 	_, err := statement.Verify(text, signatures, keys)

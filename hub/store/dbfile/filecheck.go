@@ -82,9 +82,9 @@ func checkBucket(name []byte, b *bolt.Bucket) error {
 		begins := last == nil || page(key) != page(last)
 		switch {
 		case last != nil && bytes.Compare(key, last) <= 0, begins && !bytes.Equal(b.Get(key), value):
-			return fmt.Errorf("entry %x of bucket %s: %w", key, name, ErrAltered)
+			return fmt.Errorf("%w (entry %x of bucket %s)", ErrAltered, key, name)
 		case last != nil && begins && !bytes.Equal(b.Get(last), lastValue):
-			return fmt.Errorf("entry %x of bucket %s: %w", last, name, ErrAltered)
+			return fmt.Errorf("%w (entry %x of bucket %s)", ErrAltered, last, name)
 		}
 		last, lastValue = key, value
 		return nil
@@ -109,11 +109,11 @@ func checkRevisions(tx *bolt.Tx) error {
 		at := mvcc.BytesToBucketKey(revision)
 		kv = mvccpb.KeyValue{Key: kv.Key[:0], Value: kv.Value[:0]} // each is read into the room of the one before
 		if err := kv.Unmarshal(value); err != nil {
-			return fmt.Errorf("revision %d: %w: %w", at.Main, ErrAltered, err)
+			return fmt.Errorf("%w at revision %d (%w)", ErrAltered, at.Main, err)
 		}
 		wrong := len(kv.Key) == 0 || !mvcc.IsTombstone(revision) && kv.ModRevision != at.Main
 		if wrong || at.Main > last+1 {
-			return fmt.Errorf("revision %d after %d: %w", at.Main, last, ErrAltered)
+			return fmt.Errorf("%w (revision %d after %d)", ErrAltered, at.Main, last)
 		}
 		last = max(last, at.Main)
 		return nil

@@ -86,7 +86,8 @@ func (c *comparer) compare(ctx context.Context) {
 }
 
 // noMajorityAgrees is the remedy when nobody can say which data are right.
-const noMajorityAgrees = "Start any stopped hub members. Otherwise, compare their backups (tripodctl hub backup --hub MEMBER) and run `tripod-hub " +
+const noMajorityAgrees = "Start any stopped hub members. If that does not help, " +
+	"compare all members' backups (tripodctl hub backup --hub MEMBER) and run `tripod-hub " +
 	"recover` on the correct member"
 
 // judge gives what a majority of the voters holds; false if there is no such thing.

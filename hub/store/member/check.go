@@ -39,7 +39,8 @@ func checkAdd(peers []Peer, name, center, replaces string) error {
 	}
 	for _, p := range peers {
 		if p.Replaces == name {
-			return fmt.Errorf("hub member %q is currently replacing member %q. Wait until `tripodctl hub status` shows that the replacement has finished",
+			return fmt.Errorf("hub member %q is currently replacing member %q, so that name cannot be reused yet. "+
+				"Wait until `tripodctl hub status` shows that the replacement has finished",
 				p.Name, name)
 		}
 		if !p.Voter && replaces != "" && p.Replaces == replaces {

@@ -127,7 +127,7 @@ func (i *Introduction) greet(conn net.Conn, peer string, extended bool, deadline
 		return fmt.Errorf("cannot read the hub ID of member %q: %w", peer, err)
 	}
 	if [8]byte(answer[:8]) != lineageMagic {
-		return fmt.Errorf("cannot replicate with hub member %q, because it runs an incompatible version of tripod-hub. Upgrade that member", peer)
+		return fmt.Errorf("cannot replicate with hub member %q, because it runs an incompatible version of tripod-hub. Run the same version on both members", peer)
 	}
 	theirs := fsm.Lineage{ClusterID: binary.BigEndian.Uint64(answer[8:]), Incarnation: binary.BigEndian.Uint64(answer[16:])}
 	if err := compare(mine, theirs, peer); err != nil {

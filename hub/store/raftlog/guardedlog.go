@@ -131,7 +131,7 @@ func (g *GuardedLog) Verify() error {
 		return err
 	}
 	if first > last {
-		return fmt.Errorf("the Raft log begins at entry %d and ends at %d: %w", first, last, dbfile.ErrAltered)
+		return fmt.Errorf("the Raft log begins at entry %d and ends at %d, so %w", first, last, dbfile.ErrAltered)
 	}
 	half := first + (last-first)/2
 	return dbfile.SideBySide(

@@ -152,7 +152,8 @@ func (v verifier) follow(ctx context.Context, d *v1alpha1.Dataset) error {
 		case time.Since(active) > verifyTimeout && err != nil:
 			return fmt.Errorf("%w whether the verification has ended (%w). Repeat the command with --last to see the latest result", exit.ErrUnknown, err)
 		case time.Since(active) > verifyTimeout:
-			return fmt.Errorf("the hub has not started to verify dataset %s/%s. Replica verification is not supported until every hub member is upgraded. "+
+			return fmt.Errorf("the hub has not started to verify dataset %s/%s. If a hub upgrade is unfinished, "+
+				"verification is not supported until every hub member is upgraded. "+
 				"See `tripodctl hub status`", d.Namespace, d.Name)
 		}
 		select {
@@ -236,7 +237,7 @@ func (r replicaReport) explain(notes io.Writer) {
 		fmt.Fprintf(notes, "the replica of %s differs from the primary: %s\n", replica, f)
 	}
 	for _, f := range r.Skipped {
-		fmt.Fprintf(notes, "the replica of %s was not compared: %s\n", replica, f)
+		fmt.Fprintf(notes, "part of the replica of %s was not compared: %s\n", replica, f)
 	}
 	if r.Message != "" {
 		fmt.Fprintf(notes, "%s: %s\n", replica, r.Message)

@@ -150,7 +150,7 @@ member becomes the leader.`,
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.TransferLeadership(ctx, request)
 				if err != nil {
-					return fmt.Errorf("the leadership transfer failed: %w", hubconn.PlainError(err))
+					return hubconn.PlainError(err)
 				}
 				fmt.Fprintf(cmd.OutOrStdout(), "hub member %s is now the leader\n", answer.GetLeader())
 				return nil

@@ -148,7 +148,7 @@ func (o *request) await(cmd *cobra.Command, api hubconn.API, run *hubv1.Run) (er
 	}
 	if run.GetReason() == reasonNothingToDo && o.spec.GetPlan()+o.spec.GetApplication() == "" && o.spec.GetAction() != hubv1.Run_DRILL &&
 		o.spec.GetRepeat() == "" {
-		fmt.Fprintf(o.progress(cmd), "no run was needed, because %s has no primary to move\n", run.GetSource())
+		fmt.Fprintf(o.progress(cmd), "nothing was moved, because %s has no primary to move\n", run.GetSource())
 		return o.print(cmd, run)
 	}
 	if run.GetState() == hubv1.Run_ABORTED && (o.detach || run.GetReason() == v1alpha1.ReasonOtherRun) {

@@ -93,7 +93,7 @@ func (i inspection) checkDataDirectory(f *findings) {
 			path.Join(data, file))
 	}
 	if !i.has("program", "postgres") {
-		f.miss("Tripod could not start the database, because the binary postgres is not on the container's PATH. Add its directory to PATH")
+		f.miss("Tripod would be unable to start the database, because the binary postgres is not on the container's PATH. Add its directory to PATH")
 	}
 	if free, err := strconv.Atoi(i.first("free")); err == nil && free < minFreeKiB {
 		f.miss("the volume of %s has only %d MiB of free space, and restarting the database under Tripod needs %d MiB. Expand the volume",

@@ -39,7 +39,7 @@ func (t *Takeover) releaseVolume(ctx context.Context, original *appsv1.StatefulS
 	}
 	var failure error
 	describe := fmt.Sprintf("kubectl --context %s -n %s describe pod %s", t.Cluster, pod.Namespace, pod.Name)
-	if err := procedure.AwaitObject(ctx, there, pod, "the data directory is moved back ("+describe+")", func() (done bool) {
+	if err := procedure.AwaitObject(ctx, there, pod, "the data directory is moved back (see "+describe+")", func() (done bool) {
 		done, failure = releaseResult(pod, t.container)
 		return done
 	}); err != nil {

@@ -60,10 +60,10 @@ func (t *Takeover) Run(ctx context.Context, out io.Writer, limit time.Duration) 
 		return errors.New("the database was slow to start, but is now running under Tripod, so nothing was rolled back. " +
 			"Run the command again to finish protecting the database")
 	case err != nil:
-		return fmt.Errorf("protecting the database failed, and the rollback is incomplete, so the database may be down: %w", err)
+		return fmt.Errorf("protecting the database failed, and the rollback is incomplete, so the database may be down. During the rollback, %w", err)
 	}
 	return fmt.Errorf("the database could not be protected, so the change was rolled back, and the original StatefulSet serves the database again. "+
-		"The cause: %w", t.restartFailure)
+		"Cause: %w", t.restartFailure)
 }
 
 // rollbackSteps delete the Dataset first: without it no guard starts a primary, in any cluster.
@@ -187,7 +187,7 @@ func (t *Takeover) writeStatefulSet(ctx context.Context, wanted *appsv1.Stateful
 
 func (t *Takeover) awaitOriginal(ctx context.Context) error {
 	logs := fmt.Sprintf("kubectl --context %s -n %s logs %s", t.Cluster, t.Set.Namespace, t.pod().Name)
-	return procedure.Await(ctx, "the database is ready ("+logs+")", func() (bool, error) {
+	return procedure.Await(ctx, "the database is ready (see "+logs+")", func() (bool, error) {
 		var pod corev1.Pod
 		if err := t.clusters[t.Cluster].Get(ctx, t.pod(), &pod); err != nil || !runsOriginal(&pod) {
 			return false, err

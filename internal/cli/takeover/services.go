@@ -44,7 +44,7 @@ func (c *serviceConversion) plan(ctx context.Context, hubOutdated bool) {
 	if c.Host != "" {
 		target = fmt.Sprintf("connect to %s, port %d", c.Host, c.Port)
 	}
-	c.note("No Service will follow the primary to another cluster. Each Service reaches only its own cluster's replica, "+
+	c.note("This command sets up no Service to follow the primary. An ordinary Service reaches only its own cluster's replica, "+
 		"which may be read-only after a failover. Clients should %s.",
 		target)
 }

@@ -141,7 +141,7 @@ func (s *standbyWorkloads) checkMovable(w workload) error {
 		}
 	}
 	if slices.ContainsFunc(w.template.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil }) {
-		return errors.New("its persistent volumes would be empty there. See docs/standby-applications.md")
+		return errors.New("the workload's persistent volumes would be empty there. See docs/standby-applications.md")
 	}
 	return nil
 }

@@ -116,7 +116,7 @@ func (s survey) parameters(f *findings) map[string]string {
 	}
 	for _, rule := range trustsHosts.FindAllString(given[parameters.Rules], -1) {
 		if !loopback.MatchString(rule) {
-			f.miss("Tripod exposes the database on a node port, where anyone could connect without a password. In pg_hba.conf, change the rule %q",
+			f.miss("Tripod would expose the database on a node port, where anyone could connect without a password. In pg_hba.conf, change the rule %q",
 				strings.Join(strings.Fields(rule), " "))
 		}
 	}

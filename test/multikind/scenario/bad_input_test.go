@@ -225,7 +225,7 @@ func memberOfAnotherHub(t *testing.T, f *Fleet) {
 	alone := stranger.members(f)[2:]
 	stranger.run(t, f, alone, true, "hub member is ready")
 	said := stranger.run(t, f, stranger.members(f), false, "that its peers do not have")
-	says(t, said, `member "hub-south-1" has a CA that its peers do not have`, "hub-north-1", "hub-north-2", "move the directory away")
+	says(t, said, `member "hub-south-1" has a CA that its peers do not have`, "hub-north-1", "hub-north-2", "move its whole data directory away")
 	healthyHub(t, f)
 }
 
