@@ -27,7 +27,7 @@ const (
 // checkVariant is one way to book an entry. Each client writes its own account.
 type checkVariant struct {
 	name, searchPath string
-	enter            bool
+	enter, batched   bool
 	clients          map[int64]*pgx.Conn
 	perSecond        float64
 }
@@ -35,7 +35,8 @@ type checkVariant struct {
 // measureCheck compares the throughput of a replicated northern cell with and without the ownership check.
 func (b *bench) measureCheck(ctx context.Context) error {
 	variants := []*checkVariant{
-		{searchPath: "unchecked,public"}, {name: "triggers", searchPath: "public"}, {name: "triggers-and-enter", searchPath: "public", enter: true}}
+		{searchPath: "unchecked,public"}, {name: "triggers", searchPath: "public"}, {name: "triggers-and-enter", searchPath: "public", enter: true},
+		{name: "triggers-and-enter-batched", searchPath: "public", enter: true, batched: true}}
 	err := b.bank.OnPrimary(ctx, "ledger-a", func(conn *pgx.Conn) error {
 		if _, err := conn.Exec(ctx, createUnchecked); err != nil {
 			return err
@@ -101,11 +102,15 @@ func (v *checkVariant) runRound(ctx context.Context) error {
 }
 
 func (v *checkVariant) book(ctx context.Context, tx pgx.Tx, account int64) error {
-	if v.enter {
-		if _, err := tx.Exec(ctx, `SELECT tripod.enter($1::bigint)`, account); err != nil {
+	const enter = `SELECT tripod.enter($1::bigint)`
+	var batch pgx.Batch
+	if v.batched {
+		batch.Queue(enter, account)
+	} else if v.enter {
+		if _, err := tx.Exec(ctx, enter, account); err != nil {
 			return err
 		}
 	}
-	_, err := tx.Exec(ctx, `SELECT book($1, 'check-' || gen_random_uuid(), 0)`, account)
-	return err
+	batch.Queue(`SELECT book($1, 'check-' || gen_random_uuid(), 0)`, account)
+	return tx.SendBatch(ctx, &batch).Close()
 }
