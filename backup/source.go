@@ -35,7 +35,7 @@ func SourceOf(policy *v1alpha1.BackupPolicy, app *v1alpha1.Application, datasets
 	}
 	switch {
 	case len(datasets) < len(app.DatasetNames()):
-		s.Obstacle = "a Dataset that the application lists does not exist"
+		s.Obstacle = "the Application refers to a Dataset that does not exist. Create the Dataset, or remove the reference"
 	case len(active) == 0:
 		s.Obstacle = "the application is not active in any cluster. " +
 			"Add a Dataset to the application (with the driver \"velero\" if it has no database)"

@@ -73,7 +73,7 @@ func (t turn) unwritable(store string) string {
 			"kubectl -n velero label backupstoragelocation %s %s=CENTER",
 			cluster, store, LabelCenter)
 	case l.Fault != "":
-		return fmt.Sprintf("Velero in cluster %s cannot reach the backup store: %s", cluster, l.Fault)
+		return fmt.Sprintf("the store is not available to Velero in cluster %s (%s)", cluster, l.Fault)
 	case l.ReadOnly:
 		return fmt.Sprintf("the store's BackupStorageLocation in cluster %s is read-only", cluster)
 	}
@@ -136,9 +136,8 @@ func (t turn) misstored() (reason, message string) {
 			return "BackupsFail", fmt.Sprintf("backup %s has failed: %s", failed.Name, failed.Message)
 		case int64(store.LockedDays)*24 < int64(longest):
 			return "NotLocked",
-				fmt.Sprintf("backups could be deleted early. They are kept for %d hours, but the object lock of store %s protects them for %d days (%s). "+
-					"Give the bucket a default retention in COMPLIANCE mode of %d days",
-					longest, name, store.LockedDays, cmp.Or(t.Locations[t.Source.Cluster][name].LockNote, "no agent has checked the bucket yet"), (longest+23)/24)
+				fmt.Sprintf("backups in store %s need %d days of object lock in COMPLIANCE mode to prevent early deletion, but %d days are confirmed: %s",
+					name, (longest+23)/24, store.LockedDays, cmp.Or(t.Locations[t.Source.Cluster][name].LockNote, "no agent has checked the bucket yet"))
 		}
 		centers[store.Center] = true
 	}

@@ -19,8 +19,11 @@ type relay struct{ api *atomic.Pointer[http.Handler] }
 // RoundTrip implements http.RoundTripper.
 func (t relay) RoundTrip(out *http.Request) (*http.Response, error) {
 	who, api := callerOf(out.Context()), t.api.Load()
-	if who == nil || api == nil {
-		return nil, errors.New("internal error: the request has no authenticated caller, or the hub's API server has not started yet")
+	if api == nil {
+		return nil, errors.New("the hub's API server has not started yet. Try again shortly")
+	}
+	if who == nil {
+		return nil, errors.New("the request has no authenticated caller. This is a bug in Tripod; please report it")
 	}
 	ctx, cancel := context.WithCancel(out.Context())
 	in := out.Clone(ctx)
@@ -63,7 +66,7 @@ func (w *pipedResponse) serve(api http.Handler, r *http.Request) {
 	defer func() {
 		if fault := recover(); fault != nil { // handlers break a response off by a panic
 			w.WriteHeader(http.StatusInternalServerError)
-			_ = w.body.CloseWithError(&url.Error{Op: r.Method, URL: r.RequestURI, Err: fmt.Errorf("the response was interrupted: %v", fault)})
+			_ = w.body.CloseWithError(&url.Error{Op: r.Method, URL: r.RequestURI, Err: fmt.Errorf("the hub's response was interrupted (%v)", fault)})
 		}
 		w.Flush()
 		_ = w.body.Close()

@@ -87,7 +87,7 @@ func Credentials(config *rest.Config) ([]grpc.DialOption, error) {
 		return nil, fmt.Errorf("cannot read the credentials: %w", err)
 	}
 	if secured == nil {
-		return nil, errors.New("the kubeconfig has no certificate authority: the hub requires TLS")
+		return nil, errors.New("the hub requires TLS, but the kubeconfig has no certificate authority. Set certificate-authority to the hub's CA file")
 	}
 	secured.ServerName, secured.NextProtos = endpoint.ServerName, []string{"h2"}
 	return []grpc.DialOption{grpc.WithTransportCredentials(credentials.NewTLS(secured)), grpc.WithPerRPCCredentials(bearer{config})}, nil

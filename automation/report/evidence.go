@@ -123,7 +123,7 @@ func evidenceKey(ctx context.Context, api client.Client) (crypto.PublicKey, erro
 	}
 	block, _ := pem.Decode([]byte(published.Data[evidence.KeyConfigMapKey]))
 	if block == nil {
-		return nil, fmt.Errorf("the signature of the run's report cannot be verified, because ConfigMap %s/%s holds no PEM public key under %s",
+		return nil, fmt.Errorf("the report's signature cannot be verified without the hub's public key. ConfigMap %s/%s holds no PEM public key in its entry %s",
 			evidence.Namespace, evidence.KeyConfigMap, evidence.KeyConfigMapKey)
 	}
 	key, err := x509.ParsePKIXPublicKey(block.Bytes)

@@ -36,7 +36,7 @@ func (a *audit) ListCompliance(ctx context.Context, asked *hubv1.ListComplianceR
 		h.end = at.AsTime()
 	}
 	if !h.start.Before(h.end) {
-		return nil, invalid("start_time", "the time range starts at %s, which is not before its end at %s",
+		return nil, invalid("start_time", "the start time (%s) must be earlier than the end time (%s)",
 			h.start.UTC().Format(time.RFC3339), h.end.UTC().Format(time.RFC3339))
 	}
 	if err := h.read(ctx, a.Objects, asked.GetNamespace()); err != nil {

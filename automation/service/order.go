@@ -56,7 +56,7 @@ func (o *order) repeat(ctx context.Context) error {
 		return err
 	}
 	if run.Status.Phase != v1alpha1.RunAborted {
-		return Failure(codes.FailedPrecondition, "", "run %s cannot be repeated, because it is not aborted%s", run.Name, run.Signpost())
+		return Failure(codes.FailedPrecondition, "", "only an aborted run can be repeated, and run %s is in phase %q%s", run.Name, run.Status.Phase, run.Signpost())
 	}
 	*o.spec = run.Spec
 	o.spec.Requester, o.spec.Impersonator, o.spec.Parent, o.spec.ParentUID = "", "", "", ""
@@ -112,10 +112,12 @@ func (o *order) ofApplication(ctx context.Context) error {
 	case len(app.DatasetNames()) == 0:
 		return Failure(codes.FailedPrecondition, "",
 			"application %s has no dataset, so there is no primary to move. The application's traffic is routed to the healthy clusters automatically", name)
-	case len(datasets) == 0 || datasets[0].Status.Primary == "":
+	case len(datasets) == 0:
 		return Failure(codes.FailedPrecondition, "",
-			"the run was not started, because dataset %s of application %s does not exist, or has no primary yet. Check the Dataset's conditions",
-			app.DatasetNames()[0], name)
+			"the run was not started, because dataset %s of application %s does not exist. Create the Dataset first", app.DatasetNames()[0], name)
+	case datasets[0].Status.Primary == "":
+		return Failure(codes.FailedPrecondition, "",
+			"the run was not started, because dataset %s of application %s has no primary yet. Check the Dataset's conditions", datasets[0].Name, name)
 	}
 	from, to, already := datasets[0].Status.Primary, o.asked.GetTo(), "there is nothing to move, because application %s is active in cluster %s already"
 	for _, d := range datasets {
@@ -130,8 +132,8 @@ func (o *order) ofApplication(ctx context.Context) error {
 	if o.spec.Action == v1alpha1.ActionFailback {
 		d := datasets[max(0, slices.IndexFunc(datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Primary != "" && d.Status.Primary != d.Home() }))]
 		from, to, already = d.Status.Primary, d.Home(),
-			"there is nothing to fail back, because every dataset of application %s already has its primary in its home (preferred) cluster. "+
-				"The first dataset's home is %s"
+			"there is nothing to fail back, because every dataset of application %s already has its primary in its home (preferred) cluster "+
+				"(%s for dataset "+d.Name+")"
 	}
 	o.spec.From.Cluster, o.spec.To.Cluster = from, to
 	if from == to && o.spec.Action != v1alpha1.ActionDrill {

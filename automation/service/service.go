@@ -116,7 +116,7 @@ func (c Config) serve(ctx context.Context, method string, watch bool, handle fun
 	}
 	defer func() { // gRPC would end the process, and with it a member of the hub
 		if fault := recover(); fault != nil {
-			err = Failure(codes.Internal, "", "internal error: method %s failed: %v", method, fault)
+			err = Failure(codes.Internal, "", "method %s failed because of a bug in Tripod. Please report this internal error: %v", method, fault)
 		}
 	}()
 	var ended *failure

@@ -57,9 +57,9 @@ func validateSlotMoves(r *hubv1.StartRunRequest) error {
 	case err != nil:
 		return invalid("move_slots.slots", "%w", err)
 	case len(set) == 0 && m.GetDrainCell() == "" && !m.GetRebalance():
-		return invalid("move_slots", "the request does not say which data to move between cells (shards). Specify key slots, a cell to drain, or a rebalancing")
+		return invalid("move_slots", "the request does not say which data to move between cells (shards). Set slots (groups of keys), drain_cell or rebalance")
 	case len(set) > 0 && m.GetToCell() == "":
-		return invalid("move_slots.to_cell", "the request does not name the cell (shard) that receives the key slots. Set to_cell")
+		return invalid("move_slots.to_cell", "the request does not name the cell (shard) to move the data to. Set to_cell")
 	case m.GetRebalance() && m.GetToCell() != "":
 		return invalid("move_slots.to_cell", "a rebalancing chooses the target cells (shards) automatically. Omit to_cell")
 	}
@@ -84,7 +84,7 @@ func (o *order) planSlotMoves(ctx context.Context) error {
 	default:
 		set, _ := slots.Parse(m.GetSlots()) // validateSlotMoves has checked the syntax.
 		plan, err = moves.To(k, set, m.GetToCell())
-		satisfied = "cell " + m.GetToCell() + " already owns the requested key slots"
+		satisfied = "cell " + m.GetToCell() + " already owns the requested slots (groups of keys)"
 	}
 	if err != nil {
 		return invalid("move_slots", "%w", err)
@@ -108,7 +108,7 @@ func (o *order) planRemainingMoves(ctx context.Context, aborted *v1alpha1.Recove
 	if err != nil {
 		return invalid("repeat", "%w", err)
 	}
-	return o.setSlotMoves(k, plan, "the key slots of run "+aborted.Name+" have already moved")
+	return o.setSlotMoves(k, plan, "all rows that run "+aborted.Name+" was asked to move have already moved")
 }
 
 // idleKeySpace returns a KeySpace whose slot map exists and is not changing. Admission cannot recognize a repeated

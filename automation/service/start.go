@@ -142,8 +142,10 @@ func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) 
 		return invalid("from_cluster", "from_cluster is valid only for the action MAINTENANCE. Specify an application, a data center or a region instead")
 	case spec.Action == v1alpha1.ActionMaintenance && ((spec.From.Center == "") == (spec.From.Cluster == "") || spec.From.Region+asked.GetTo() != ""):
 		return invalid("from_center", "a maintenance request must specify either a data center or a cluster, and must not specify a region or a target")
+	case asked.GetAction() != hubv1.Run_RESTORE && spec.Backup != "":
+		return invalid("backup", "only a restore accepts a backup. Omit the backup, or use the action RESTORE")
 	case (asked.GetAction() == hubv1.Run_RESTORE) != (spec.Backup != ""), spec.Backup != "" && (spec.ForPlan() || asked.GetTo() == "" || spec.InsteadOf != ""):
-		return invalid("backup", "a restore requires an application, a backup (--from) and a target cluster (--to); other actions do not accept a backup")
+		return invalid("backup", "a restore requires an application, a backup (--from) and a target cluster (--to)")
 	case limitErr != nil:
 		return limitErr
 	case spec.From.Center != "" && spec.From.Region != "":
@@ -151,8 +153,8 @@ func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) 
 	case place && !spec.ForPlan():
 		return invalid("application", "both an application and a data center or region were given. Specify only one of them")
 	case !place && spec.ForPlan() && (spec.Plan == "" || spec.Action == v1alpha1.ActionFailover || spec.Action == v1alpha1.ActionSwitchover):
-		return invalid("application", "the request does not say what to move. Name one application, "+
-			"or the data center or region to move applications out of. For a drill or a failback, naming a plan is enough")
+		return invalid("application", "the request does not say what to move. Name one application, or the data center or region to evacuate. "+
+			"A drill or a failback also accepts a recovery plan alone")
 	case spec.Action == v1alpha1.ActionFailback && asked.GetTo() != "":
 		return invalid("to",
 			"a failback takes no target, because it always returns the application to its home (preferred) cluster. Omit the target, or request a switchover")

@@ -103,7 +103,7 @@ func (p *pass) drive(ctx context.Context, b v1alpha1.Backup) backup.Report {
 
 // unasked is the report of a cluster that could not be asked.
 func unasked(cluster string, err error) backup.Report {
-	report := backup.Report{Message: fmt.Sprintf("a request to cluster %s failed: %v", cluster, err)}
+	report := backup.Report{Message: fmt.Sprintf("error in cluster %s: %v", cluster, err)}
 	if apierrors.IsForbidden(err) {
 		report.Message += ". The cluster's agent needs the permissions of its \"backups\" feature: see `tripodctl agent-manifest --help`"
 	}

@@ -133,8 +133,8 @@ func (r *retentionRound) apply(ctx context.Context, cluster velero.Cluster, reco
 	err = cluster.SetRetention(ctx, record, want)
 	if err != nil && !apierrors.IsConflict(err) && owner != nil && record.Released && !want.Expendable {
 		r.faults[owner.UID] = cmp.Or(r.faults[owner.UID], fmt.Sprintf(
-			"Velero in cluster %s will delete backup %s at %s even if no newer backup is verified, because the hub could not extend its expiry. "+
-				"Apply the agent's current manifest there, with the \"backups\" feature enabled (%v)",
+			"Velero in cluster %s will delete backup %s at %s, although the backup may still be needed. The hub could not extend the expiry. "+
+				"Apply the agent's current manifest in that cluster, with the \"backups\" feature enabled. Error: %v",
 			r.cluster, record.Name, record.ExpiresAt.UTC().Format(time.RFC3339), err))
 	}
 	return err
@@ -164,7 +164,7 @@ func (p *pass) reportRetention(ctx context.Context, before, after []v1alpha1.Bac
 		case i < 0:
 			p.tell(ctx, corev1.EventTypeNormal, "BackupExpired", fmt.Sprintf("backup %s has expired and will be deleted from store %s", was.Name, was.Store))
 		case isRetained(after[i]) && !isRetained(was):
-			p.tell(ctx, corev1.EventTypeWarning, "BackupRetained", fmt.Sprintf("backup %s: %s", was.Name, after[i].Message))
+			p.tell(ctx, corev1.EventTypeWarning, "BackupRetained", fmt.Sprintf("%s (backup %s)", after[i].Message, was.Name))
 		}
 	}
 }

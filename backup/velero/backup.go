@@ -11,6 +11,7 @@ import (
 	velerov2 "github.com/vmware-tanzu/velero/pkg/apis/velero/v2alpha1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/backup"
@@ -24,7 +25,7 @@ func (c Cluster) Take(ctx context.Context, policy *v1alpha1.BackupPolicy, b v1al
 		return backup.Report{}, fmt.Errorf("cannot request the backup from Velero: %w", err)
 	}
 	if found.Labels[LabelNamespace] != policy.Namespace {
-		return failed("the backup's name is already used by a Velero backup that no BackupPolicy of this namespace created"), nil
+		return failed("an unrelated Velero backup already has the same name"), nil
 	}
 	switch st := found.Status; st.Phase {
 	case velerov1.BackupPhaseCompleted:
@@ -96,7 +97,7 @@ func (c Cluster) whole(ctx context.Context, policy *v1alpha1.BackupPolicy, b *ve
 			return backup.Report{}, fmt.Errorf("cannot list the pods of hook %s: %w", h.Name, err)
 		}
 		if ran := b.Status.HookStatus; len(pods.Items) == 0 || ran == nil || ran.HooksAttempted == 0 {
-			return failed("backup hook %s has found no pod with the labels %v to run its command in", h.Name, h.Pods), nil
+			return failed("backup hook %s has found no pod to run in. Check the hook's pod selector (%s)", h.Name, labels.Set(h.Pods)), nil
 		}
 	}
 	return backup.Report{Outcome: backup.Succeeded}, nil
@@ -134,7 +135,7 @@ func because(causes []string) string {
 
 func phaseText[Phase ~string](phase Phase) string {
 	if phase == "" {
-		return "not started by Velero yet"
+		return "not started yet"
 	}
 	return string(phase)
 }

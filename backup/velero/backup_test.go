@@ -23,9 +23,9 @@ func TestCompletedIsBelievedOnlyWithEveryVolumeAndHook(t *testing.T) {
 	}
 	for want, change := range map[string]func(facts){
 		"": func(facts) {},
-		"lacks the data of PersistentVolumeClaim": func(f facts) { f.upload.Spec.SourcePVC = "another" },
-		"hook flush has found no pod":             func(f facts) { f.policy.Spec.Hooks = []v1alpha1.BackupHook{{Name: "flush"}} },
-		"already used by a Velero backup":         func(f facts) { f.taken.Labels[LabelNamespace] = "pay" },
+		"lacks the data of PersistentVolumeClaim":           func(f facts) { f.upload.Spec.SourcePVC = "another" },
+		"hook flush has found no pod":                       func(f facts) { f.policy.Spec.Hooks = []v1alpha1.BackupHook{{Name: "flush"}} },
+		"unrelated Velero backup already has the same name": func(f facts) { f.taken.Labels[LabelNamespace] = "pay" },
 		"claim data: no space left": func(f facts) {
 			f.taken.Status.Phase, f.upload.Status.Message = velerov1.BackupPhasePartiallyFailed, "RequestID: 17, HostID: a, no space left"
 		},

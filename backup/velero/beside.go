@@ -32,7 +32,9 @@ func (c Cluster) RestoreBeside(ctx context.Context, b Beside) (backup.Report, er
 	report, _, err := c.Restore(ctx, Order{Name: apart.Name, Backup: b.Backup, Namespace: b.Namespace, Apart: apart, Classes: b.Classes,
 		Further: []string{"roles.rbac.authorization.k8s.io", "rolebindings.rbac.authorization.k8s.io", "resourcequotas", "limitranges"}})
 	if report.Outcome == backup.Succeeded {
-		report.Message = "the PersistentVolumeClaims, ConfigMaps and Secrets are restored, and no workload was started. Delete the namespace when you are done"
+		report.Message = fmt.Sprintf("backup %s was restored into namespace %s with its PersistentVolumeClaims, ConfigMaps and Secrets, "+
+			"and no workload was started. Delete the namespace when you are done", b.Backup, apart.Name)
+		return report, err
 	}
 	report.Message = fmt.Sprintf("restore of backup %s into namespace %s: %s", b.Backup, apart.Name, report.Message)
 	return report, err

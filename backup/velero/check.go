@@ -83,7 +83,7 @@ func (c Cluster) isolate(ctx context.Context, name string, restricted bool, mark
 	case err != nil:
 		return nil, fmt.Errorf("cannot create namespace %s: %w", name, err)
 	case !marks.AsSelector().Matches(labels.Set(apart.Labels)) || apart.Labels[v1alpha1.LabelHubNamespace] != "":
-		return nil, fmt.Errorf("the backup cannot be restored into namespace %s, which already exists and was not created for this restore", name)
+		return nil, fmt.Errorf("the restore needs a new namespace named %s, but an unrelated namespace with that name already exists", name)
 	}
 	_, err = Ensure(ctx, c, &networkingv1.NetworkPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: name, Name: "apart"},
 		Spec: networkingv1.NetworkPolicySpec{PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeIngress, networkingv1.PolicyTypeEgress}}})

@@ -49,7 +49,7 @@ func (c Cluster) NoteLock(ctx context.Context, l *velerov1.BackupStorageLocation
 	lock, err := c.askLock(ctx, l)
 	switch {
 	case errors.Is(err, errNoKeys):
-		l.Annotations[AnnotationLockNote], err = fmt.Sprintf("%v, so an operator must enter the bucket's object lock period, in days, in the annotation %s",
+		l.Annotations[AnnotationLockNote], err = fmt.Sprintf("%v. Enter the bucket's lock period in days in the BackupStorageLocation's annotation %s",
 			err, AnnotationLockedDays), nil
 	case err != nil:
 		l.Annotations[AnnotationLockNote] = "the store did not report its object lock settings; see the agent's log"
@@ -81,11 +81,12 @@ func (l bucketLock) days() int {
 func (l bucketLock) String() string {
 	switch {
 	case l.Enabled != "Enabled":
-		return "the store's bucket has no object lock"
+		return "the store's bucket has no object lock. Enable object lock with a default retention"
 	case l.Mode == "":
-		return "the store's bucket has no default retention period for object lock"
+		return "the store's bucket has no default retention period for object lock. Set a default retention on the bucket"
 	}
-	return fmt.Sprintf("the store's bucket has a default retention in %s mode", l.Mode)
+	return fmt.Sprintf("the store's bucket has a default retention in %s mode. The mode and the period are set in the bucket's object lock configuration",
+		l.Mode)
 }
 
 func (c Cluster) askLock(ctx context.Context, l *velerov1.BackupStorageLocation) (lock bucketLock, _ error) {

@@ -47,9 +47,9 @@ func (c Cluster) Readable(ctx context.Context, name, namespace string) (*velerov
 	case err != nil:
 		return nil, backup.Report{}, fmt.Errorf("cannot read backup %s: %w", name, err)
 	case b.Labels[LabelNamespace] != namespace:
-		return nil, failed("backup %s cannot be restored, because it is not a backup of namespace %s", name, namespace), nil
+		return nil, failed("Velero's backup %s is not a backup of namespace %s", name, namespace), nil
 	case b.Status.Phase != velerov1.BackupPhaseCompleted:
-		return nil, failed("backup %s cannot be restored, because Velero has not completed it (status: %s)", name, phaseText(b.Status.Phase)), nil
+		return nil, failed("only a completed backup can be restored, and Velero reports backup %s as %q", name, phaseText(b.Status.Phase)), nil
 	}
 	locations, err := c.Locations(ctx)
 	if fault := locations[b.Spec.StorageLocation].Fault; err != nil || fault != "" {
@@ -70,12 +70,12 @@ func (c Cluster) Restore(ctx context.Context, o Order) (report backup.Report, cl
 	}
 	switch st := r.Status; {
 	case r.Spec.BackupName != o.Backup || r.DeletionTimestamp != nil:
-		return failed("the restore cannot start, because Velero already has a different restore with the name %s", o.Name), false, nil
+		return failed("the backup cannot be restored, because another Velero restore already uses the name %s", o.Name), false, nil
 	case st.Phase == velerov1.RestorePhaseCompleted:
 		return restored(r), true, nil
 	case Ended(r):
 		causes := slices.Concat([]string{st.FailureReason}, st.ValidationErrors, c.downloadFaults(ctx, o.Name))
-		return failed("Velero's restore %s is in phase %s%s", o.Name, st.Phase, because(causes)), false, nil
+		return failed("Velero's restore %s ended in phase %s%s. For details, run: velero restore describe %[1]s", o.Name, st.Phase, because(causes)), false, nil
 	case st.Phase == velerov1.RestorePhaseWaitingForPluginOperations:
 		return pending("Velero is downloading the volumes' data"), true, nil
 	default:
@@ -95,8 +95,8 @@ const annotationVolumes = "tripod.dev/volumes"
 // restored distrusts Completed: Velero passes over a claim that exists, with its old data.
 func restored(r *velerov1.Restore) backup.Report {
 	if want, got := r.Annotations[annotationVolumes], strconv.Itoa(r.Status.RestoreItemOperationsCompleted); want != got {
-		return failed("Velero's restore %s has restored the data of only %s of %s volumes, because Velero does not restore into a PersistentVolumeClaim that "+
-			"already exists",
+		return failed("Velero's restore %s has restored the data of only %s of %s volumes. Check whether a PersistentVolumeClaim already existed, "+
+			"because Velero skips existing claims",
 			r.Name, got, want)
 	}
 	return backup.Report{Outcome: backup.Succeeded}

@@ -115,8 +115,8 @@ func carry(ctx context.Context, f hub.Founding, statementFile string, signatureF
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(os.Stderr, "the recovered hub (generation %d) is ready. Start tripod-hub on this machine, "+
-		"then add the other hub members with `tripodctl hub add`",
+	fmt.Fprintf(os.Stderr, "the hub's data is recovered, and the hub generation (which increases with each recovery) is now %d. "+
+		"Start tripod-hub on this machine, then add the other hub members with `tripodctl hub add`",
 		stated.Incarnation)
 	if f.Backup != "" {
 		fmt.Fprint(os.Stderr, "; the hub is read-only until you run `tripodctl hub restore approve`")
@@ -152,7 +152,7 @@ func backUp(ctx context.Context, args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%s: hub %s, incarnation %d, revision %d, %d bytes, sha256 %s\n", file, facts.Hub, facts.Incarnation,
+	fmt.Fprintf(out, "%s: backup of hub %s, hub generation %d, revision %d, %d bytes, sha256 %s\n", file, facts.Hub, facts.Incarnation,
 		facts.Revision, facts.Bytes, facts.SHA256)
 	return nil
 }
@@ -163,8 +163,8 @@ func allowFounding(ctx context.Context, args []string) error {
 	path := flags.String("config", "", "this hub member's configuration file (required)")
 	flags.Usage = func() {
 		fmt.Fprint(flags.Output(), `tripod-hub found lets the member with "bootstrap: true" form a new hub at its next
-start, even if it cannot reach all other members. Normally the member waits for them,
-because it may have lost its disk while they still hold an existing hub.
+start, even if it cannot reach all other members. Use it only if no hub exists yet.
+Normally the member waits for the others, to avoid creating a second hub after a disk loss.
 Stop the member before you run this command.
 
 Flags:
@@ -186,7 +186,10 @@ func parseAndLoad(flags *flag.FlagSet, args []string, path *string, lacking func
 	}
 	if *path == "" || flags.NArg() > 0 || lacking != nil && lacking() {
 		flags.Usage()
-		return hub.Config{}, errors.New("a required flag is missing")
+		if flags.NArg() > 0 {
+			return hub.Config{}, fmt.Errorf("unexpected argument %q: this command accepts only flags", flags.Arg(0))
+		}
+		return hub.Config{}, errors.New("a required flag is missing. Set every flag that is marked as required above")
 	}
 	return hub.LoadConfig(*path)
 }

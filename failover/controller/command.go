@@ -43,7 +43,8 @@ func (c *Controller) direct(ctx context.Context, cmd failover.Command, d *agentv
 		"epoch", cmd.Epoch, "run", cmd.Run, "step", cmd.Step)
 	if cmd.Every == 0 {
 		c.recorder.note(failover.Note{Run: cmd.Run, Kind: failover.NoteCommand, Subject: cmd.Cluster,
-			Text: fmt.Sprintf("the hub sent the command %q for dataset %s to the cluster's agent (ID %s, epoch %d, incarnation %d, term %d, revision %d)",
+			Text: fmt.Sprintf("the hub sent the command %q for dataset %s to the cluster's agent. Audit identifiers: command %s, failover epoch %d, "+
+				"hub generation %d, Raft term %d, revision %d",
 				cmd.Verb, cmd.Dataset, d.Id, cmd.Epoch, d.Incarnation, d.Term, cmd.Revision)})
 	}
 }

@@ -70,7 +70,7 @@ func (c *Controller) hook(ctx context.Context, call failover.HookCall) {
 	c.log.Info("started a hook of a recovery plan",
 		"run", call.Run.Name, "hook", call.Hook.Name, "at", string(call.Hook.At), "kind", kind, "attempt", call.Attempt)
 	c.recorder.note(failover.Note{Run: call.Run.Name, Kind: failover.NoteCommand, Subject: call.Hook.Name,
-		Text: fmt.Sprintf("the hub started the %s hook at stage %s with a timeout of %v (call ID %s, idempotency key %s)",
+		Text: fmt.Sprintf("the hub started the %s hook at stage %s with a timeout of %v. Audit identifiers: call ID %s, idempotency key %s",
 			kind, call.Hook.At, call.Bound, call.ID, call.Key)})
 	c.sender.running.Go(func() {
 		result := c.hooks.Do(ctx, call)

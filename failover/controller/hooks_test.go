@@ -54,7 +54,7 @@ func TestHooksOfARunAreDoneAndInItsEvidence(t *testing.T) {
 		texts = append(texts, r.Text)
 	}
 	all := strings.Join(texts, "\n")
-	for _, want := range []string{"started the http hook at stage BeforePromote", "(call ID one/hook.tell/1, ",
+	for _, want := range []string{"started the http hook at stage BeforePromote", "identifiers: call ID one/hook.tell/1, ",
 		"failed at stage BeforePromote", "(call ID one/hook.tell/1)",
 		"BeforePromote on attempt 2: 200 OK", "(call ID one/hook.tell/2)",
 		"AfterVerify on attempt 1: the condition that the hook waited for is true (call ID one/hook.there/1)"} {

@@ -109,10 +109,10 @@ func (r *keySpaceReporter) announceMove(ctx context.Context, name types.Namespac
 		return
 	}
 	r.moves.WithLabelValues(name.Namespace, name.Name, string(m.Phase)).Inc()
-	kind, message := corev1.EventTypeNormal, fmt.Sprintf("run %s moved the rows of key slots %s from cell (shard) %s to %s", m.Run, m.Slots, m.From, m.To)
+	kind, message := corev1.EventTypeNormal, fmt.Sprintf("run %s moved rows from cell (shard) %s to %s (key slots %s)", m.Run, m.From, m.To, m.Slots)
 	if m.Phase == v1alpha1.SlotsReturned {
-		kind, message = corev1.EventTypeWarning, fmt.Sprintf("run %s did not move the rows of key slots %s from cell (shard) %s to %s, because %s",
-			m.Run, m.Slots, m.From, m.To, m.Message)
+		kind, message = corev1.EventTypeWarning, fmt.Sprintf("run %s canceled moving rows from cell (shard) %s to %s (key slots %s), because %s",
+			m.Run, m.From, m.To, m.Slots, m.Message)
 	}
 	if m.ClosedAt != nil && m.OpenedAt != nil {
 		pause := m.OpenedAt.Sub(m.ClosedAt.Time)

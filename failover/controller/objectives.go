@@ -49,8 +49,7 @@ func (r *readiness) announceHealth(ctx context.Context, name types.NamespacedNam
 	case now.State == v1alpha1.HealthUnavailable && before.State != now.State:
 		r.announce(ctx, "Application", name, corev1.EventTypeWarning, "Unavailable", now.Problems[0].Message)
 	case before.State == v1alpha1.HealthUnavailable && before.State != now.State:
-		r.announce(ctx, "Application", name, corev1.EventTypeNormal, "Available", "the application is no longer unavailable, "+
-			"and its health is now "+string(now.State))
+		r.announce(ctx, "Application", name, corev1.EventTypeNormal, "Available", "the application's health changed from Unavailable to "+string(now.State))
 	}
 	const drills = v1alpha1.ConditionDrillOnSchedule
 	if meta.IsStatusConditionFalse(is.Status.Conditions, drills) && !meta.IsStatusConditionFalse(was.Status.Conditions, drills) {

@@ -51,8 +51,8 @@ func (r *recorder) seal(run *v1alpha1.RecoveryRun, notes []failover.Note) error 
 	e := &run.Status.Evidence
 	if len(e.Recent) > maxEvidenceBytes {
 		return fmt.Errorf(
-			"no further audit records are saved for this run, because its status is full with %d bytes of records that could not be archived. "+
-				"See the hub log for the cause, and fix ConfigMap %s/%s",
+			"the run's status is full with %d bytes of audit records that could not be archived in ConfigMap %s/%s. New records are not saved. "+
+				"See the hub log for the archiving error",
 			len(e.Recent), evidence.Namespace, evidence.ConfigMap(run.Name, 1))
 	}
 	head := e.Head

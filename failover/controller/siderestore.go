@@ -17,12 +17,12 @@ func (c *Controller) restoreBeside(ctx context.Context, b failover.Beside) {
 		return
 	}
 	c.recorder.note(failover.Note{Run: b.Run, Kind: failover.NoteCommand, Subject: b.Cluster,
-		Text: fmt.Sprintf("the hub started to restore backup %s into a separate namespace, leaving namespace %s unchanged (command ID %s)",
+		Text: fmt.Sprintf("the hub started to restore backup %s into a separate namespace, leaving namespace %s unchanged. Audit identifier: command %s",
 			b.Backup, b.Namespace, b.ID)})
 	c.sender.running.Go(func() {
 		bounded, cancel := context.WithTimeout(ctx, b.Bound)
 		defer cancel()
-		result := failover.Result{Outcome: failover.Refused, Message: "restores are not configured on this hub"}
+		result := failover.Result{Outcome: failover.Refused, Message: "the backup was not restored, because this hub is not configured to restore backups"}
 		if c.cfg.Restorer != nil {
 			result = c.cfg.Restorer(bounded, b)
 		}

@@ -355,7 +355,11 @@ func (d *Diverged) Error() string {
 	} else if d.Divergence.Commits == 0 {
 		commits = fmt.Sprintf("%d bytes", d.Divergence.Bytes)
 	}
-	return fmt.Sprintf("dataset %s: this replica has diverged and cannot rejoin until you approve discarding its extra data, which is saved first. "+
-		"It holds %s after %s that the primary does not have, and %s",
-		d.Dataset, commits, d.Divergence.Fork, d.Reason)
+	var fork string
+	if d.Divergence.Fork != "" {
+		fork = " after " + d.Divergence.Fork
+	}
+	return fmt.Sprintf("dataset %s: this replica has diverged and holds %s%s that the primary does not have. Re-cloning needs your approval, because %s. "+
+		"The Dataset's Diverged condition shows the command",
+		d.Dataset, commits, fork, d.Reason)
 }

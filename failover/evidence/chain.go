@@ -82,7 +82,7 @@ func Join(run string, archived, recent []Record) ([]Record, error) {
 	first := recent[0].Sequence - 1
 	if first < 0 || first > len(archived) {
 		return nil, &BadRecord{Run: run, Sequence: len(archived) + 1, Reason: fmt.Sprintf(
-			"is missing, because the records in the run's status begin with record %d", first+1)}
+			"is missing, and the trail resumes at record %d", first+1)}
 	}
 	for i, r := range archived[first:] {
 		if i == len(recent) {
@@ -111,7 +111,7 @@ type BadRecord struct {
 }
 
 func (e *BadRecord) Error() string {
-	return fmt.Sprintf("the evidence (audit trail) of run %s was altered after it was written: record %d %s. The change is in this record or an adjacent record",
+	return fmt.Sprintf("the audit trail of run %s was altered at or next to record %d. That record %s",
 		e.Run, e.Sequence, e.Reason)
 }
 
@@ -134,8 +134,8 @@ func Verify(chain []Record, run, head string) error {
 		previous = r.Hash
 	}
 	if head != "" && previous != head {
-		return &BadRecord{Run: run, Sequence: len(chain) + 1, Reason: "is missing, " +
-			"or the last record is not the record that the hub signed (signed hash " + head + ")"}
+		return &BadRecord{Run: run, Sequence: len(chain) + 1, Reason: "is missing, or the record before it was replaced: the trail does not end with the " +
+			"record that the hub signed (hash " + head + ")"}
 	}
 	return nil
 }

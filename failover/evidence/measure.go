@@ -36,7 +36,7 @@ func Measure(chain []Record) (Measured, error) {
 	}
 	for _, mark := range []failover.Mark{failover.MarkDetected, failover.MarkFenced, failover.MarkPromoted, failover.MarkRouted} {
 		if _, ok := at[mark]; !ok {
-			return m, fmt.Errorf("the RTO and RPO cannot be measured, because the run was not completed. Its audit trail (evidence) does not reach the milestone %q",
+			return m, fmt.Errorf("the RTO and RPO cannot be measured, because the run was not completed (its audit trail has no %q event)",
 				mark)
 		}
 	}

@@ -50,11 +50,12 @@ func VerifySignature(pub crypto.PublicKey, run, head, signature string) error {
 	case *rsa.PublicKey:
 		ok = rsa.VerifyPKCS1v15(k, crypto.SHA256, sum[:], sig) == nil
 	default:
-		return fmt.Errorf("the signature of the run's audit trail (evidence) cannot be verified with a key of type %T. Use the hub's certificate", pub)
+		return fmt.Errorf("the given public key is not a supported signing key (%T). Use the hub's certificate to verify the run's audit trail", pub)
 	}
 	if !ok {
 		return fmt.Errorf(
-			"the audit trail (evidence) of run %s has an invalid signature. Either its last record was replaced, or another hub signed it (record hash %s)", run, head)
+			"the audit trail of run %s has an invalid signature. The trail was altered, unless another hub signed it. Check that you are using the right hub's key",
+			run)
 	}
 	return nil
 }

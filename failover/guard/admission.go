@@ -14,9 +14,11 @@ import (
 // incarnation and epoch. What Memory returns afterwards must be durable before
 // the command has an effect, also when it was refused.
 func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
-	if cmd.GetIncarnation() < c.memory.Incarnation || cmd.GetEpoch() < c.memory.Epoch {
-		return fmt.Errorf("the hub was recovered or the primary changed after this command was sent (hub generation %d and failover epoch %d, now %d and %d): %w",
-			cmd.GetIncarnation(), cmd.GetEpoch(), c.memory.Incarnation, c.memory.Epoch, ErrOlder)
+	if cmd.GetIncarnation() < c.memory.Incarnation {
+		return fmt.Errorf("the hub was recovered in the meantime: %w", ErrOlder)
+	}
+	if cmd.GetEpoch() < c.memory.Epoch {
+		return fmt.Errorf("the hub reassigned the primary role in the meantime: %w", ErrOlder)
 	}
 	c.advance(cmd.GetIncarnation(), cmd.GetEpoch())
 	if l := lineageOf(cmd); len(l) > 0 && !json.Valid(l) {
@@ -24,8 +26,7 @@ func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 		return fmt.Errorf("internal error: the replication history in command %s is not valid JSON: %w", cmd.GetId(), ErrRefused)
 	}
 	if r := cmd.GetRevision(); r != 0 && r < c.memory.Revision {
-		return fmt.Errorf("a newer command from the hub has superseded this command (revision %d, now %d): %w",
-			r, c.memory.Revision, ErrOlder)
+		return fmt.Errorf("a newer command from the hub has superseded this command: %w", ErrOlder)
 	}
 	c.memory.Revision = max(c.memory.Revision, cmd.GetRevision())
 	switch work := cmd.GetWork().(type) {
@@ -89,7 +90,7 @@ func (c *Core) admitOpen(revision int64) error {
 
 func (c *Core) proven(epoch int64, now Instant) error {
 	if !c.MayBePrimary(now) || c.claim.GetEpoch() != epoch {
-		return fmt.Errorf("the database cannot run as the primary (failover epoch %d): %w", epoch, ErrNoProof)
+		return fmt.Errorf("the database cannot run as the primary, because %w", ErrNoProof)
 	}
 	return nil
 }
@@ -193,7 +194,7 @@ func (c *Core) admitQuorum(w *agentv1.WaitFor) error {
 		c.narrowed = standbys
 		return nil
 	case len(alternates) == 0 && slices.ContainsFunc(standbys, func(s string) bool { return !slices.Contains(c.narrowed, s) }):
-		return fmt.Errorf("standbys %v are not synchronous yet, because the running primary is not configured to wait for them on commit", standbys)
+		return fmt.Errorf("the running primary has not been reconfigured to wait for standbys %v yet", standbys)
 	}
 	c.memory.WaitsFor, c.memory.Alternates, c.narrowed = standbys, alternates, nil
 	return nil

@@ -130,7 +130,7 @@ func (g caller) keepSession(ctx context.Context, p *peers, address string, hub b
 		if ctx.Err() != nil || p.over(address) {
 			return
 		}
-		g.cfg.Log.Info("session ended", "dataset", g.cfg.Identity.Key(), "member", address, "error", err)
+		g.cfg.Log.Info("tripod-guard's connection to an agent or hub member ended", "dataset", g.cfg.Identity.Key(), "member", address, "error", err)
 		select {
 		case <-time.After(g.pace()/4 + rand.N(g.pace()/2+1)):
 		case <-ctx.Done():

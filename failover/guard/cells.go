@@ -67,9 +67,9 @@ func (g cellServer) admit(cmd *agentv1.GuardCommand) error {
 		return fmt.Errorf("%w. The request predates a hub recovery or a change of primary", ErrOlder)
 	case cmd.GetIncarnation() > memory.Incarnation:
 		// Until then, the guard would still accept commands of the former hub after the restored hub has read the map.
-		return errors.New("the hub was recovered or restored, and has not yet confirmed that this database is still the primary")
+		return errors.New("the recently recovered hub has not yet confirmed that this database is still the primary")
 	case g.core.Mode() != primary || memory.Held != cmd.GetEpoch():
-		return errors.New("the database is not running as the primary, so it cannot execute commands for its KeySpace")
+		return errors.New("the database is not running as the primary")
 	}
 	return nil
 }

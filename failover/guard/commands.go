@@ -110,7 +110,11 @@ func (g worker) do(ctx context.Context, cmd *agentv1.GuardCommand) *agentv1.Guar
 	result.Status, result.Divergence = g.Status(), divergence
 	g.keep(result)
 	g.notify()
-	g.cfg.Log.Info("command done", "dataset", g.cfg.Identity.Key(), "step", name, "run", cmd.GetId(),
+	message := "tripod-guard completed a command"
+	if err != nil {
+		message = "tripod-guard could not complete a command"
+	}
+	g.cfg.Log.Info(message, "dataset", g.cfg.Identity.Key(), "step", name, "run", cmd.GetId(),
 		"epoch", cmd.GetEpoch(), "outcome", result.GetOutcome().String(), "error", result.GetMessage())
 	return result
 }

@@ -160,5 +160,5 @@ func verifyPeer(state tls.ConnectionState, pool *x509.CertPool, cluster string, 
 	if !hub && name == agentPrefix+cluster && contains(organization, agentsOrganization) {
 		return nil
 	}
-	return fmt.Errorf("the server at this address is %q and not the agent of cluster %s", name, cluster)
+	return fmt.Errorf("the server at this address has a certificate for %s and is not the agent of cluster %s", name, cluster)
 }

@@ -310,12 +310,11 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 
 func (g worker) proveStopped(ctx context.Context) error {
 	if left := g.kill("the database was stopped (fenced) so that it cannot accept writes"); len(left) > 0 {
-		return fmt.Errorf("the database cannot be stopped, because %d of its processes survived SIGKILL. "+
-			"Power the node off so that the database cannot accept writes (processes: %v)", len(left), left)
+		return fmt.Errorf("the database processes %v survived SIGKILL. Power the node off so that the database cannot accept writes", left)
 	}
 	g.stopped(nil)
 	if g.parts.Probe(ctx) {
-		return errors.New("the database is not confirmed as stopped, because a process that tripod-guard did not start is still listening on the database's port")
+		return errors.New("a process that tripod-guard did not start is still listening on the database's port")
 	}
 	return nil
 }

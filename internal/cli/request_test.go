@@ -69,7 +69,7 @@ func TestAnOrderThatLeadsNowhereMakesNoRun(t *testing.T) {
 		"failover pay/ledger --instead-of nothere": "cannot get run nothere",
 		"failover pay/Ledger":                      "lower-case",
 		"failover --from-center nroth-1":           "no cluster is in nroth-1",
-		"switchover --plan city":                   "the data center or region to move applications out of",
+		"switchover --plan city":                   "the data center or region to evacuate",
 		"failover pay/ledger --from-region north":  "Specify only one of them",
 		"failover pay/ledger -o yaml":              "unknown output format",
 		"failover pay/ledger --timeout -1s":        "above 0",

@@ -52,7 +52,7 @@ func (f *mariadbs) awaitClone(name string) {
 	f.t.Helper()
 	wait(f.t, 2*time.Minute, name+" was cloned again and streams", func() bool {
 		o := f.observed(name)
-		return o.GetState() == "Streaming" && strings.Contains(o.GetMessage(), "cloned again because it could not apply")
+		return o.GetState() == "Streaming" && strings.Contains(o.GetMessage(), "cloned again to repair a replication error")
 	})
 }
 

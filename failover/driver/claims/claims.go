@@ -134,7 +134,7 @@ func stillUsed(pods []corev1.Pod) string {
 	if len(pods) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("pod %s on node %q still uses the dataset's volumes: check that it can terminate, and that nothing starts it again",
+	return fmt.Sprintf("pod %s on node %q still uses the dataset's volumes. Check that the pod can terminate and is not re-created",
 		pods[0].Name, pods[0].Spec.NodeName)
 }
 
@@ -198,7 +198,7 @@ func Await(ctx context.Context, look func() (missing string, err error)) error {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("%s: %w", last, ctx.Err())
+			return fmt.Errorf("%s (%w)", last, ctx.Err())
 		}
 	}
 }

@@ -60,7 +60,7 @@ func (d *Driver) Promote(ctx context.Context, c driver.Call) (driver.Observation
 		if err != nil {
 			return err
 		}
-		r, err := v.await(ctx, "its volumes to be promoted", func(r *replication) bool { return r.is(statePrimary) })
+		r, err := v.await(ctx, "the volumes to be promoted", func(r *replication) bool { return r.is(statePrimary) })
 		switch {
 		case err != nil:
 			return err
@@ -161,7 +161,7 @@ func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, 
 		if err := v.claims.Evict(ctx); err != nil {
 			return err
 		}
-		_, err = v.await(ctx, "its volumes to be demoted", func(r *replication) bool { return r.is(stateSecondary) })
+		_, err = v.await(ctx, "the volumes to be demoted", func(r *replication) bool { return r.is(stateSecondary) })
 		return err
 	})
 }

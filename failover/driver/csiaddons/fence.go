@@ -76,8 +76,8 @@ func fenceProblem(fence *unstructured.Unstructured, err error) string {
 		return err.Error()
 	case fence != nil && raised(fence):
 		return fmt.Sprintf(
-			`NetworkFence %s blocks the peer cluster's storage access; when that cluster's volumes are secondaries again, `+
-				`run kubectl patch networkfence %[1]s --type merge -p '{"spec":{"fenceState":"Unfenced"}}'`, fence.GetName())
+			`NetworkFence %s blocks the peer cluster's storage access. After that cluster's volumes are demoted to secondary, restore its access: `+
+				`kubectl patch networkfence %[1]s --type merge -p '{"spec":{"fenceState":"Unfenced"}}'`, fence.GetName())
 	}
 	return ""
 }

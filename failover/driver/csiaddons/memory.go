@@ -51,11 +51,11 @@ func (m memory) promote(c driver.Call, now time.Time) (memory, error) {
 	case err != nil:
 		return m, err
 	case m.Mode == modeClosed && mark == m.Mark:
-		return m, refuse(c, "the promotion request is outdated, because this replica was demoted after the hub sent it")
+		return m, refuse(c, "this replica was demoted after the hub requested the promotion, so the request is outdated")
 	case (m.Mode == modeFenced || m.Mode == modeReplica) && c.Epoch == m.Epoch:
-		return m, refuse(c, "this replica cannot be promoted, because another cluster has the primary role (failover epoch %d)", c.Epoch)
+		return m, refuse(c, "another cluster has the primary role")
 	case !m.Whole && c.Epoch > 1:
-		return m, refuse(c, "this replica cannot be promoted, because the storage has never reported a fully synchronized replica in this cluster")
+		return m, refuse(c, "the storage has never reported a fully synchronized replica in this cluster")
 	case m.Mode == modePrimary && mark == m.Mark:
 		return m, nil
 	}
@@ -71,7 +71,7 @@ func (m memory) promote(c driver.Call, now time.Time) (memory, error) {
 func (m memory) close(c driver.Call) (memory, error) {
 	mark, err := m.Admit(c)
 	if err == nil && (m.Mode != modePrimary && m.Mode != modeClosed || m.Epoch != c.Epoch) {
-		err = refuse(c, "this replica cannot be demoted, because it is not the current primary (failover epoch %d)", c.Epoch)
+		err = refuse(c, "this replica is not the current primary")
 	}
 	m.Mark, m.Mode, m.WaitsFor = mark, modeClosed, nil
 	return m, err
@@ -90,9 +90,9 @@ func (m memory) follow(c driver.Call) (memory, error) {
 	switch {
 	case err != nil:
 	case c.Primary == "" || c.Primary == c.Dataset.Cluster:
-		err = refuse(c, "this replica cannot become a standby, because the hub's request names no other cluster as the primary")
+		err = refuse(c, "this replica cannot become a standby, because the hub's request does not name another cluster to replicate from")
 	case m.HeldEpoch == c.Epoch:
-		err = refuse(c, "this replica is the current primary (failover epoch %d), but the request names cluster %s as the primary", c.Epoch, c.Primary)
+		err = refuse(c, "this replica is the current primary, but the hub asked it to replicate from cluster %s", c.Primary)
 	}
 	m.Mark, m.Mode, m.WaitsFor = mark, modeReplica, nil
 	return m, err
@@ -104,7 +104,7 @@ func (m memory) open(c driver.Call) (memory, error) {
 	switch {
 	case err != nil:
 	case m.Mode != modePrimary || m.Epoch != c.Epoch:
-		err = refuse(c, "this replica cannot be opened for writes, because it is not the current primary (failover epoch %d)", c.Epoch)
+		err = refuse(c, "this replica cannot be opened for writes, because it is not the current primary")
 	case len(others(c)) > 0:
 		err = refuse(c, "the storage cannot replicate synchronously to clusters %v: set spec.protection to Asynchronous", others(c))
 	}
@@ -123,5 +123,5 @@ func others(c driver.Call) (names []string) {
 }
 
 func refuse(c driver.Call, format string, a ...any) error {
-	return fmt.Errorf("dataset %s in cluster %s: %s: %w", c.Dataset.Key(), c.Dataset.Cluster, fmt.Sprintf(format, a...), driver.ErrRefused)
+	return fmt.Errorf("dataset %s: %s: %w", c.Dataset.Key(), fmt.Sprintf(format, a...), driver.ErrRefused)
 }

@@ -130,5 +130,5 @@ func (r *replication) says() string {
 	if r.Status.ObservedGeneration != r.Generation {
 		return fmt.Sprintf("the csi-addons controller has not processed the latest change to %s %s yet", r.Kind, r.Name)
 	}
-	return fmt.Sprintf("%s %s is %s: %s", r.Kind, r.Name, cmp.Or(r.Status.State, "Unknown"), r.Status.Message)
+	return fmt.Sprintf("%s %s is %s and reports %q", r.Kind, r.Name, cmp.Or(r.Status.State, "Unknown"), r.Status.Message)
 }

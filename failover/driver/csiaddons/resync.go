@@ -51,7 +51,7 @@ func (f follower) run(ctx context.Context, discard bool) (driver.Method, driver.
 		method, divergence = driver.MethodCopy, r.divergence()
 		err = f.discard(ctx, r)
 	default:
-		diverged := &driver.Diverged{Dataset: f.Key(), Divergence: r.divergence(), Reason: r.says()}
+		diverged := &driver.Diverged{Dataset: f.Key(), Divergence: r.divergence(), Reason: "the storage would overwrite that data (" + r.says() + ")"}
 		return "", diverged.Divergence, errors.Join(diverged, f.remember(ctx, "", func(m *memory) { m.Diverged, m.Settled = true, false }))
 	}
 	if err == nil {
@@ -96,7 +96,7 @@ func (f follower) demote(ctx context.Context) (*replication, error) {
 			return nil, err
 		}
 	}
-	if r, err = f.await(ctx, "its volumes to be demoted", func(r *replication) bool { return r.is(stateSecondary) }); err != nil || r.memory.Diverged {
+	if r, err = f.await(ctx, "the volumes to be demoted", func(r *replication) bool { return r.is(stateSecondary) }); err != nil || r.memory.Diverged {
 		return r, err
 	}
 	limited, cancel := context.WithTimeout(ctx, f.patience)

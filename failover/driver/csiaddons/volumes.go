@@ -182,7 +182,7 @@ func (v volumes) await(ctx context.Context, what string, wanted func(*replicatio
 		if r = read; wanted(r) {
 			return "", nil
 		}
-		return fmt.Sprintf("dataset %s is waiting for %s (%s)", v.Key(), what, r.says()), nil
+		return fmt.Sprintf("dataset %s: the agent gave up waiting for %s. Last status: %s", v.Key(), what, r.says()), nil
 	})
 	return r, err
 }

@@ -58,10 +58,11 @@ func Begin(hosts Hosts, c driver.Call) (*Copy, error) {
 	if !ok {
 		return nil, fmt.Errorf("dataset %s: %s", c.Dataset.Key(), notConnected)
 	}
-	if c.Incarnation < status.GetIncarnation() || c.Epoch < status.GetEpoch() {
-		return nil, fmt.Errorf("dataset %s: the hub was recovered or the primary changed after this request was sent (hub generation %d and failover epoch "+
-			"%d, now %d and %d): %w", c.Dataset.Key(),
-			c.Incarnation, c.Epoch, status.GetIncarnation(), status.GetEpoch(), driver.ErrOlder)
+	if c.Incarnation < status.GetIncarnation() {
+		return nil, fmt.Errorf("dataset %s: the hub was recovered in the meantime: %w", c.Dataset.Key(), driver.ErrOlder)
+	}
+	if c.Epoch < status.GetEpoch() {
+		return nil, fmt.Errorf("dataset %s: the hub reassigned the primary role in the meantime: %w", c.Dataset.Key(), driver.ErrOlder)
 	}
 	return &Copy{Call: c, Status: status, Address: address, host: host}, nil
 }

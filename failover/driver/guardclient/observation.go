@@ -24,7 +24,8 @@ func Observation(s *agentv1.GuardStatus) driver.Observation {
 	case Primary:
 		o.Role, o.State, o.Epoch = driver.RolePrimary, driver.StateRunning, s.GetHeldEpoch()
 		if o.ClientsAwait = s.GetClientsAwait(); len(o.ClientsAwait) > 0 {
-			o.Message = "client connections are refused until standby " + strings.Join(o.ClientsAwait, ", ") + " has received the WAL written before the restart"
+			o.Message = "client connections are refused until standby " + strings.Join(o.ClientsAwait, ", ") + " has received everything that this primary " +
+				"wrote before it restarted"
 		}
 	case Replica:
 		o.Role, o.State = driver.RoleReplica, driver.StateDetached

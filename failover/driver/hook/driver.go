@@ -231,7 +231,7 @@ func leads(o driver.Observation) bool {
 }
 
 func unconfirmed(c driver.Call, method string, o driver.Observation) error {
-	return fmt.Errorf("dataset %s: hook %s reported that the call %s (failover epoch %d) succeeded, but its status contradicts that. "+
-		"The hook shows role %s and state %s at epoch %d %s",
-		c.Dataset.Key(), c.Dataset.Parameters[Name], method, c.Epoch, o.Role, o.State, o.Epoch, o.Message)
+	return fmt.Errorf("dataset %s: hook %s reported that the call %s succeeded, but its status contradicts that: role %s, state %s, "+
+		"failover epoch %d (requested: %d), message %q",
+		c.Dataset.Key(), c.Dataset.Parameters[Name], method, o.Role, o.State, o.Epoch, c.Epoch, o.Message)
 }

@@ -45,7 +45,8 @@ func (d *Driver) checks(set driver.Dataset, status *agentv1.GuardStatus) []drive
 	switch facts := status.GetSettings(); {
 	case facts == nil: // only the guard of release 7db1377 sends none
 		guard.Problem = "this version of tripod-guard has a bug that can leave committed transactions missing on replicas. " +
-			"Update its image in the StatefulSet, wait for the replicas to restart, and delete the primary's pod. Run tripodctl verify before any switchover"
+			"Update the tripod-guard image in the StatefulSet, wait for the replicas to restart, and delete the primary's pod. " +
+			"Run tripodctl verify before any switchover"
 	case facts.GetRefusal() != "":
 		settings.Problem = fmt.Sprintf("MariaDB rejected a parameter, so it is not used (%s): correct it with kubectl -n %s edit dset %s",
 			facts.GetRefusal(), set.Namespace, set.Name)
@@ -156,7 +157,7 @@ func schemaChecks(ctx context.Context, c *server.Client, options map[string]stri
 			"new tables in these databases do not use the collation in the parameter collation_server: %s. Run ALTER DATABASE ... COLLATE on the primary",
 			[]any{options["collation_server"] != ""}},
 		{"Events", "SELECT concat(db, '.', name) AS name FROM mysql.event WHERE ? AND status = 'SLAVESIDE_DISABLED'",
-			"these scheduled MariaDB events do not run, because Tripod cannot tell whether they were enabled on the former primary: %s. Run ALTER EVENT ... " +
+			"these scheduled MariaDB events do not run: %s. Tripod cannot tell whether they were enabled on the former primary. For each event, run ALTER EVENT ... " +
 				"ENABLE or DISABLE",
 			[]any{primary}},
 	} {

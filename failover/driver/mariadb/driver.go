@@ -102,9 +102,7 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 	}
 	o := fromStatus(g.Status)
 	if o.State != driver.StateClosed || o.Position.Bytes <= 0 {
-		return o, fmt.Errorf("dataset %s: the switchover cannot confirm that the primary shut down cleanly. "+
-			"Its pod reports state %s and final binlog position %q",
-			c.Dataset.Key(), o.State, o.Position.Text)
+		return o, fmt.Errorf("dataset %s: the database pod did not report a clean shutdown with a final binlog position (state %s)", c.Dataset.Key(), o.State)
 	}
 	return o, nil
 }
@@ -119,8 +117,7 @@ func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, 
 		return driver.Observation{}, err
 	}
 	if dial(ctx, g.Address) == nil {
-		return driver.Observation{}, fmt.Errorf("dataset %s: the database may still be running. Its pod reports that it was stopped (fenced), "+
-			"but its address %s still responds",
+		return driver.Observation{}, fmt.Errorf("dataset %s: the pod reports the database as stopped, but the address %s still responds",
 			c.Dataset.Key(), g.Address)
 	}
 	return d.Observe(ctx, c.Dataset), nil

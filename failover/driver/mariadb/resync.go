@@ -97,8 +97,8 @@ func (r *resync) readSource(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("dataset %s: cannot query the primary at %s: %w", c.Dataset.Key(), c.PrimaryAddress, err)
 	case !state.Writable || proof.Int("epoch") != c.Epoch:
-		return fmt.Errorf("dataset %s: the database at %s in cluster %s is not yet the primary (failover epoch %d), so this replica cannot replicate from it yet",
-			c.Dataset.Key(), c.PrimaryAddress, c.Primary, c.Epoch)
+		return fmt.Errorf("dataset %s: the database at %s in cluster %s is not yet the primary. Replication can start after its promotion",
+			c.Dataset.Key(), c.PrimaryAddress, c.Primary)
 	}
 	r.source = &agentv1.SourceFacts{Address: c.PrimaryAddress, Position: state.History.End().String(), Facts: []byte(state.History.String())}
 	return nil
@@ -159,7 +159,8 @@ func (r *resync) account() string {
 	found, why := r.result.Divergence, "none of these transactions can have been acknowledged to a client"
 	if r.applyFailure != "" {
 		return fmt.Sprintf(
-			"the replica was cloned again because it could not apply a transaction (%s); its former data is in tripod/aside/apply-failure on its volume", r.applyFailure)
+			"the replica was cloned again to repair a replication error. Its former data is in tripod/aside/apply-failure on its volume. The error was: %s",
+			r.applyFailure)
 	}
 	if found.Commits == 0 {
 		return ""
@@ -168,6 +169,6 @@ func (r *resync) account() string {
 		why = "the loss of these transactions was approved"
 	}
 	return fmt.Sprintf("the replica had %d transactions (%d bytes) after position %s that the primary in cluster %s does not have. "+
-		"They were discarded because %s. A copy is in tripod/aside on the replica's volume",
+		"They were removed from the database, because %s. For inspection, they are saved in tripod/aside on the replica's volume",
 		found.Commits, found.Bytes, found.Fork, r.copy.Call.Primary, why)
 }

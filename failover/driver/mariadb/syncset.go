@@ -39,7 +39,7 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 	}
 	if g.Status.GetMode() != guardclient.Primary || g.Status.GetHeldEpoch() != c.Epoch {
 		return driver.Observation{}, fmt.Errorf("dataset %s: the synchronous standbys cannot be changed here, "+
-			"because this replica is not the running primary (failover epoch %d)", c.Dataset.Key(), c.Epoch)
+			"because this replica is not the running primary", c.Dataset.Key())
 	}
 	if kept := choose(g.Standbys(), g.Status.GetWaitsFor(), nil); len(kept) > 0 || len(g.Standbys()) == 0 {
 		err = g.WaitFor(ctx, kept, true)
@@ -61,7 +61,8 @@ func (d *Driver) grow(ctx context.Context, g *guardclient.Copy) error {
 		standby = choose(g.Standbys(), nil, d.Observe(ctx, g.Call.Dataset).CaughtUp)
 		return standby != nil
 	}) {
-		return fmt.Errorf("no standby is connected and within %d transactions of this primary. A standby must catch up before it can become synchronous",
+		return fmt.Errorf("every standby is disconnected or more than %d transactions behind this primary. "+
+			"A standby must catch up before it can become synchronous",
 			caughtUpTransactions)
 	}
 	var before string
@@ -115,7 +116,7 @@ func (d *Driver) confirm(ctx context.Context, g *guardclient.Copy, standby strin
 	// A primary that has restarted meanwhile has answered without waiting.
 	waitsFor, err := awaited(ctx, c)
 	if err == nil && waitsFor != standby {
-		err = fmt.Errorf("the primary does not wait for standby %s to acknowledge commits", standby)
+		err = fmt.Errorf("semi-synchronous replication to standby %s is not active on the primary, which may have restarted during the change", standby)
 	}
 	return err
 }

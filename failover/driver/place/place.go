@@ -28,7 +28,7 @@ type place struct{}
 
 func (place) Identity() driver.Identity {
 	return driver.Identity{Name: v1alpha1.DriverPlace, Version: "1", ZeroLoss: true, Empty: true,
-		Proof: "the dataset holds no data and only records which cluster is active, which is now this cluster"}
+		Proof: "this cluster is now the active cluster (the dataset holds no data to test)"}
 }
 
 func (place) Observe(_ context.Context, d driver.Dataset) driver.Observation {
@@ -71,7 +71,7 @@ func (place) Fence(_ context.Context, c driver.Call) (driver.Observation, error)
 }
 
 func (place) Probe(_ context.Context, c driver.Call) (driver.Probed, error) {
-	return driver.Probed{Writable: c.Primary == c.Dataset.Cluster, Message: "the dataset holds no data"}, nil
+	return driver.Probed{Writable: c.Primary == c.Dataset.Cluster, Message: "the dataset holds no data, and counts as writable only in the active cluster"}, nil
 }
 
 func (place) Resync(_ context.Context, c driver.Call, _ bool) (driver.Resynced, error) {

@@ -35,24 +35,22 @@ func answered(s *agentv1.GuardStatus) *driver.Answers {
 
 // early says why a commit may have been acknowledged, or read, that no standby had; it is
 // empty only where the module has prevented that.
-func early(a *driver.Answers, epoch int64) string {
+func early(a *driver.Answers) string {
 	switch {
 	case a == nil:
-		return fmt.Sprintf("there is no record of whether the former primary (failover epoch %d) acknowledged commits before a standby had them", epoch)
+		return "there is no record of whether the former primary acknowledged commits before a standby had them"
 	case a.Enforced:
 		return ""
 	case a.Early > 0:
-		return fmt.Sprintf("on the former primary (failover epoch %d), %d transactions were acknowledged or visible to clients before a standby had them, "+
+		return fmt.Sprintf("on the former primary, %d transactions were acknowledged or visible to clients before a standby had them, "+
 			"most recently at %s",
-			epoch, a.Early, a.Last.UTC().Format(time.RFC3339))
+			a.Early, a.Last.UTC().Format(time.RFC3339))
 	case len(a.Lowered) > 0:
-		return fmt.Sprintf("synchronous_commit was lowered on the former primary (failover epoch %d) for %s: "+
-			"commits were acknowledged to clients before a standby had them",
-			epoch, strings.Join(a.Lowered, ", "))
+		return fmt.Sprintf("synchronous_commit was lowered on the former primary for %s, "+
+			"so commits may have been acknowledged to clients before a standby had them",
+			strings.Join(a.Lowered, ", "))
 	}
-	return fmt.Sprintf("the former primary (failover epoch %d) ran without tripod-guard's PostgreSQL module, "+
-		"so commits that did not wait for a standby cannot be detected",
-		epoch)
+	return "the former primary ran without tripod-guard's PostgreSQL module and may have acknowledged commits before a standby had them"
 }
 
 // lowered asks whose commits do not wait until a standby has them on its disk, by the

@@ -76,8 +76,8 @@ func connectionsCheck(ctx context.Context, conn *pgx.Conn, set driver.Dataset) (
 	case clients < fewClients:
 		c.Problem, c.Advisory = "nearly all connections are in use: reduce the clients' connection pools, or raise the parameter max_connections", true
 	case raised > 0:
-		c.Problem, c.Advisory = fmt.Sprintf("max_connections is %d, higher than configured, because this database had to match the former primary. "+
-			"To apply the configured value, delete the database pod in cluster %s, which pauses writes",
+		c.Problem, c.Advisory = fmt.Sprintf("max_connections is %d, inherited from the former primary. To apply the lower value that the Dataset configures, "+
+			"delete the database pod in cluster %s, which pauses writes",
 			raised, set.Cluster), true
 	}
 	return c, err

@@ -105,8 +105,8 @@ func (i inspection) collationChecks(set driver.Dataset) []driver.Check {
 	checks := []driver.Check{i.collationCheck(accepted)}
 	if i.pending && i.replica {
 		checks = append(checks, driver.Check{Name: checkCollationPending, Advisory: accepted,
-			Problem: "this replica has not been checked for collation version mismatches since PostgreSQL started (" +
-				cmp.Or(i.Collations.Error, "the check is in progress") + "). A mismatch can corrupt indexes"})
+			Problem: "this replica has not been checked yet for collation version mismatches, which can corrupt indexes (" +
+				cmp.Or(i.Collations.Error, "the check is in progress") + ")"})
 	}
 	return checks
 }
@@ -131,10 +131,10 @@ func (i inspection) collationCheck(accepted bool) driver.Check {
 		c.Problem, c.Advisory = first.String()+". The primary has the same mismatch: "+rebuild, true
 	case accepted:
 		c.Problem, c.Advisory = mismatches[unsafe].String()+". The parameter "+parameters.AcceptCollationMismatch+" allows promoting this replica anyway. "+
-			"After a promotion, run "+rebuild, true
+			"If you promote this replica, run "+rebuild, true
 	default:
-		c.Problem = mismatches[unsafe].String() + ". If this replica were promoted, its indexes would be corrupt. Run the primary's image here, " +
-			"or accept a REINDEX with the parameter " +
+		c.Problem = mismatches[unsafe].String() + ". If this replica were promoted, its indexes would be corrupt. Run the primary's image here. " +
+			"To allow a promotion anyway and REINDEX afterward, set the parameter " +
 			parameters.AcceptCollationMismatch + " (docs/databases.md#collation-versions)"
 	}
 	return c

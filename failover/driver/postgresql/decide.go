@@ -105,20 +105,18 @@ func (e evidence) acknowledged() string {
 	d, s := e.found, e.status
 	switch {
 	case e.neverOpened():
-		return early(e.answers, s.GetHeldEpoch())
+		return early(e.answers)
 	case d.GetForkTimeline() != d.GetEndTimeline():
 		return "the replica was on a timeline that the primary does not have"
 	case e.promoter == "" || e.promoted <= 0:
 		return "there is no record of which cluster started the primary's timeline"
 	case s.GetHeldEpoch() > 0 && e.promoted <= s.GetHeldEpoch():
-		return fmt.Sprintf("this replica may have the newer data, "+
-			"because the promotion of cluster %s (failover epoch %d) is not more recent than this replica's own (failover epoch %d)",
-			e.promoter, e.promoted, s.GetHeldEpoch())
+		return fmt.Sprintf("this replica was promoted at least as recently as cluster %s and may have the newer data", e.promoter)
 	case s.GetHeldEpoch() > 0 && !s.GetStandby():
 		if !e.lossless && !slices.Contains(s.GetWaitsFor(), e.promoter) {
 			return fmt.Sprintf("while this replica was the primary, it did not wait for standby %s to acknowledge commits", e.promoter)
 		}
-		return early(e.answers, s.GetHeldEpoch())
+		return early(e.answers)
 	}
 	known := s.GetKnown()
 	switch {
@@ -130,7 +128,7 @@ func (e evidence) acknowledged() string {
 	case !slices.Contains(known.GetSyncSet(), e.promoter):
 		return fmt.Sprintf("the former primary in cluster %s did not wait for standby %s to acknowledge commits", known.GetPrimary(), e.promoter)
 	}
-	return early(e.answers, known.GetEpoch())
+	return early(e.answers)
 }
 
 // neverOpened is true for the target of a switchover that returned: it was

@@ -105,10 +105,10 @@ func TestDecide(t *testing.T) {
 		"but not if clients were told early":                                {e: lossless(told(cancelled, former())), refusal: "acknowledged or visible to clients"},
 		"a primary that waited for nobody needs approval":                   {e: promoted(former(), past(3)), refusal: "did not wait for standby north-2"},
 		"unless clients may have been told of it early, as nobody counted": {e: told(nil, former("north-2")),
-			refusal: "no record of whether the former primary (failover epoch 1)"},
+			refusal: "no record of whether the former primary acknowledged commits"},
 		"or were, because they cancelled their wait": {e: told(cancelled, former("north-2")), refusal: "7 transactions were acknowledged"},
 		"or because a role does not wait": {e: told(lowered, former("north-2")),
-			refusal: "lowered on the former primary (failover epoch 1) for role ledger"},
+			refusal: "lowered on the former primary for role ledger"},
 		"a count of nothing proves nothing without the module": {e: told(&driver.Answers{}, former("north-2")),
 			refusal: "without tripod-guard's PostgreSQL module"},
 		"nor does it for a replica of such a primary": {e: told(&driver.Answers{}, follower(zeroLoss, "north-1", "north-2")),
@@ -116,12 +116,12 @@ func TestDecide(t *testing.T) {
 		"a replica holds what its primary's clients were told early": {e: told(cancelled, follower(zeroLoss, "north-1", "north-2")),
 			refusal: "7 transactions were acknowledged"},
 		"or may have been, as nobody counted": {e: told(nil, follower(zeroLoss, "north-1", "north-2")),
-			refusal: "no record of whether the former primary (failover epoch 1)"},
+			refusal: "no record of whether the former primary acknowledged commits"},
 		"a target that waited for its source told nobody, if that is known": {e: returned(func(e *evidence) { e.answers = cancelled }),
 			refusal: "7 transactions were acknowledged"},
 		"an unrecorded promotion needs approval": {e: evidence{status: former("north-2"), found: past(3)},
 			refusal: "no record of which cluster"},
-		"a promotion that is not later than this copy's needs approval": {e: late, refusal: "not more recent than this replica's own (failover epoch 1)"},
+		"a promotion that is not later than this copy's needs approval": {e: late, refusal: "was promoted at least as recently as cluster north-2"},
 		"a timeline of its own needs approval": {e: promoted(former("north-2"), own),
 			refusal: "timeline that the primary does not have"},
 		"a target that waited for its source from its first write on is rewound": {e: returned(nil), want: driver.MethodRewind},
@@ -226,8 +226,8 @@ func TestOnlyWhatIsCertainIsSaid(t *testing.T) {
 	found := driver.Divergence{Measured: true, Commits: 3, Bytes: 256, Fork: "0/5000000"}
 	for want, e := range map[string]evidence{
 		"none of these transactions can have been acknowledged": {answers: enforced},
-		"cannot be detected":                          {answers: &driver.Answers{}},
-		"the loss of these transactions was approved": {answers: &driver.Answers{Early: 3}, discard: true},
+		"may have acknowledged commits":                         {answers: &driver.Answers{}},
+		"the loss of these transactions was approved":           {answers: &driver.Answers{Early: 3}, discard: true},
 	} {
 		e.status, e.found, e.promoter, e.promoted = former("north-2"), past(3), "north-2", 2
 		chosen := decide(e)

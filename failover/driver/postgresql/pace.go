@@ -51,7 +51,7 @@ func size(bytes int64) string { return humanize.IBytes(uint64(max(0, bytes))) }
 
 func timeLeft(left time.Duration) string {
 	if left >= driver.Never {
-		return "no progress at present"
+		return "but is currently making no progress"
 	}
 	return fmt.Sprintf("about %v left", max(time.Second, left.Round(time.Second)))
 }

@@ -102,8 +102,7 @@ func (d *Driver) Detach(ctx context.Context, c driver.Call) (driver.Observation,
 	}
 	o := d.Observe(ctx, c.Dataset)
 	if o.Role != driver.RoleReplica || o.State != driver.StateDetached {
-		return o, fmt.Errorf("dataset %s: the standby has stopped replicating for the failover, but does not report the end of its WAL. "+
-			"Its state is %s: %s", c.Dataset.Key(), o.State, o.Message)
+		return o, fmt.Errorf("dataset %s: the standby has not reported its final WAL position. Its state is %s: %s", c.Dataset.Key(), o.State, o.Message)
 	}
 	return o, nil
 }

@@ -151,10 +151,11 @@ func account(chosen choice, found driver.Divergence, primary string) string {
 	case chosen.keepAside:
 		why = "the loss of these transactions was approved"
 	case found.Commits == 0:
-		why = "no transaction was committed in that WAL"
+		return fmt.Sprintf("the replica had %d bytes of WAL after position %s that the primary in cluster %s does not have. "+
+			"That WAL contains no committed transaction, so Tripod moves it to tripod/aside on the replica's volume", found.Bytes, found.Fork, primary)
 	}
 	return fmt.Sprintf("the replica had %d transactions (%d bytes) after position %s that the primary in cluster %s does not have. "+
-		"That WAL is discarded because %s. A copy is in tripod/aside on the replica's volume",
+		"Tripod removes them from the database, because %s. For inspection, they are saved in tripod/aside on the replica's volume",
 		found.Commits, found.Bytes, found.Fork, primary, why)
 }
 

@@ -218,7 +218,7 @@ func writtenTimeline(ctx context.Context, q querier) (int64, error) {
 		return 0, err
 	}
 	if len(segment) < 8 {
-		return 0, fmt.Errorf("WAL file name %q contains no timeline", segment)
+		return 0, fmt.Errorf("cannot determine the timeline, because PostgreSQL returned the invalid WAL file name %q", segment)
 	}
 	return strconv.ParseInt(segment[:8], 16, 64)
 }

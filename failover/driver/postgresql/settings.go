@@ -56,7 +56,7 @@ func settingsChecks(ctx context.Context, conn *pgx.Conn, set driver.Dataset) ([]
 	maps.DeleteFunc(options, func(name, _ string) bool { return everySetting || slices.Contains(ofEveryGuard, name) })
 	switch {
 	case leftOut != nil:
-		given.Problem = fmt.Sprintf("a parameter of the Dataset is invalid and is ignored (%s). Correct it with kubectl -n %s edit dset %s",
+		given.Problem = fmt.Sprintf("a parameter of the Dataset is invalid and is ignored: %s. To edit the parameters, run kubectl -n %s edit dset %s",
 			strings.ReplaceAll(leftOut.Error(), "\n", "; "),
 			set.Namespace, set.Name)
 	case len(options) > 0:

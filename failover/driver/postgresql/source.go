@@ -143,7 +143,7 @@ func (s *source) readLineage(ctx context.Context, conn *pgx.Conn) error {
 // the upper 32 bits and the number of the segment below them.
 func segmentStart(name string, size int64) (wal.LSN, error) {
 	if len(name) != 16 {
-		return 0, fmt.Errorf("WAL segment name %q contains no position", name)
+		return 0, fmt.Errorf("PostgreSQL returned the invalid WAL segment name %q", name)
 	}
 	upper, err := strconv.ParseUint(name[:8], 16, 32)
 	if err != nil {
@@ -199,8 +199,8 @@ func (s source) check(c driver.Call) error {
 			c.Primary, s.epoch, c.Epoch, driver.ErrOlder)
 	case s.epoch < c.Epoch:
 		return fmt.Errorf("dataset %s: cannot replicate from cluster %s yet, "+
-			"because its database has not completed its promotion to primary (failover epoch %d, expected %d)",
-			c.Dataset.Key(), c.Primary, s.epoch, c.Epoch)
+			"because its database has not completed its promotion to primary",
+			c.Dataset.Key(), c.Primary)
 	}
 	return nil
 }

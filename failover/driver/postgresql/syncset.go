@@ -30,7 +30,7 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 	}
 	if g.Status.GetMode() != agentv1.DatabaseMode_DATABASE_MODE_PRIMARY || g.Status.GetHeldEpoch() != c.Epoch {
 		return driver.Observation{}, fmt.Errorf("dataset %s: the synchronous standbys cannot be changed here, "+
-			"because this replica is not the running primary (failover epoch %d)", c.Dataset.Key(), c.Epoch)
+			"because this replica is not the running primary", c.Dataset.Key())
 	}
 	if err := d.setSyncSet(ctx, &g); err != nil {
 		return driver.Observation{}, fmt.Errorf("dataset %s: cannot set the synchronous standbys to %v: %w",
@@ -111,8 +111,8 @@ func (d *Driver) ready(ctx context.Context, g *guarded, added []string) error {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("standbys %v are disconnected or more than %d bytes behind this primary. They must catch up before they can become synchronous",
-				missing, catchingUpBytes)
+			return fmt.Errorf("standbys %v are disconnected or more than %d MiB behind this primary. They must catch up before they can become synchronous",
+				missing, catchingUpBytes>>20)
 		}
 	}
 }

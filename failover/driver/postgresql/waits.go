@@ -68,7 +68,7 @@ func (d *Driver) explain(set driver.Dataset, status *agentv1.GuardStatus, o *dri
 		}
 		if o.Waits == "" && r.failure != "" && o.State != driver.StateDiverged {
 			if o.Waits = r.failure; o.Copy == driver.CopyEmpty {
-				o.Message = "the volume holds no data of this dataset"
+				o.Message = "the database cannot start, because the volume holds no data of this dataset yet"
 			}
 		}
 		o.Checks = slices.Concat(guardChecks(set, status, r.size, r.inspection.LowVolumes), r.checks, r.inspection.collationChecks(set))

@@ -139,7 +139,7 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 func (d *Driver) Probe(ctx context.Context, c driver.Call) (driver.Probed, error) {
 	m, err := d.recall(ctx, c.Dataset)
 	if err != nil || m.Part != partPrimary || m.Epoch != c.Epoch {
-		return driver.Probed{Message: fmt.Sprintf("this replica is not the current primary (failover epoch %d)", c.Epoch)}, err
+		return driver.Probed{Message: "this replica is not the current primary"}, err
 	}
 	waits, err := d.unavailable(ctx, c.Dataset.Namespace)
 	return driver.Probed{Writable: err == nil && waits == "", Listening: true, Message: waits}, err
@@ -159,7 +159,7 @@ func (d *Driver) await(ctx context.Context, set driver.Dataset, step func(contex
 		waits, err := step(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return fmt.Errorf("dataset %s: the operation has not finished yet. The cluster %s", set.Key(), last)
+			return fmt.Errorf("dataset %s: the cluster %s", set.Key(), last)
 		case err != nil:
 			return fmt.Errorf("dataset %s: %w", set.Key(), err)
 		case waits == "":

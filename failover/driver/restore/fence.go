@@ -59,7 +59,7 @@ func (s *stopper) step(ctx context.Context) (waits string, _ error) {
 	// Admission goes by the quota's status, and learns of it a moment later.
 	most, counted := fence.Status.Hard[podCount]
 	if err := s.tryPod(ctx, s.namespace); !counted || !most.IsZero() || !apierrors.IsForbidden(err) && !apierrors.IsInvalid(err) {
-		return fmt.Sprintf("is stopping the application, but ResourceQuota %s/%s does not block new pods yet",
+		return fmt.Sprintf("is waiting for ResourceQuota %s/%s to block new pods",
 			s.namespace, fenceName), nil
 	}
 	var pods corev1.PodList
@@ -77,7 +77,7 @@ func (s *stopper) step(ctx context.Context) (waits string, _ error) {
 	before := s.empty
 	switch s.empty = len(pods.Items) == 0; {
 	case !s.empty:
-		return fmt.Sprintf("is stopping the application, but pod %s on node %q has not terminated", pods.Items[0].Name, pods.Items[0].Spec.NodeName), nil
+		return fmt.Sprintf("is waiting for pod %s on node %q to terminate", pods.Items[0].Name, pods.Items[0].Spec.NodeName), nil
 	case !before: // a pod that was admitted before the fence closed may be stored after the list
 		return "is confirming that all pods in the namespace have stopped", nil
 	}
@@ -106,15 +106,13 @@ func (s *stopper) restoreAtWork(ctx context.Context) (string, error) {
 	case client.IgnoreNotFound(err) != nil:
 		return "", err
 	case err == nil && !velero.Ended(r):
-		return fmt.Sprintf("is stopping the application, but Velero's restore %s may still start pods. "+
-			"Wait for the restore to finish, or delete it", s.restore), nil
+		return fmt.Sprintf("is waiting for Velero's restore %s, which may still start pods. Let the restore finish, or delete the restore", s.restore), nil
 	}
 	// It may have ended since the namespace was looked for.
 	if namespace, err := s.namespaceNamed(ctx, s.namespace); namespace == nil {
 		return "", err
 	}
-	return fmt.Sprintf("is checking again that no pods are running, "+
-		"because Velero's restore %s created the namespace while the application was being stopped", s.restore), nil
+	return fmt.Sprintf("is checking whether Velero's restore %s has started any pods", s.restore), nil
 }
 
 // foreignPods leaves a namespace alone that the cluster does not lend to the hub.

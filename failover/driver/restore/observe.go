@@ -79,7 +79,8 @@ func (d *Driver) look(ctx context.Context, set driver.Dataset) driver.Observatio
 	case partPrimary:
 		o.Role, o.State, o.Copy, o.Position.Text = driver.RolePrimary, driver.StateRunning, driver.CopyWhole, m.Backup
 	case partReplica:
-		o.Role, o.State, o.Message = driver.RoleReplica, driver.StateStreaming, "this cluster holds no replica and would restore a backup in a failover"
+		o.Role, o.State, o.Message = driver.RoleReplica, driver.StateStreaming, "this cluster is on standby without a copy of the data. "+
+			"A failover to this cluster restores a backup"
 	case partFenced:
 		o.State = driver.StateFenced
 	case partClearing, partRestoring, partStarting:

@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -60,7 +61,7 @@ func (p *promotion) step(ctx context.Context) (waits string, err error) {
 	if now, err := p.recall(ctx, p.call.Dataset); err != nil {
 		return "", err
 	} else if now.version != p.version {
-		return "", fmt.Errorf("the restore into this cluster was interrupted by a newer request from the hub (failover epoch %d)", now.Epoch)
+		return "", errors.New("the restore into this cluster was interrupted by a newer request from the hub")
 	}
 	steps := map[part]func(context.Context) (string, error){partClearing: p.clear, partRestoring: p.restore, partStarting: p.start}
 	for p.Part != partPrimary && waits == "" && err == nil {
@@ -247,14 +248,14 @@ func (p *promotion) open(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("cannot remove the ResourceQuota that blocks new pods: %w", err)
 	}
 	if err := p.tryPod(ctx, namespace); err != nil && strings.Contains(err.Error(), "quota: "+fenceName) {
-		return "is waiting for the API server to admit pods again, now that Tripod's blocking ResourceQuota has been removed", nil
+		return "has removed the ResourceQuota that blocked new pods, and is waiting for the removal to take effect", nil
 	}
 	return "", nil
 }
 
 func (p *promotion) start(ctx context.Context) (string, error) {
 	if waits, err := p.unavailable(ctx, p.call.Dataset.Namespace); waits != "" || err != nil {
-		return "has restored backup " + p.Backup + ", and " + waits, err
+		return "has restored backup " + p.Backup + ", but " + waits, err
 	}
 	return p.enter(ctx, partPrimary)
 }

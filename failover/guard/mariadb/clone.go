@@ -220,8 +220,8 @@ func (c clone) inherit(ctx context.Context) error {
 	}
 	dumped, err := gtid.Parse(row["dumped"])
 	if err != nil || !state.History.Holds(dumped.End()) {
-		return fmt.Errorf("the clone cannot be used, because its dump ends at GTID %q, "+
-			"which is not in the source database's GTID history %s", row["dumped"], state.History)
+		return fmt.Errorf("the clone is unusable, because the source database does not have the dump's last transaction (dump at GTID %q, source at %s)",
+			row["dumped"], state.History)
 	}
 	return c.fresh.Exec(ctx, "SET GLOBAL gtid_binlog_state = ?", state.History.Until(dumped.End()).String())
 }

@@ -16,7 +16,7 @@ import (
 // never acknowledge the commits that wait.
 func (p *place) endEndlessWaits(ctx context.Context, l *life) {
 	var clone cloneWatch
-	keepUp(ctx, lookEvery, "release commits that would wait for a standby forever", func() error {
+	keepUp(ctx, lookEvery, "unblock commits that are stuck waiting for a standby", func() error {
 		waiting, err := l.Status(ctx, "Rpl_semi_sync_master_wait_sessions")
 		if err != nil || waiting.Int("Value") == 0 {
 			clone = cloneWatch{}

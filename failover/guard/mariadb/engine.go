@@ -245,7 +245,7 @@ func (e *engine) Stop(ctx context.Context) error {
 	}
 	log, err := e.readLog(ctx)
 	if err == nil && log.unclean {
-		err = fmt.Errorf("MariaDB did not shut down cleanly: it exited after GTID %s without closing its binlog", log.history.End())
+		err = fmt.Errorf("MariaDB exited after GTID %s without closing its binlog", log.history.End())
 	}
 	return err
 }

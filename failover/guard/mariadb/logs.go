@@ -64,5 +64,5 @@ func (p *place) readLog(ctx context.Context) (own ownLog, err error) {
 			return own, own.history.Validate()
 		}
 	}
-	return own, fmt.Errorf("the data directory %s has no binlog from which to determine the replica's GTID position", p.data())
+	return own, fmt.Errorf("the replica's GTID position is unknown, because the data directory %s has no binlog", p.data())
 }

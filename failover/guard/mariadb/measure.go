@@ -107,8 +107,7 @@ func (c copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch i
 	}
 	left, err := c.Measure(ctx, source)
 	if err == nil && (left.GetCommits() > 0 || left.GetForeign()) {
-		err = fmt.Errorf("the replica still has %d transactions after GTID %s that the primary lacks. They were committed, "+
-			"so crash recovery could not roll them back", left.GetCommits(), left.GetForkPosition())
+		err = fmt.Errorf("%d transactions after GTID %s were already committed on the replica", left.GetCommits(), left.GetForkPosition())
 	}
 	return false, err
 }

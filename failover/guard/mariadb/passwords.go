@@ -103,7 +103,7 @@ func (p *place) connectToSource(ctx context.Context, address string) (*server.Cl
 	}
 	source, password, err := server.Connect(ctx, server.Login{Address: address, User: server.ReplicationUser}, passwords)
 	if err != nil {
-		return nil, "", fmt.Errorf("cannot log in to the replica at %s: %w", address, err)
+		return nil, "", fmt.Errorf("cannot log in to the database at %s: %w", address, err)
 	}
 	if password != string(last) {
 		_ = durable.WriteFile(file, []byte(password), 0o600) // the Secret's password works without the file

@@ -41,7 +41,7 @@ func (p *place) checkTrusted() error {
 		return nil
 	}
 	reason, err := os.ReadFile(p.data(applyFailure))
-	return errors.Join(fmt.Errorf("the replica must be cloned again: %s", reason), err)
+	return errors.Join(fmt.Errorf("the replica must be cloned again (%s)", reason), err)
 }
 
 // withoutRecoveryWrites leaves out what the recovery of a replica has written. Nobody can miss it,
@@ -63,8 +63,8 @@ func recoveryWrites(ctx context.Context, d *daemon) (gtid.History, error) {
 	return slices.DeleteFunc(history, func(id gtid.ID) bool { return int64(id.Server) != row.Int("server") }), err
 }
 
-var errRecoveryWrote = errors.New("the replica has diverged: " +
-	"MariaDB's crash recovery logged an interrupted schema change under a GTID that the primary does not have")
+var errRecoveryWrote = errors.New("the replica has diverged from the primary, " +
+	"because MariaDB's crash recovery logged an interrupted schema change as a new transaction")
 
 // launchAndRecover is launch for a copy that may have crashed.
 func (p *place) launchAndRecover(ctx context.Context, args []string, primary bool) (*daemon, error) {

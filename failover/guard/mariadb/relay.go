@@ -50,10 +50,10 @@ func (p *place) readUnapplied(ctx context.Context, applied gtid.History, show fu
 			return nil
 		case id.Sequence <= end.Sequence:
 			// The history keeps its own end, so that a measurement finds the divergence.
-			found.defect, forked = fmt.Errorf("the replica has diverged: it has a local transaction where the primary has GTID %s", id), true
+			found.defect, forked = fmt.Errorf("the replica has diverged and has a local transaction in place of the primary's GTID %s", id), true
 			return nil
 		case id.Sequence > end.Sequence+1 && found.defect == nil:
-			found.defect = fmt.Errorf("the relay log is damaged: transactions are missing, because GTID %s directly follows GTID %s", id, end)
+			found.defect = fmt.Errorf("the relay log is damaged and lacks the transactions between GTID %s and GTID %s", end, id)
 		}
 		found.history = found.history.With(id)
 		return show(log.Format, events)

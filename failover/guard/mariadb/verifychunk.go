@@ -64,7 +64,7 @@ func stateOf(err error) (agentv1.ChunkState, string) {
 func (s *snapshot) readChunk(ctx context.Context, r *agentv1.VerifyRequest) (*agentv1.VerifyChunk, error) {
 	if s.scan != nil {
 		if s.scan.table.name != server.Quote(s.database, r.GetTable().GetName()) || string(r.GetCursor()) != strconv.FormatInt(s.scan.read, 10) {
-			return nil, errors.New("the data comparison requested a new range of rows before finishing the previous range. Run tripodctl verify again")
+			return nil, errors.New("rows were requested out of order. Run tripodctl verify again")
 		}
 		return s.scan.next(ctx, r.GetLimit())
 	}
@@ -76,7 +76,7 @@ func (s *snapshot) readChunk(ctx context.Context, r *agentv1.VerifyRequest) (*ag
 		return &agentv1.VerifyChunk{State: agentv1.ChunkState_CHUNK_STATE_ABSENT}, nil
 	case table.engine != "InnoDB":
 		return &agentv1.VerifyChunk{State: agentv1.ChunkState_CHUNK_STATE_UNSUPPORTED,
-			Reason: fmt.Sprintf("the table cannot be verified, because storage engine %s has no consistent snapshots", table.engine)}, nil
+			Reason: fmt.Sprintf("only InnoDB tables can be compared, and this table uses storage engine %s", table.engine)}, nil
 	}
 	query := table.selectAll()
 	if len(table.key) > 0 {

@@ -85,7 +85,7 @@ func (s *snapshot) awaitLockWaiter(ctx context.Context, table string) error {
 		}
 		for _, waiter := range waiters {
 			if waiter.Int("recent") == 0 || mayAffect(waiter["statement"], table) {
-				return errors.New("the data comparison canceled its table scan, because the scan blocked another statement that is waiting for a metadata lock")
+				return errors.New("the table scan was canceled to unblock a statement that is waiting for a metadata lock. Run tripodctl verify again")
 			}
 		}
 	}

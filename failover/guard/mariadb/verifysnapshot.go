@@ -100,7 +100,7 @@ func (v verifier) Export(ctx context.Context, database string) (guard.Snapshot, 
 	}
 	if s.position.GTID = row["gtid"]; err != nil || s.position.GTID == "" {
 		s.Close()
-		return nil, nil, errors.Join(errors.New("the replica cannot be compared with the primary, because the GTID position of the snapshot is not known"), err)
+		return nil, nil, errors.Join(errors.New("MariaDB did not report the GTID position of the snapshot"), err)
 	}
 	position, _ := json.Marshal(s.position) // strings and a number
 	return s, position, nil
@@ -139,7 +139,7 @@ func (v verifier) Prepare(ctx context.Context, database string, release func()) 
 func (s *snapshot) pause(ctx context.Context, lock *replayLock, release func()) error {
 	unlock := lock.try(release)
 	if unlock == nil {
-		return errors.New("the replica cannot be compared with the primary while tripod-guard is reconfiguring replication")
+		return errors.New("tripod-guard is reconfiguring replication. Run tripodctl verify again later")
 	}
 	if r, err := s.admin.Replication(ctx); err != nil || !r.Receives || !r.Applies {
 		unlock()
@@ -161,15 +161,14 @@ func (s *snapshot) Import(ctx context.Context, position []byte) error {
 		return fmt.Errorf("cannot read the primary's snapshot: %w", err)
 	}
 	if err := s.replayUntil(ctx, wanted); err != nil {
-		return fmt.Errorf("the replica has not applied the binlog up to the primary's snapshot at GTID %s: %w", wanted.GTID, err)
+		return fmt.Errorf("the replica did not catch up to the primary's GTID %s: %w", wanted.GTID, err)
 	}
 	// The position is exact only while no transaction is being applied.
 	if err := s.stopSQLThread(); err != nil {
 		return err
 	}
 	if reached, err := s.isAt(ctx, wanted); err != nil || !reached {
-		return errors.Join(errors.New("the replica has already applied transactions beyond the primary's snapshot, "+
-			"so the two cannot be compared at that point"), err)
+		return errors.Join(errors.New("the replica has already applied transactions beyond the primary's snapshot. Run tripodctl verify again"), err)
 	}
 	if err := s.begin(ctx); err != nil {
 		return err

@@ -119,7 +119,7 @@ func (c column) literal(value []byte) (string, error) {
 	switch {
 	case slices.Contains(numericKeyTypes, c.dataType):
 		if !decimalNumber.Match(value) {
-			return "", errors.New("the data comparison received a value that is not a number for a numeric primary key column")
+			return "", errors.New("a value for a numeric primary key column is not a number")
 		}
 		return string(value), nil
 	case slices.Contains(binaryKeyTypes, c.dataType):

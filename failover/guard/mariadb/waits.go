@@ -128,7 +128,7 @@ func (a *earlyAnswers) look(ctx context.Context, c *server.Client) {
 func (*earlyAnswers) Prepare(context.Context) {}
 
 func (*earlyAnswers) Enforced() (bool, string) {
-	return false, "in MariaDB, a KILL statement can make commits complete without waiting for the synchronous standby"
+	return false, "MariaDB's KILL statement can complete a commit before the synchronous standby has it"
 }
 
 func (a *earlyAnswers) Cancelled(ctx context.Context) (int64, error) {

@@ -149,7 +149,7 @@ func (f *Fleet) begin(t *testing.T, operators []operator, action string, incarna
 	refused := f.inside(t.Context(), t, remoteCenter, fmt.Sprintf("! %s --statement %s --signature %s 2>&1", command, statement, first))
 	says(t, refused, "1 of 2 signatures")
 	said := f.inside(t.Context(), t, remoteCenter, fmt.Sprintf("%s --statement %s --signature %s --signature %s 2>&1", command, statement, first, second))
-	says(t, said, fmt.Sprintf("the recovered hub (generation %d) is ready", incarnation))
+	says(t, said, fmt.Sprintf("hub generation (which increases with each recovery) is now %d.", incarnation))
 	f.inject(t, fault.Fault{Kind: fault.PowerOn, Center: remoteCenter}) // starts it again
 	err := f.await(t.Context(), time.Minute, "the survivor leads the new incarnation", func(ctx context.Context) (string, error) {
 		status, err := f.askHub(ctx, remoteCenter)

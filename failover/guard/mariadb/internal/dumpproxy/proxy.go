@@ -106,7 +106,7 @@ func logIn(client, plain net.Conn) (net.Conn, error) {
 	}
 	response, err := readPacket(client)
 	if err != nil || len(response.payload) < requestSize {
-		return nil, errors.Join(errors.New("cloning failed, because mariadb-dump did not answer the connection handshake"), err)
+		return nil, errors.Join(errors.New("mariadb-dump did not answer the connection handshake"), err)
 	}
 	binary.LittleEndian.PutUint32(response.payload, binary.LittleEndian.Uint32(response.payload)|clientSSL)
 	if err := (packet{response.sequence, response.payload[:requestSize]}).write(plain); err != nil {
@@ -166,7 +166,7 @@ func (r *rewriter) rewrite(command []byte) []byte {
 
 func (r *rewriter) checkComplete() error {
 	if len(r.unread) > 0 {
-		return fmt.Errorf("the dump did not read the FLOAT columns of table %s at full precision, so the clone could differ from its source",
+		return fmt.Errorf("cloning failed, because the dump may have rounded the FLOAT columns of table %s",
 			slices.Min(slices.Collect(maps.Keys(r.unread))))
 	}
 	return nil
