@@ -98,7 +98,7 @@ func TestS58ABackupIsCutShort(t *testing.T) {
 	bad := p.backup(t, remoteCenter, p.backUp(t), v1alpha1.BackupFailed, v1alpha1.BackupGood)
 	says(t, bad.Message, "the Job that checks the restored data has failed", "exit code 1", "rubbish")
 	_, err = f.Tripodctl(t.Context(), "restore", p.Name(), "--from", bad.Name, "--to", "north-2")
-	saysError(t, err, bad.Name+" is Failed")
+	saysError(t, err, bad.Name+` is in phase "Failed"`)
 	says(t, must(t)(f.Tripodctl(t.Context(), "preflight", p.Name())), "BackupAge", good.StartedAt.UTC().Format(time.RFC3339))
 
 	if now := version(); now != before {
