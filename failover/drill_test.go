@@ -141,7 +141,7 @@ func TestADrillEndsWithTheClusterOfItsCopy(t *testing.T) {
 	}
 	w.lose("south-1")
 	if run := w.planned(); run.Status.Phase != v1alpha1.RunCleaning || run.Status.Reason != ReasonDrillFailed ||
-		!strings.Contains(run.Status.Message, "cluster south-1, where the drill of dataset ledger-db runs, is unreachable and declared lost") {
+		!strings.Contains(run.Status.Message, "the drill of dataset ledger-db failed, because cluster south-1 is unreachable and declared lost") {
 		t.Fatalf("the drill is %s %s: %s", run.Status.Phase, run.Status.Reason, run.Status.Message)
 	}
 	gone = false

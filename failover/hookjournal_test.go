@@ -67,5 +67,5 @@ func TestAHookSaysWhetherItBelongsToDrills(t *testing.T) {
 	d := newDay(t)
 	waitingStates()["Drill AfterPromote fails"](d)
 	d.play(2 * time.Second)
-	d.wantRun("one", v1alpha1.RunAborted, ReasonHookFailed, "the drill has been cleaned up")
+	d.wantRun("one", v1alpha1.RunAborted, ReasonHookFailed, "The test resources have been cleaned up")
 }

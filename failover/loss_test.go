@@ -148,9 +148,9 @@ func TestWhatWasWrittenAfterAnApprovalIsNotMoreThanWasAccepted(t *testing.T) {
 	}{
 		"the copy says that it lacks little":            {seconds(5), false, ""},
 		"the copy says that it lacks more":              {seconds(60), false, "is 6"},
-		"the copy says nothing":                         {nil, false, "is unknown, because the old primary in cluster north-1 may have continued"},
+		"the copy says nothing":                         {nil, false, "is unknown, because cluster south-1 does not report its replication lag"},
 		"the copy says that it lacks more, two proofs":  {seconds(60), true, "is 6"},
-		"the copy says nothing, and there are two, too": {nil, true, "is unknown, because the old primary in cluster north-1 may have continued"},
+		"the copy says nothing, and there are two, too": {nil, true, "is unknown, because cluster south-1 does not report its replication lag"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t).steady()

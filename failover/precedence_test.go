@@ -308,5 +308,5 @@ func TestADatasetThatNeverFormedIsNeitherAskedAboutNorMoved(t *testing.T) {
 	d.evacuate("out", v1alpha1.ActionFailover, "")
 	d.play(4 * time.Second)
 	d.wantRun("out", v1alpha1.RunCompleted, "",
-		"1 of 2 applications were moved. These applications were skipped, because they had no primary left to move: pay/podless")
+		"1 of 2 applications were moved. These applications were skipped, because none of their primaries needed to move: pay/podless")
 }

@@ -159,15 +159,15 @@ func TestAnOrderedRestoreTakesThePlaceOfTheEnginesAnswerToALoss(t *testing.T) {
 func TestNothingIsStoppedForARestoreThatCannotBeDone(t *testing.T) {
 	for want, spoil := range map[string]func(*world){
 		"not a verified backup of the application": func(w *world) { w.run().Spec.Backup = "unchecked" },
-		"cannot restore backup far":                func(w *world) { w.s.Policies[0].Spec.Application = "another" },
+		"far is not a verified backup":             func(w *world) { w.s.Policies[0].Spec.Application = "another" },
 		"cannot reach backup store far":            func(w *world) { w.s.Policies[0].Status.Stores[1].AvailableIn = []string{"north-1"} },
 		"cannot accept a restore": func(w *world) {
 			w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}].Checks[0].Problem = "a claim is there"
 		},
-		"older agents do not report this": func(w *world) {
+		"has not reported whether the application's namespace is free": func(w *world) {
 			w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}] = Observed{State: v1alpha1.StateUnknown}
 		},
-		"and dataset beside is in that namespace too": func(w *world) {
+		"shares with dataset beside": func(w *world) {
 			beside := w.db().DeepCopy()
 			beside.Name = "beside"
 			w.s.Datasets = append(w.s.Datasets, beside)

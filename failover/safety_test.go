@@ -13,13 +13,14 @@ func TestSafetyRulesAskAPersonBeforeAnAutomaticPlanActs(t *testing.T) {
 		rules v1alpha1.SafetyPolicy
 		want  string
 	}{
-		"within every rule":   {v1alpha1.SafetyPolicy{MaxLostFraction: "0.4", MinActiveCenters: 2, MinVantageCenters: 2}, ""},
-		"too much is lost":    {v1alpha1.SafetyPolicy{MaxLostFraction: "0.3"}, "maxLostFraction is 0.3 in plan city, but 1 of 3 clusters are lost"},
+		"within every rule": {v1alpha1.SafetyPolicy{MaxLostFraction: "0.4", MinActiveCenters: 2, MinVantageCenters: 2}, ""},
+		"too much is lost": {v1alpha1.SafetyPolicy{MaxLostFraction: "0.3"},
+			"losing 1 of 3 clusters exceeds the limit for an automatic failover (maxLostFraction is 0.3 in plan city)"},
 		"nothing may be lost": {v1alpha1.SafetyPolicy{MaxLostFraction: "0"}, "maxLostFraction is 0"},
 		"too few centers are left": {v1alpha1.SafetyPolicy{MinActiveCenters: 3},
-			"3 data centers (safety rule minActiveCenters of plan city), but the hub sees them in only 2"},
+			"only 2 of the 3 data centers that plan city requires (safety rule minActiveCenters)"},
 		"too few centers can see it": {v1alpha1.SafetyPolicy{MinVantageCenters: 3},
-			"3 other data centers to confirm the outage (safety rule minVantageCenters of plan city), but members in only 2"},
+			"only 2 of the 3 data centers that plan city requires (safety rule minVantageCenters)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newPlanWorld(t)

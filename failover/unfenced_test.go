@@ -46,7 +46,7 @@ func TestAFenceThatIsNoneIsWaitedForAndSaid(t *testing.T) {
 	for range 600 {
 		w.beats(1)
 		st := w.run().Status
-		for _, want := range []string{"retrying its request to stop the old primary in cluster north-1", found, "tripodctl attest ordered"} {
+		for _, want := range []string{"stop the old primary in cluster north-1 before it promotes a standby, and is retrying", found, "tripodctl attest ordered"} {
 			if !strings.Contains(st.Message, want) {
 				t.Fatalf("the run is %s, and says %q, want %q", st.Phase, st.Message, want)
 			}

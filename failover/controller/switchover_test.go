@@ -101,7 +101,7 @@ func (h *hub) ended(t *testing.T, n int64, abort bool) {
 	}
 	chain := h.chain(t, run.Name)
 	closed := slices.ContainsFunc(h.fleet.carried, func(d *agentv1.Directive) bool { return d.GetVerb() == agentv1.Verb_VERB_CLOSE })
-	proven := slices.ContainsFunc(chain, func(r evidence.Record) bool { return strings.Contains(r.Text, "nothing is missing") })
+	proven := slices.ContainsFunc(chain, func(r evidence.Record) bool { return strings.Contains(r.Text, "has every write") })
 	if where == "north-2" && n > 12 && (!closed || !proven) {
 		t.Errorf("closed %v, the evidence holds the catch-up proof: %v", closed, proven)
 	}

@@ -152,7 +152,7 @@ func (v *verification) step(ctx context.Context, r *agentv1.VerifyRequest, respo
 		}
 	}
 	if v.released == nil || r.GetSnapshot() != v.id {
-		return errors.New("the data comparison cannot continue, because its database snapshot was released early. Run tripodctl verify again")
+		return errors.New("the database snapshot was released early. Run tripodctl verify again")
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -176,7 +176,7 @@ func (v *verification) reserve(id string) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.busy != "" {
-		return fmt.Errorf("the data comparison cannot start while tripod-guard in the database pod is busy with its %q operation", v.busy)
+		return fmt.Errorf("the database is busy with another operation (%s). Run tripodctl verify again", v.busy)
 	}
 	lifetime, cancel := context.WithCancel(context.Background())
 	v.id, v.released, v.cancelVerify = id, lifetime.Done(), cancel

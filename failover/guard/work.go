@@ -107,7 +107,7 @@ func (g worker) startPrimary(ctx context.Context, epoch int64, w *agentv1.StartP
 
 // abandon kills what a failed start may have left running.
 func (g worker) abandon(err error) error {
-	if left := g.kill("the database failed to start"); len(left) > 0 {
+	if left := g.kill("the database failed to start. See its pod's log"); len(left) > 0 {
 		return fmt.Errorf("%w; %d processes survived SIGKILL", err, len(left))
 	}
 	g.stopped(err)

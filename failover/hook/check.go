@@ -53,7 +53,7 @@ func (r *Runner) checkCall(ctx context.Context, secret, ca string) error {
 		return nil
 	}
 	if r.cfg.Headers == nil {
-		return fmt.Errorf("the hook refers to Secret %s, but this hub does not give hooks access to Secrets", secret)
+		return fmt.Errorf("the hook refers to Secret %s, but this hub does not give hooks access to Secrets. Remove headerSecret from the hook", secret)
 	}
 	if _, err := r.cfg.Headers(ctx, secret); apierrors.IsNotFound(err) {
 		return fmt.Errorf("the hook's headerSecret does not exist: %w", err)
@@ -63,7 +63,7 @@ func (r *Runner) checkCall(ctx context.Context, secret, ca string) error {
 
 func (r *Runner) checkJob(ctx context.Context, plan *v1alpha1.RecoveryPlan, h v1alpha1.PlanHook, places []failover.JobPlace) error {
 	if r.cfg.Cluster == nil {
-		return errors.New("the hook needs a Kubernetes Job, but this hub does not run Jobs, because it is configured without access to the clusters")
+		return errors.New("this hub does not run Jobs, because it has no access to the clusters. Use another type of hook")
 	}
 	for _, p := range places {
 		if err := r.tryJob(ctx, plan, h, p); err != nil {

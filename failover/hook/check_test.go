@@ -56,7 +56,7 @@ func TestAHookThatCouldNotRunIsNamedBeforehand(t *testing.T) {
 	}{
 		"a condition that is right":         {wait("datasets.all(d, d.status.phase == 'Steady')"), nil, ""},
 		"one that does not compile":         {wait("datasets.al("), nil, "condition is not valid"},
-		"one that is no truth value":        {wait("size(datasets)"), nil, "want a bool"},
+		"one that is no truth value":        {wait("size(datasets)"), nil, "instead of a bool"},
 		"headers that are there":            {v1alpha1.PlanHook{HTTP: &v1alpha1.HTTPHook{HeaderSecret: "there"}}, nil, ""},
 		"headers that are not":              {v1alpha1.PlanHook{Message: &v1alpha1.MessageHook{HeaderSecret: "gone"}}, nil, "headerSecret does not exist"},
 		"authorities that are none":         {v1alpha1.PlanHook{GRPC: &v1alpha1.GRPCHook{CABundle: "x"}}, nil, "PEM"},

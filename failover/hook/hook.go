@@ -91,7 +91,7 @@ func (r *Runner) Do(ctx context.Context, c failover.HookCall) failover.Result {
 	}
 	late := ctx.Err() != nil
 	if late {
-		err = fmt.Errorf("the hook did not finish within %v: %w", c.Bound, err)
+		err = fmt.Errorf("the attempt timed out after %v: %w", c.Bound, err)
 	}
 	if c.Hook.Wait == nil && (late || unanswered(err)) {
 		return failover.Result{Outcome: failover.Unreachable, Message: err.Error()}

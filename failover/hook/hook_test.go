@@ -129,7 +129,7 @@ func TestAConditionIsAwaited(t *testing.T) {
 		`datasets[0].status.no`:    "no such key",
 		`datasets.exists(d,`:       "condition is not valid",
 		`nobody == 1`:              "undeclared reference",
-		`"text"`:                   "is a string, want a bool",
+		`"text"`:                   "type string instead of a bool",
 		`datasets[0].status.state`: "must evaluate to true or false",
 	} {
 		if res := wait(condition, 20*time.Millisecond); res.Outcome != failover.Failed || !strings.Contains(res.Message, want) {

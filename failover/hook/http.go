@@ -91,7 +91,7 @@ func (r *Runner) call(ctx context.Context, c failover.HookCall, q request) (stri
 	defer func() { _ = answer.Body.Close() }()
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, answerBytes)) // what could be read is enough for a message
 	if answer.StatusCode < 200 || answer.StatusCode > 299 {
-		return "", fmt.Errorf("the hook's request %s %s returned %s, expected 2xx: %s", q.method, q.url, answer.Status, excerpt(blanked(string(text), secret)))
+		return "", fmt.Errorf("%s %s returned %s, expected 2xx: %s", q.method, q.url, answer.Status, excerpt(blanked(string(text), secret)))
 	}
 	return answer.Status, nil
 }
@@ -126,7 +126,7 @@ func (r *Runner) headers(ctx context.Context, to http.Header, q request) (map[st
 		return nil, nil
 	}
 	if r.cfg.Headers == nil {
-		return nil, errors.New("the hook cannot read its HTTP headers from a Secret (headerSecret), because this hub does not give hooks access to Secrets")
+		return nil, errors.New("this hub does not give hooks access to Secrets. Remove headerSecret from the hook")
 	}
 	secret, err := r.cfg.Headers(ctx, q.secret)
 	if err != nil {
@@ -146,7 +146,7 @@ func Trust(bundle string) (*tls.Config, error) {
 	}
 	config.RootCAs = x509.NewCertPool()
 	if !config.RootCAs.AppendCertsFromPEM([]byte(bundle)) {
-		return nil, errors.New("caBundle contains no PEM certificate")
+		return nil, errors.New("caBundle contains no PEM certificate. Set that field to the server's CA certificate in PEM format")
 	}
 	return config, nil
 }

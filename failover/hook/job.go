@@ -49,7 +49,7 @@ func (r *Runner) job(ctx context.Context, c failover.HookCall) (string, error) {
 		return "", fmt.Errorf("plan %s does not select application %s, so the plan's Job hooks do not run for that application", c.Run.Spec.Plan, subject(c))
 	}
 	if r.cfg.Cluster == nil {
-		return "", errors.New("the hook needs a Kubernetes Job, but this hub does not run Jobs, because it is configured without access to the clusters")
+		return "", errors.New("this hub does not run Jobs, because it has no access to the clusters. Use another type of hook")
 	}
 	client, done, err := r.cfg.Cluster(cluster)
 	if err != nil {
@@ -65,7 +65,7 @@ func (r *Runner) job(ctx context.Context, c failover.HookCall) (string, error) {
 	case err != nil && ctx.Err() != nil:
 		return "", errors.Join(fmt.Errorf("%s has not finished: %w%s", where, err, log), remove(parting, client, job))
 	case err != nil:
-		return "", fmt.Errorf("%s: %w", where, err)
+		return "", fmt.Errorf("cannot create %s: %w", where, err)
 	case ended.Type == batchv1.JobFailed:
 		return "", fmt.Errorf("%s failed (%s): %s%s", where, ended.Reason, ended.Message, log)
 	}
@@ -88,7 +88,7 @@ func (r *Runner) complete(ctx context.Context, client kubernetes.Interface, job 
 				}
 			}
 		case refused(err):
-			return batchv1.JobCondition{}, fmt.Errorf("cannot create the Job: %w", err)
+			return batchv1.JobCondition{}, err
 		}
 		select {
 		case <-ctx.Done():
@@ -135,7 +135,7 @@ func placeOf(c failover.HookCall, in v1alpha1.HookPlace) (string, error) {
 	cluster := map[v1alpha1.HookPlace]string{v1alpha1.HookActive: active, v1alpha1.HookTarget: c.Run.Destination().Cluster,
 		v1alpha1.HookNamed: c.Hook.Site().Cluster}[in]
 	if cluster == "" {
-		return "", fmt.Errorf("the hook has no cluster to run in, because the run's %s cluster is not known yet at stage %s. "+
+		return "", fmt.Errorf("the hook is set to run in the %s cluster, which is not known yet at stage %s. "+
 			"Name a cluster in the hook, or move the hook to a later stage",
 			in, c.Hook.At)
 	}

@@ -109,7 +109,7 @@ func TestAJobThatTakesTooLongIsRemoved(t *testing.T) {
 		c := jobbing(v1alpha1.HookActive, "")
 		began := time.Now()
 		got := m.runner().Do(t.Context(), c)
-		if got.Outcome != failover.Unreachable || !strings.Contains(got.Message, "did not finish within 5s") || time.Since(began) != 5*time.Second {
+		if got.Outcome != failover.Unreachable || !strings.Contains(got.Message, "timed out after 5s") || time.Since(began) != 5*time.Second {
 			t.Errorf("%+v after %v", got, time.Since(began))
 		}
 		if _, err := m.BatchV1().Jobs("pay").Get(t.Context(), jobOf(c).Name, metav1.GetOptions{}); !apierrors.IsNotFound(err) {
@@ -128,9 +128,9 @@ func TestAJobThatCannotBeMadeSaysWhy(t *testing.T) {
 	reserved := jobbing(v1alpha1.HookNamed, "north-2")
 	reserved.Hook.Job.Namespace = "kube-system"
 	for want, c := range map[string]failover.HookCall{
-		"reach cluster gone: no session with it":       jobbing(v1alpha1.HookNamed, "gone"),
-		"the run's Target cluster is not known yet at": unknown,
-		"Job is not allowed in namespace kube-system":  reserved,
+		"reach cluster gone: no session with it":        jobbing(v1alpha1.HookNamed, "gone"),
+		"the Target cluster, which is not known yet at": unknown,
+		"Jobs are not allowed in namespace kube-system": reserved,
 	} {
 		if got := m.runner().Do(t.Context(), c); got.Outcome != failover.Failed || !strings.Contains(got.Message, want) {
 			t.Errorf("%+v, want %q", got, want)

@@ -24,9 +24,9 @@ import (
 const sealComment = "tripod.dev/seal"
 
 var (
-	errNameTaken = errors.New("the hook cannot create its Job, because another Job has the same name; that Job was not changed")
+	errNameTaken = errors.New("another Job has the same name, and was not changed")
 	errNotLent   = errors.New("the hub has no permissions in the hook's namespace")
-	errUnsealed  = errors.New("the hook's Job is being re-created, because the existing Job of that name was not created by the hub")
+	errUnsealed  = errors.New("the hub is replacing a Job of the same name that it did not create")
 )
 
 // refused is true for an error that asking again does not mend.

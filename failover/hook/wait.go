@@ -41,7 +41,7 @@ func (r *Runner) wait(ctx context.Context, c failover.HookCall) (string, error) 
 		}
 		select {
 		case <-ctx.Done():
-			return "", errors.Join(fmt.Errorf("the wait hook's condition %q is not true", c.Hook.Wait.Condition), routes.reason, err)
+			return "", errors.Join(fmt.Errorf("the condition %q is not true", c.Hook.Wait.Condition), routes.reason, err)
 		case <-ticker.C:
 		}
 	}
@@ -69,11 +69,11 @@ func (r *Runner) evaluate(ctx context.Context, program cel.Program, begun *v1alp
 	}
 	value, _, err := program.ContextEval(ctx, input)
 	if err != nil {
-		return false, fmt.Errorf("cannot evaluate the wait hook's condition: %w", err)
+		return false, fmt.Errorf("cannot evaluate the condition: %w", err)
 	}
 	met, ok := value.Value().(bool)
 	if !ok {
-		return false, fmt.Errorf("the hook's wait condition must evaluate to true or false, but its result has the type %s", value.Type().TypeName())
+		return false, fmt.Errorf("the condition must evaluate to true or false, but its result has the type %s", value.Type().TypeName())
 	}
 	return met, nil
 }
@@ -94,7 +94,7 @@ func (p *routeProofs) proven(ctx context.Context, hub client.Reader, namespace, 
 		key = client.ObjectKey{Namespace: namespace, Name: name}
 	}
 	if key.Namespace == "" || key.Name == "" {
-		return false, fmt.Errorf("the function routeProven() in the hook's wait condition needs the NAMESPACE/NAME of a GlobalService, not %q", service)
+		return false, fmt.Errorf("routeProven() needs the NAMESPACE/NAME of a GlobalService, not %q", service)
 	}
 	if p.read[key] == nil {
 		g := &v1alpha1.GlobalService{}

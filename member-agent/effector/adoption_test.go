@@ -204,7 +204,7 @@ func TestOnlyTheFirstMemberTakesOverAndOnlyWhatIsThere(t *testing.T) {
 	f.commit(func() { f.primary, f.epoch = "north-2", 1 })
 	f.comeBack("north-2")
 	f.direct("north-2", agentv1.Verb_VERB_PROMOTE, time.Minute, nil)
-	f.says("north-2", "spec.members must be the cluster that has the database")
+	f.says("north-2", "List the cluster that has the database first")
 	if o := f.observed("north-2"); strings.Contains(o.GetMessage(), "is empty") {
 		t.Errorf("the hub is told %q", o.GetMessage())
 	}

@@ -76,7 +76,7 @@ func (a adopter) adopt(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	}
 	if !exists(a.begun()) {
 		if err := a.check(); err != nil {
-			return fmt.Errorf("cannot take over the existing database in %s, and nothing was changed: %w", a.cfg.Adopt, err)
+			return fmt.Errorf("cannot take over the data directory %s: %w. Nothing was changed", a.cfg.Adopt, err)
 		}
 		if err := a.saveAutoConf(); err != nil {
 			return err
@@ -117,17 +117,18 @@ func (a adopter) check() error {
 	log, _ := os.Readlink(filepath.Join(l.own, "pg_wal"))
 	switch {
 	case !within(l.root, l.own):
-		return fmt.Errorf("the data directory is not on the volume %s", l.root)
+		return fmt.Errorf("the directory must be on the database volume, which is mounted at %s", l.root)
 	case !exists(l.own, "PG_VERSION") || !exists(l.own, "global", "pg_control"):
-		return errors.New("the directory contains no database; the first entry in the Dataset's spec.members must be the cluster that has the database")
+		return errors.New("the directory contains no database. List the cluster that has the database first in the Dataset's spec.members")
 	case l.own != l.data && len(inTheWay) > 0:
-		return fmt.Errorf("tripod-guard must move the database into the directory %s, which is not empty", l.data)
+		return fmt.Errorf("tripod-guard must move the database into the directory %s, which is not empty. Move the files there elsewhere", l.data)
 	case exists(l.own, "standby.signal") || exists(l.own, "recovery.signal") || exists(l.own, "backup_label"):
-		return errors.New("the database is a standby or a backup: recover and promote it with plain PostgreSQL first")
+		return errors.New("the database is a standby or a backup. Recover and promote it with plain PostgreSQL first")
 	case len(tablespaces) > 0:
-		return errors.New("the database has tablespaces, which re-cloning does not support: move their tables to pg_default, and drop the tablespaces")
+		return errors.New("the database has tablespaces, which Tripod cannot clone to replicas. Move their tables to pg_default, and drop the tablespaces")
 	case log != "" && (!filepath.IsAbs(log) || l.own == l.root && within(l.root, log)):
-		return fmt.Errorf("pg_wal is a symbolic link to %s, which would break when tripod-guard moves the data directory", log)
+		return fmt.Errorf("pg_wal is a symbolic link to %s, which would break when tripod-guard moves the data directory. "+
+			"Replace the link with the WAL directory itself", log)
 	}
 	i, err := choose(a.installed, l.own)
 	if err != nil {

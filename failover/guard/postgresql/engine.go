@@ -205,7 +205,7 @@ func (e *Engine) await(ctx context.Context, what string, met func() (bool, error
 			if err := e.child.Err(); err != nil {
 				return fmt.Errorf("postgres did not %s (%w). See the pod's log for the cause", what, err)
 			}
-			return fmt.Errorf("postgres did not %s, because its process exited", what)
+			return fmt.Errorf("postgres did not %s, because its process exited. See the pod's log for the cause", what)
 		case <-ctx.Done():
 			return fmt.Errorf("gave up waiting for postgres to %s: %w", what, ctx.Err())
 		}
@@ -296,7 +296,7 @@ func (e *Engine) Stop(ctx context.Context) error {
 	}
 	state, err := e.state()
 	if err == nil && state != shutDown && state != shutDownInRecovery {
-		err = fmt.Errorf("postgres did not shut down cleanly: pg_control records state %d instead of \"shut down\"", state)
+		err = errors.New("postgres has exited, but pg_control does not record a clean shutdown. See the pod's log for the cause")
 	}
 	return err
 }
@@ -317,7 +317,7 @@ func (e *Engine) state() (uint32, error) {
 		return 0, err
 	}
 	if len(b) < 20 {
-		return 0, fmt.Errorf("the file pg_control is truncated: it has only %d bytes", len(b))
+		return 0, fmt.Errorf("the file pg_control is damaged (truncated to %d bytes)", len(b))
 	}
 	return binary.LittleEndian.Uint32(b[16:20]), nil
 }

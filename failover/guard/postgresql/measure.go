@@ -181,7 +181,7 @@ func (p *place) sum(ctx context.Context, from wal.LSN, first, last string, more 
 	}
 	stats, err := parseStats(text)
 	if err == nil && stats == nil {
-		err = errors.New("the transactions in the WAL cannot be counted, because pg_waldump printed no statistics")
+		err = errors.New("pg_waldump printed no statistics")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the WAL in %s from %v: %w", first, from, err)

@@ -39,7 +39,7 @@ type Rehearsal struct {
 func Rehearse(ctx context.Context, e *Engine, c *Copies, source string, options map[string]string) (Rehearsal, error) {
 	var r Rehearsal
 	if !e.cfg.Apart {
-		return r, errors.New("the drill was not started, because its test database is not isolated from production. This is a bug in Tripod; please report it")
+		return r, errors.New("the test database was not started, because it would not be isolated from production. This is a bug in Tripod, so please report it")
 	}
 	began := time.Now()
 	if err := c.Copy(ctx, &agentv1.SourceFacts{Address: source}, 0, false); err != nil {
@@ -87,7 +87,7 @@ func (r *Rehearsal) count(ctx context.Context, e *Engine) error {
 	for line := range strings.FieldsSeq(string(out)) {
 		n, err := strconv.ParseInt(line, 10, 64)
 		if err != nil {
-			return fmt.Errorf("counting rows in the drill's test database returned the unexpected result %q", line)
+			return fmt.Errorf("a row count in the test database returned %q instead of a number", line)
 		}
 		r.Tables++
 		r.Rows += n

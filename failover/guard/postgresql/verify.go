@@ -72,7 +72,7 @@ func (c localConn) query(ctx context.Context, sql string, args ...string) ([][]s
 	for i, row := range result.Rows {
 		for _, value := range row {
 			if !utf8.Valid(value) {
-				return nil, errors.New("the data cannot be compared, because PostgreSQL returned text that is not UTF-8")
+				return nil, errors.New("PostgreSQL returned text that is not UTF-8")
 			}
 			rows[i] = append(rows[i], string(value))
 		}
@@ -87,7 +87,7 @@ func (c localConn) row(ctx context.Context, sql string, args ...string) ([]strin
 		return nil, err
 	}
 	if len(rows) != 1 {
-		return nil, fmt.Errorf("a query of the data comparison returned %d rows instead of one", len(rows))
+		return nil, fmt.Errorf("a query returned %d rows instead of one", len(rows))
 	}
 	return rows[0], nil
 }

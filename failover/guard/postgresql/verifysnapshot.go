@@ -55,8 +55,7 @@ func parseSnapshot(text string) (s xidSnapshot, err error) {
 			invalid = errors.ErrUnsupported
 		}
 		if invalid != nil {
-			return s, fmt.Errorf("the replicas cannot be compared with the primary, "+
-				"because this PostgreSQL version exports snapshots in an unknown format (%q)", line)
+			return s, fmt.Errorf("this PostgreSQL version exports snapshots in an unknown format (%q)", line)
 		}
 	}
 	slices.Sort(s.Running)
@@ -120,7 +119,7 @@ func (v verifier) Export(ctx context.Context, database string) (guard.Snapshot, 
 		defer cancel()
 		exported, err := s.beginWhen(ctx, func(x xidSnapshot) bool { return !x.overflowed })
 		if exported.overflowed {
-			return errors.New("the replicas cannot be compared with the primary while a running transaction has more than 64 subtransactions. " +
+			return errors.New("a running transaction has more than 64 subtransactions. " +
 				"Verify again after that transaction has ended")
 		} else if err != nil {
 			return err
@@ -151,7 +150,7 @@ func (s *snapshot) Import(ctx context.Context, position []byte) error {
 		return fmt.Errorf("cannot read the primary's snapshot: %w", err)
 	}
 	if slices.Sort(wanted.Running); slices.ContainsFunc(append(wanted.Running, wanted.Xmax), func(xid uint32) bool { return xidBefore(xid, wanted.Xmin) }) {
-		return errors.New("the replica cannot be compared with the primary, because the snapshot that the primary exported is inconsistent")
+		return errors.New("the snapshot that the primary exported is inconsistent")
 	}
 	if _, err := s.beginWhen(ctx, func(own xidSnapshot) bool { return own.covers(wanted) }); err != nil {
 		return fmt.Errorf("the replica has not replayed the WAL up to the primary's snapshot: %w", err)

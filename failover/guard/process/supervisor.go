@@ -45,7 +45,7 @@ func (p *Process) Done() <-chan struct{} { return p.done }
 func (p *Process) Err() error {
 	switch {
 	case p.status.Signaled():
-		return fmt.Errorf("the process was terminated by signal %v", p.status.Signal())
+		return fmt.Errorf("the process was terminated by signal %d, %q", int(p.status.Signal()), p.status.Signal().String())
 	case p.status.ExitStatus() != 0:
 		return fmt.Errorf("the process ended with status %d", p.status.ExitStatus())
 	}

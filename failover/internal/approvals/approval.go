@@ -57,7 +57,8 @@ func (q request) Count(s *snapshot.Snapshot, subject string, answers func(*v1alp
 		}
 		if why := q.whyIgnored(s, a); why != "" {
 			out.Missing += fmt.Sprintf("approval %s does not count, because %s; ", a.Name, why)
-			out.Discounted = append(out.Discounted, fmt.Sprintf("the decision of user %s does not count, because %s", a.Spec.Approver, why))
+			user := cmp.Or(a.Spec.Approver, "(unknown)")
+			out.Discounted = append(out.Discounted, fmt.Sprintf("the decision of user %s does not count, because %s", user, why))
 			continue
 		}
 		if a.Spec.Decision == v1alpha1.DecisionReject {

@@ -84,9 +84,9 @@ func whyUnconfirmed(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1
 			continue
 		}
 		return fmt.Sprintf(
-			"cluster %s, which runs the primary of dataset %s, is disconnected (%s). No failover starts until the outage is confirmed (see tripodctl hub status). "+
+			"automatic failover of dataset %s is waiting until the outage of cluster %s is confirmed: %s. See tripodctl hub status. "+
 				"To fail over now: tripodctl failover %s/%s",
-			primary, d.Name, det.Reasons[primary], app.Namespace, app.Name)
+			d.Name, primary, det.Reasons[primary], app.Namespace, app.Name)
 	}
 	return ""
 }
@@ -129,24 +129,24 @@ func BlockingDependency(s *snapshot.Snapshot, det detection.Detection, app *v1al
 	if len(deps) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the failover waits for application %s to recover, because this application depends on it (%s). To fail over now: tripodctl failover %s",
+	return fmt.Sprintf("this application's failover waits for its dependency %s, which %s. To fail over now: tripodctl failover %s",
 		deps[0], WhyNotRecovered(s, det, deps[0]), snapshot.Key(app))
 }
 
-// WhyNotRecovered explains why an application has not recovered from its outage yet, or is empty.
+// WhyNotRecovered explains why an application has not recovered from its outage yet, or is empty. The text follows the application's name.
 func WhyNotRecovered(s *snapshot.Snapshot, det detection.Detection, name types.NamespacedName) string {
 	app := s.FindApplication(name)
 	for _, d := range s.DatasetsOf(app) {
 		switch {
 		case d.Status.Phase == v1alpha1.DatasetSteady && replicas.PrimaryDown(s, det, d):
-			return fmt.Sprintf("the dependency is down after the loss of cluster %s", d.Status.Primary)
+			return fmt.Sprintf("is down after the loss of cluster %s", d.Status.Primary)
 		case snapshot.RoleInTransit(d):
-			return fmt.Sprintf("the dependency is being moved by run %s", d.Status.Run)
+			return fmt.Sprintf("is being moved by run %s", d.Status.Run)
 		}
 	}
 	if r := outages.ActiveRun(s, app); r != nil && r.Spec.Action == v1alpha1.ActionFailover && !outages.WaitsForHookOrUser(r) &&
 		(r.Status.Phase == v1alpha1.RunRouting || r.Status.Phase == v1alpha1.RunVerifying) {
-		return fmt.Sprintf("the dependency is being moved by run %s", r.Name)
+		return fmt.Sprintf("is being moved by run %s", r.Name)
 	}
 	return ""
 }

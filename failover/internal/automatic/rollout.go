@@ -90,7 +90,7 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	checks, _ := targetchecks.Replicas(s, app, moving)
 	for _, c := range append(checks, targetchecks.Resources(s, app, s.ServicesOf(app), from, target.Cluster)...) {
 		if c.Target == target.Cluster && c.Result == v1alpha1.PreflightFailed {
-			return manual(fmt.Sprintf("preflight check %s fails for cluster %s (%s)", c.Check, c.Target, c.Message))
+			return manual(fmt.Sprintf("preflight check %s fails for cluster %s (see tripodctl preflight %s)", c.Check, c.Target, snapshot.Key(app)))
 		}
 	}
 	return target.Cluster, fmt.Sprintf("This replica is the primary, so a switchover to cluster %s must happen first", target.Cluster)

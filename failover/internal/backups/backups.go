@@ -55,7 +55,7 @@ func Choose(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string) (Sto
 		}
 	}
 	if name != "" {
-		return Stored{}, fmt.Sprintf("cluster %s cannot restore backup %s, which is not a verified backup of the application (%s)", target, name, see)
+		return Stored{}, fmt.Sprintf("%s is not a verified backup of the application (%s)", name, see)
 	}
 	return Stored{}, fmt.Sprintf("cluster %s cannot reach a verified backup of dataset %s (%s)", target, snapshot.Key(d), see)
 }
@@ -84,7 +84,7 @@ func centerLost(s *snapshot.Snapshot, center string) bool {
 func WhyUnusable(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string) string {
 	if other := s.Index().OtherInNamespace(d); other != "" {
 		return fmt.Sprintf(
-			"cluster %s cannot restore dataset %s, because a restore covers the whole namespace and dataset %s is in that namespace too. "+
+			"a restore in cluster %s would cover the whole namespace, which dataset %s shares with dataset %s. "+
 				"Give each dataset its own namespace",
 			target, snapshot.Key(d), other)
 	}
@@ -96,7 +96,7 @@ func WhyUnusable(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string)
 	switch {
 	case !seen || i < 0:
 		return fmt.Sprintf(
-			"cluster %s cannot restore a backup until its agent reports that the application's namespace is unused there (older agents do not report this)", target)
+			"cluster %s has not reported whether the application's namespace is free for a restore. If this persists, upgrade that cluster's agent", target)
 	case o.Checks[i].Problem != "":
 		return fmt.Sprintf("cluster %s cannot accept a restore: %s", target, o.Checks[i].Problem)
 	}
@@ -113,13 +113,13 @@ func Age(s *snapshot.Snapshot, started metav1.Time) time.Duration {
 func EstimateLoss(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string) (v1alpha1.LossEstimate, int64) {
 	b, why := Choose(s, d, target, name)
 	if why != "" {
-		return snapshot.UnboundedLoss(target + " " + why), snapshot.UnknownLoss
+		return snapshot.UnboundedLoss(why), snapshot.UnknownLoss
 	}
 	age := Age(s, b.StartedAt)
 	return v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(age + s.Config.Answer), Message: fmt.Sprintf(
-		"dataset %s loses data if cluster %s restores backup %s from %s. All writes since that backup to the primary in cluster %s would be lost. "+
-			"If stopping that primary takes longer than %v, the run asks for approval again",
-		snapshot.Key(d), target, b.Name, b.StartedAt.UTC().Format(time.RFC3339), d.Status.Primary, s.Config.Answer)}, snapshot.CeilSeconds(age)
+		"if cluster %s restores backup %s, dataset %s loses all writes since %s. "+
+			"If stopping the primary in cluster %s takes longer than %v, the run asks for approval again",
+		target, b.Name, snapshot.Key(d), b.StartedAt.UTC().Format(time.RFC3339), d.Status.Primary, s.Config.Answer)}, snapshot.CeilSeconds(age)
 }
 
 // FinalLoss bounds what the committed backup lacks, once the old primary is proven stopped.

@@ -44,7 +44,8 @@ func (x *reconciler) cell(name string) *cell {
 	if i := slices.IndexFunc(x.cells, func(c *cell) bool { return c.name == name && !c.global }); i >= 0 {
 		return x.cells[i]
 	}
-	return &cell{reconciler: x, name: name, status: v1alpha1.CellStatus{Message: "it owns keys, but spec.cells does not list it. Add it with the role Keyed"}}
+	return &cell{reconciler: x, name: name, status: v1alpha1.CellStatus{Message: "the cell still owns keys, but is missing from spec.cells. " +
+		"Add the cell there with the role \"Keyed\""}}
 }
 
 // findPrimary sets the cell's dataset, or explains why it has no primary.
@@ -108,7 +109,7 @@ func (c *cell) whyCannotMove() string {
 	for _, cluster := range c.standbys() {
 		o, fresh := snapshot.FreshObservation(c.Snapshot, c.dataset, cluster)
 		if !fresh || o.State != v1alpha1.StateStreaming && o.State != v1alpha1.StateCatchingUp {
-			return fmt.Sprintf("the replica of cell %s in cluster %s is not streaming, and a move needs every replica of both cells", c.name, cluster)
+			return fmt.Sprintf("the replica of cell %s in cluster %s is not streaming, which blocks the move", c.name, cluster)
 		}
 	}
 	return ""
@@ -118,7 +119,8 @@ func (c *cell) whyCannotMove() string {
 func (c *cell) whyLagging() string {
 	for _, cluster := range c.standbys() {
 		if o, _ := snapshot.FreshObservation(c.Snapshot, c.dataset, cluster); o.LagBytes != nil && *o.LagBytes > maxLagBytes {
-			return fmt.Sprintf("the replica of cell %s in cluster %s is more than %d MiB behind its primary", c.name, cluster, maxLagBytes>>20)
+			return fmt.Sprintf("the cutover waits for the replica of cell %s in cluster %s, which is more than %d MiB behind its primary",
+				c.name, cluster, maxLagBytes>>20)
 		}
 	}
 	return ""

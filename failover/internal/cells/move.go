@@ -96,7 +96,7 @@ func (x mover) advance() {
 // stopRequest explains why the move is no longer wanted, or is nil.
 func (x mover) stopRequest() *snapshot.Refusal {
 	if x.run == nil {
-		return &snapshot.Refusal{Reason: snapshot.ReasonAborted, Message: fmt.Sprintf("run %s has ended or was deleted", x.move.Run)}
+		return &snapshot.Refusal{Reason: snapshot.ReasonAborted, Message: fmt.Sprintf("run %s, which requested this move of rows, is no longer active", x.move.Run)}
 	}
 	return abortRequest(runstate.NewCase(x.Snapshot, x.detection, runstate.State{Run: x.run}))
 }
@@ -113,7 +113,7 @@ func (x mover) allDone(calls ...call) bool {
 	x.move.Reason, x.move.Message = "", ""
 	for _, a := range calls {
 		if a.Outcome == cellcommand.Refused {
-			x.rollBack(snapshot.ReasonRefused, fmt.Sprintf("cell %s refused the move: %s", a.cell.name, a.problem()))
+			x.rollBack(snapshot.ReasonRefused, fmt.Sprintf("cell %s refused to continue: %s", a.cell.name, a.problem()))
 			return false
 		}
 		if !a.done() && len(a.Problems) > 0 {

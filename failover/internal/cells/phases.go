@@ -86,7 +86,7 @@ func (x mover) compare() {
 	}
 	for _, a := range calls {
 		if a.Outcome == cellcommand.Refused && m.Attempt < maxAttempts {
-			x.restart(fmt.Sprintf("the comparison failed in cell %s (%s)", a.cell.name, a.problem()))
+			x.restart(fmt.Sprintf("the comparison failed in cell %s: %s", a.cell.name, a.problem()))
 			return
 		}
 	}
@@ -131,7 +131,7 @@ func (x mover) follow() {
 	noBackend, unproven := routes.WhyCellCannotServe(x.Snapshot, x.committed, m.To)
 	notReady, lagging := cmp.Or(x.source.whyCannotMove(), x.target.whyCannotMove(), noBackend), cmp.Or(x.source.whyLagging(), x.target.whyLagging())
 	if m.LagBytes > maxLagBytes {
-		lagging = fmt.Sprintf("cell %s is more than %d MiB behind cell %s", m.To, maxLagBytes>>20, m.From)
+		lagging = fmt.Sprintf("the cutover waits for cell %s, which is more than %d MiB behind cell %s", m.To, maxLagBytes>>20, m.From)
 	}
 	switch invalid := keyspaces.ValidateMoves(x.committed, m.SlotMove); {
 	case invalid != nil:

@@ -12,19 +12,19 @@ import (
 	"tripod.dev/tripod/internal/slots/keyspaces"
 )
 
-// activities describes the phases in a run's message.
+// activities describes the phases in a run's message. Each text follows the move's name.
 var activities = map[v1alpha1.SlotMovePhase]string{
-	v1alpha1.SlotsPending:   "the move is waiting to start",
-	v1alpha1.SlotsChecking:  "the hub is checking both databases",
-	v1alpha1.SlotsPreparing: "the target is deleting its outdated copy of the rows",
-	v1alpha1.SlotsCopying:   "the rows are being copied",
-	v1alpha1.SlotsComparing: "the copy is being verified",
-	v1alpha1.SlotsFollowing: "the copy is verified, and new writes are replicated to it",
-	v1alpha1.SlotsClosing:   "writes to these rows are paused for the cutover, until all replicas of both cells have caught up",
-	v1alpha1.SlotsOpening:   "the target is starting to accept writes, so the move can no longer be rolled back",
-	v1alpha1.SlotsMoved:     "the move is complete",
-	v1alpha1.SlotsReturning: "the move is being rolled back, and the source is resuming writes",
-	v1alpha1.SlotsReturned:  "the move was rolled back",
+	v1alpha1.SlotsPending:   "is waiting to start",
+	v1alpha1.SlotsChecking:  "is checking both databases",
+	v1alpha1.SlotsPreparing: "is first deleting any outdated copy of those rows from the destination",
+	v1alpha1.SlotsCopying:   "is in its copy phase",
+	v1alpha1.SlotsComparing: "is verifying the copied rows",
+	v1alpha1.SlotsFollowing: "has verified the copied rows, and is replicating new writes",
+	v1alpha1.SlotsClosing:   "is pausing writes to those rows until all replicas have caught up",
+	v1alpha1.SlotsOpening:   "is enabling writes at the destination, and can no longer be rolled back",
+	v1alpha1.SlotsMoved:     "is complete",
+	v1alpha1.SlotsReturning: "is being rolled back",
+	v1alpha1.SlotsReturned:  "was rolled back",
 }
 
 // recorder is one step of a run that moves slots.
@@ -36,7 +36,7 @@ func NextRun(c *runstate.Case) *runstate.Step {
 	k := c.KeySpaceOf(run)
 	if k == nil {
 		x.Abort(snapshot.ReasonNothingToDo, fmt.Sprintf("KeySpace %s/%s does not exist. "+
-			"Create it, which also resumes any writes that the run has paused, and then start another run",
+			"Create the KeySpace, and then start another run. If this run has paused writes, they stay paused until the KeySpace exists",
 			run.Spec.Application.Namespace, run.Spec.Slots.KeySpace))
 		return x.Step
 	}
@@ -112,7 +112,7 @@ func (x recorder) record(m *v1alpha1.SlotMoveStatus) {
 	}
 	switch {
 	case m.Phase == v1alpha1.SlotsReturned:
-		x.abort(m.Reason, fmt.Sprintf("%s. The rows of key slots %s stay in cell (shard) %s instead of moving to %s", m.Message, m.Slots, m.From, m.To))
+		x.abort(m.Reason, fmt.Sprintf("%s was rolled back. Cause: %s", moveName(m), m.Message))
 	case currentMove(st) < 0:
 		x.Complete()
 		x.Wait("", cmp.Or(m.Message, "all rows have moved to their new cells (shards)"))
@@ -177,6 +177,9 @@ func (x recorder) noteChanges(was, m *v1alpha1.SlotMoveStatus) {
 }
 
 func describe(m *v1alpha1.SlotMoveStatus) string {
-	return strings.TrimSuffix(fmt.Sprintf("moving the rows of key slots %s from cell (shard) %s to %s: %s; %s",
-		m.Slots, m.From, m.To, activities[m.Phase], m.Message), "; ")
+	return strings.TrimSuffix(fmt.Sprintf("%s %s; %s", moveName(m), activities[m.Phase], m.Message), "; ")
+}
+
+func moveName(m *v1alpha1.SlotMoveStatus) string {
+	return fmt.Sprintf("the move of rows (key slots %s) from cell (shard) %s to %s", m.Slots, m.From, m.To)
 }

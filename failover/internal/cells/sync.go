@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	messageUnread      = "the hub is asking its database which keys it owns"
+	messageUnread      = "the hub is still reading the cell's key ranges from the database"
 	messageUnconfirmed = "its primary has not confirmed yet which keys it owns"
 )
 

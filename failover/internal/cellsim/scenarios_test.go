@@ -129,7 +129,7 @@ func TestMovesThatCannotWorkNeverBlockWrites(t *testing.T) {
 		"cell c1 has 1 MiB of free space": respond(cellcommand.Inspect, "", func(r *cellcommand.Response) { r.FreeBytes, r.Tables[0].Bytes = 1<<20, 1<<20 }),
 		"can generate the same values":    withSequences(cellcommand.Sequence{Next: 1, Increment: 4, Max: 99}, cellcommand.Sequence{Next: 3, Increment: 6, Max: 99}),
 		"the copy of table accounts":      respond(cellcommand.Digest, "c1", func(r *cellcommand.Response) { r.Tables[0].Digest = "other" }),
-		"cell c1 refused the move":        respond(cellcommand.Hold, "c1", func(r *cellcommand.Response) { r.Outcome = cellcommand.Refused }),
+		"cell c1 refused to continue":     respond(cellcommand.Hold, "c1", func(r *cellcommand.Response) { r.Outcome = cellcommand.Refused }),
 	} {
 		t.Run(message, func(t *testing.T) {
 			w := readyWorld(t)
@@ -222,7 +222,7 @@ func TestARestoredHubWaitsForACellThatItsBackupLacks(t *testing.T) {
 	w.expectSlots(t, "2-11", "0-1")
 	w.restore(backup)
 	w.await(t, "Ready names the cell", func() bool {
-		return strings.Contains(w.keySpace.Status.Conditions[0].Message, "spec.cells does not list it")
+		return strings.Contains(w.keySpace.Status.Conditions[0].Message, "is missing from spec.cells")
 	})
 	w.editSpec(addCell)
 	w.expectSlots(t, "2-11", "0-1")

@@ -85,9 +85,10 @@ func indexServices(services []*v1alpha1.GlobalService) map[types.NamespacedName]
 func (p *Prober) targets(app *v1alpha1.Application, g *v1alpha1.GlobalService) (targets []target, skipped string) {
 	probe := *app.Spec.Probe
 	switch {
-	case g == nil || !slices.Contains(app.Spec.Services, g.Name):
-		return nil, fmt.Sprintf(
-			"the application's health probe does not run, because GlobalService %s (spec.probe.service) does not exist or is not in spec.services", probe.Service)
+	case !slices.Contains(app.Spec.Services, probe.Service):
+		return nil, fmt.Sprintf("the application's health probe does not run, because GlobalService %s (spec.probe.service) is not in spec.services", probe.Service)
+	case g == nil:
+		return nil, fmt.Sprintf("the application's health probe does not run, because GlobalService %s (spec.probe.service) does not exist", probe.Service)
 	case p.Authorize == nil:
 		return nil,
 			"the application's health probe does not run, because the hub's configuration allows no probes. Add the service's addresses under \"probes\" in hub.yaml"
@@ -102,12 +103,12 @@ func (p *Prober) targets(app *v1alpha1.Application, g *v1alpha1.GlobalService) (
 				e.Address, g.Name)
 		}
 		if err := p.Authorize(e.Cluster, address); err != nil {
-			return nil, fmt.Sprintf("the application's health probe does not run, because the hub may not connect to %s: %v", address, err)
+			return nil, fmt.Sprintf("the application's health at %s is unknown: %v", address, err)
 		}
 		targets = append(targets, target{probe, g.Spec.Host, address})
 	}
 	if len(targets) == 0 {
-		return nil, fmt.Sprintf("the application's health probe does not run, because GlobalService %s resolves to no address", g.Name)
+		return nil, fmt.Sprintf("the application's health probe does not run, because GlobalService %s resolves to no address. Check the service's endpoints", g.Name)
 	}
 	return targets, ""
 }

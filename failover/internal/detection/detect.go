@@ -106,7 +106,7 @@ func classify(c Config, f Fleet, cl Cluster) (Class, string) {
 	}
 	if !f.observedLongEnough(c) {
 		return Silent,
-			"the cluster's heartbeats have timed out, but the hub waits to see whether other data centers are affected before it declares the cluster lost"
+			"the cluster's heartbeats have timed out, but the hub is still checking whether other data centers are affected"
 	}
 	if len(missing) < c.VantageCenters {
 		return Silent, fmt.Sprintf(

@@ -49,8 +49,7 @@ func finalLoss(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision i
 		return snapshot.UnboundedLoss(outlives + fmt.Sprintf("; the old primary may have accepted writes for %v after its last heartbeat", since.Round(time.Second)))
 	case !known:
 		return snapshot.UnboundedLoss(fmt.Sprintf(
-			"the old primary in cluster %s may have continued writing after the data loss was approved, and cluster %s does not report its replication lag",
-			cluster, target))
+			"cluster %s does not report its replication lag behind cluster %s", target, cluster))
 	case outlives == "":
 		// This uses the latest renewal, whatever it named. For a cluster that has reconnected, the lease
 		// table may overstate the age of older renewals.
@@ -118,9 +117,8 @@ func dataLossOf(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision 
 	}
 	grown.Bytes = st.Loss.Bytes
 	grown.Message = fmt.Sprintf(
-		"the run needs an approval to lose more than %s of writes. Cluster %s may lack the last writes of the old primary in cluster %s. "+
-			"The possible loss is %s",
-		snapshot.DescribeLoss(st.Loss), target, cluster, found)
+		"the failover from cluster %s to %s may lose more than the %s of writes accepted so far, and needs an approval. The possible loss is %s",
+		cluster, target, snapshot.DescribeLoss(st.Loss), found)
 	return dataLoss{found: &loss, grown: &grown, question: describeExcess(c, d, &grown, grown.Message)}
 }
 
@@ -162,7 +160,7 @@ func finalLossAfterUnresolved(c *runstate.Case, d *v1alpha1.Dataset, cluster str
 	lacks, known := targets.LagAfterUnresolved(c.Snapshot, d, target)
 	if !known {
 		return snapshot.UnboundedLoss(fmt.Sprintf(
-			"an unfinished failover to cluster %s may have let that cluster accept writes, and the hub does not know how far behind cluster %s is",
+			"cluster %s may have accepted writes during an unfinished failover, and cluster %s may lack them",
 			cluster, target))
 	}
 	if snapshot.InSyncSet(d, target) && targets.WhyOutlivesLease(c.Snapshot, d, cluster) == "" {

@@ -30,7 +30,7 @@ func stopPledges(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) Re
 		case done && result.Outcome == snapshot.Done:
 		case done && result.Outcome == snapshot.Refused:
 			f.Reason, f.Text = snapshot.ReasonRefused,
-				fmt.Sprintf("the run cannot continue, because the standby's cluster %s refused to acknowledge the change of primary of dataset %s: %s%s",
+				fmt.Sprintf("the standby's cluster %s refused to acknowledge the change of primary of dataset %s: %s%s",
 					p, snapshot.Key(d), result.Message, c.ResumeHint())
 			return f
 		case c.Detection.Classes[p] == detection.Lost || c.Detection.Classes[p] == "":
@@ -40,12 +40,12 @@ func stopPledges(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) Re
 	switch {
 	case len(lost) > 0:
 		f.Reason, f.Text = snapshot.ReasonFenceUnproven,
-			fmt.Sprintf("the run cannot promote a standby, because the old primary may still accept writes. "+
-				"Its cluster %s and the standby's cluster %s are disconnected from the hub, but may still reach each other. Reconnect either cluster%s",
+			fmt.Sprintf("the failover is blocked, because the old primary in cluster %s may still accept writes. "+
+				"The hub can reach neither that cluster nor the standby's cluster %s. Reconnect either cluster%s",
 				cluster, strings.Join(lost, ", "), attestHint(c, cluster))
 	case len(missing) > 0:
 		f.Text = fmt.Sprintf("the run is waiting for cluster %s to acknowledge the failover. "+
-			"Until then, that cluster can keep the old primary in cluster %s running without the hub, so promoting a standby is not safe",
+			"Until then, the old primary in cluster %s may still accept writes",
 			strings.Join(missing, ", "), cluster)
 	}
 	return f
@@ -57,10 +57,10 @@ func whyPledgesExpired(c *runstate.Case, d *v1alpha1.Dataset, cluster string) st
 	case !replicas.InFailsafe(c.Snapshot, d) && d.Status.Lingers != cluster:
 		return ""
 	case len(names) > 0:
-		return fmt.Sprintf(". Cluster %s has acknowledged the change of primary, and can no longer keep the old primary running without the hub",
+		return fmt.Sprintf(". Cluster %s has confirmed that it will not extend that lease",
 			strings.Join(names, ", "))
 	}
-	return fmt.Sprintf(". Its permission to run without the hub expires no later than that of the primary in cluster %s, which is also being stopped",
+	return fmt.Sprintf(". Any extension of that lease expires no later than that of the primary in cluster %s, which is also being stopped",
 		d.Status.Primary)
 }
 

@@ -44,7 +44,7 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 		if kept = stopPledges(c, d, cluster, name); kept.Text == "" {
 			asks := kept.Requests
 			kept = withinAcceptedLoss(c, d, cluster, revision, Result{Proof: v1alpha1.FenceElapsed,
-				Text: elapsed + ", which makes tripod-guard in the database pod stop all writes" + whyPledgesExpired(c, d, cluster)})
+				Text: elapsed + ", which forces the database to stop" + whyPledgesExpired(c, d, cluster)})
 			if kept.Requests = asks; kept.Proof != v1alpha1.FenceNone {
 				return kept
 			}
@@ -60,8 +60,8 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 		case kept.Text != "":
 		case !guarded:
 			kept.Reason, kept.Text = snapshot.ReasonFenceUnproven,
-				fmt.Sprintf("the hub cannot prove that the old primary has stopped, "+
-					"because cluster %s is disconnected and dataset %s has writers there that do not stop automatically. To continue the run, reconnect cluster %s%s",
+				fmt.Sprintf("the hub cannot prove that the old primary has stopped. Cluster %s is disconnected, and dataset %s does not stop writing there "+
+					"automatically. Reconnect cluster %s%s",
 					cluster, snapshot.Key(d), cluster, attestHint(c, cluster))
 		default:
 			kept.Text = fmt.Sprintf("the run is waiting for the lease of cluster %s (its permission to run the primary) to expire. "+
@@ -77,7 +77,7 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 		found = withinAcceptedLoss(c, d, cluster, revision, Result{Proof: v1alpha1.FenceAcknowledged, Text: result.Message})
 	case done && result.Outcome == snapshot.Refused:
 		found.Reason, found.Text = snapshot.ReasonRefused,
-			fmt.Sprintf("the run cannot continue, because cluster %s refused to stop (fence) its primary of dataset %s: %s%s",
+			fmt.Sprintf("cluster %s refused to stop (fence) its primary of dataset %s: %s%s",
 				cluster, snapshot.Key(d), result.Message, c.ResumeHint())
 	default:
 		found.Text = whyNotFenced(c, d, cluster, name)
@@ -90,11 +90,11 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 func leaseExpired(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64) string {
 	// It takes an agent most of a full lease to report a guard that has stopped enforcing.
 	if over, age := c.Fence(cluster, revision); over && (c.Detection.Classes[cluster] == detection.Lost || age >= c.Config.Lease) {
-		return "its lease (permission to run as the primary) has expired"
+		return "the database's lease (permission to run as the primary) has expired"
 	}
 	former := snapshot.Copy{Dataset: snapshot.Key(d), Cluster: cluster}
 	if o := c.Observed[former]; o.Fault.DefeatsFence() && o.Age <= c.Config.Fresh && c.ProofsOver != nil && c.ProofsOver(former, revision) {
-		return "the last lease (permission to run as the primary) that reached its pod has expired"
+		return "the last lease (permission to run as the primary) that reached the database pod has expired"
 	}
 	return ""
 }
@@ -122,21 +122,20 @@ func whyNotFenced(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) s
 			"The run is waiting until that primary's permission to run (lease) expires, which forces it to stop",
 			cluster, why)
 	}
-	return fmt.Sprintf("the run is retrying its request to stop the old primary in cluster %s, and cannot promote a standby until that succeeds. "+
-		"The last attempt failed: %s%s", cluster, why, attestHint(c, cluster))
+	return fmt.Sprintf("the run must stop the old primary in cluster %s before it promotes a standby, and is retrying (%s)%s",
+		cluster, why, attestHint(c, cluster))
 }
 
 // Combine combines the proof that the last target has stopped with the state of the primary before it, which
 // may be running on that target's pledge.
 func (f Result) Combine(earlier Result, former, last string) Result {
 	if earlier.Proof != v1alpha1.FenceNone {
-		f.Text += fmt.Sprintf(". The earlier primary in cluster %s has also stopped (proof: %s): %s", former, earlier.Proof, earlier.Text)
+		f.Text += fmt.Sprintf(". The earlier primary in cluster %s has also stopped: %s (proof %s)", former, earlier.Text, earlier.Proof)
 		return f
 	}
 	if earlier.Text == "" {
 		earlier.Text = fmt.Sprintf(
-			"the run cannot promote a standby until an earlier primary, in cluster %s, is also known to have stopped. "+
-				"That primary can keep running without the hub as long as it can reach cluster %s",
+			"the run is waiting for an earlier primary, in cluster %s, to stop. That primary may accept writes for as long as it can reach cluster %s",
 			former, last)
 	}
 	return earlier
@@ -219,6 +218,6 @@ func Attestations(c *runstate.Case, cluster string) approvals.Approved {
 
 // attestHint tells the user how to attest when no other proof is possible.
 func attestHint(c *runstate.Case, cluster string) string {
-	return fmt.Sprintf(". If all of cluster %s is powered off, two users other than the run's requester can confirm that instead: tripodctl attest %s",
+	return fmt.Sprintf(". Alternatively, two users other than the run's requester can confirm that all of cluster %s is powered off: tripodctl attest %s",
 		cluster, c.Committed.Run.Name)
 }

@@ -1,11 +1,19 @@
 package hooks
 
 import (
+	"fmt"
+	"strings"
+
 	"tripod.dev/tripod/failover/internal/planning"
 	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
+
+// hookLabel is the hook's name, followed by its wave if it has one. With the attempt, it identifies a call within a run.
+func hookLabel(s *v1alpha1.RunStep) string {
+	return strings.TrimPrefix(s.Name, snapshot.StepHook)
+}
 
 // UpdateJournal updates the journal for hooks that the run is not waiting for now. A result that arrives during a
 // pause is committed, because the next leader would call the hook again.
@@ -21,7 +29,7 @@ func UpdateJournal(x *runstate.Step) {
 		switch ended := snapshot.Finished(st.Phase); {
 		case result.Outcome == snapshot.Done && (ended || x.InPhase(v1alpha1.RunPaused)):
 			x.Finish(s.Name, "", "", result.Message)
-			x.Note(snapshot.NoteResult, s.HookName(), "the hook succeeded: "+result.Message+" (call ID "+id+")", 0)
+			x.Note(snapshot.NoteResult, s.HookName(), fmt.Sprintf("hook %s succeeded on attempt %d: %s", hookLabel(s), s.Attempt, result.Message), 0)
 		case h == nil || s.Asks != "" && h.Ask == nil:
 			abandon(x, s, "the hook was removed from the plan before it returned a result")
 		case ended:

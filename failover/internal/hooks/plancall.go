@@ -32,19 +32,22 @@ func callResult(c *runstate.Case, h *v1alpha1.PlanHook, s *v1alpha1.RunStep) (sn
 	}
 	run, callers := c.FindRun(calledName(c, s)), c.Ancestors()
 	switch {
-	case c.IsAutomatic() || !c.Committed.Run.Spec.ForPlan():
-		return failed("a hook can call another plan only when a user has requested a run of the whole plan, but this run is automatic or covers a single application")
-	case len(callers) >= planning.MaxCallDepth || slices.ContainsFunc(callers, func(r *v1alpha1.RecoveryRun) bool { return r.Spec.Plan == h.Plan.Name }):
-		return failed("the hook cannot start plan %s, because the plans call each other in a cycle or are nested more than %d levels deep",
-			h.Plan.Name, planning.MaxCallDepth)
+	case c.IsAutomatic():
+		return failed("an automatic run cannot call another plan. A user must request a run of the whole plan")
+	case !c.Committed.Run.Spec.ForPlan():
+		return failed("a run for a single application cannot call another plan. A user must request a run of the whole plan")
+	case slices.ContainsFunc(callers, func(r *v1alpha1.RecoveryRun) bool { return r.Spec.Plan == h.Plan.Name }):
+		return failed("plan %s cannot start, because the plans call each other in a cycle", h.Plan.Name)
+	case len(callers) >= planning.MaxCallDepth:
+		return failed("plan %s cannot start, because the plans are nested more than %d levels deep", h.Plan.Name, planning.MaxCallDepth)
 	case run == nil:
 	case c.Index().ParentOf(run) != c.Committed.Run:
 		return failed("the hook cannot start its plan, because a different run already has the name %s", run.Name)
 	case run.Status.Phase == v1alpha1.RunCompleted, run.Status.Phase == v1alpha1.RunAborted && run.Status.Reason == snapshot.ReasonNothingToDo:
-		return snapshot.Result{Outcome: snapshot.Done, Message: fmt.Sprintf("the plan that the hook called has finished (run %s): %s",
-			run.Name, run.Status.Message)}, true
+		return snapshot.Result{Outcome: snapshot.Done, Message: fmt.Sprintf("the hook ran plan %s: %s (run %s)",
+			h.Plan.Name, run.Status.Message, run.Name)}, true
 	case run.Status.Phase == v1alpha1.RunAborted:
-		return failed("run %s of the plan that the hook called was aborted: %s", run.Name, run.Status.Message)
+		return failed("the hook started plan %s, which was aborted: %s (run %s)", h.Plan.Name, run.Status.Message, run.Name)
 	}
 	return snapshot.Result{}, false
 }

@@ -21,12 +21,12 @@ import (
 // switchovers, because an election would lengthen a write pause.
 func (x *Run) drainSteps() []task {
 	return []task{
-		{name: snapshot.StepSwitchOver, check: x.primariesLeft, continuous: true, result: "no database primary remains at the site under maintenance"},
+		{name: snapshot.StepSwitchOver, check: x.primariesLeft, continuous: true, result: "all database primaries are outside the site under maintenance"},
 		{name: snapshot.StepReplaceStandbys, after: []string{snapshot.StepSwitchOver}, check: x.standbysLeft, continuous: true,
-			result: "no write depends on a synchronous standby at the site under maintenance"},
+			result: "database writes can continue without the standbys at the site under maintenance"},
 		{name: snapshot.StepScaleUp, check: x.scaledUp, result: "the other clusters have scaled up to replace the pods at the site under maintenance"},
 		{name: snapshot.StepMoveLeader, after: []string{snapshot.StepSwitchOver}, check: x.hubNeeds, continuous: true,
-			result: "the hub's leader and quorum do not depend on the site under maintenance"},
+			result: "the hub can keep its leader and quorum without the site under maintenance"},
 		{name: snapshot.StepDrainNames, after: []string{snapshot.StepSwitchOver, snapshot.StepScaleUp}, check: x.namesLeft,
 			result: "the DNS records now point to clusters outside the site under maintenance"},
 		{name: snapshot.StepExpireNames, after: []string{snapshot.StepDrainNames}, check: x.namesCached, result: "cached DNS answers that pointed to the site " +
@@ -59,7 +59,8 @@ func (x *Run) whyPrimaryStays(d *v1alpha1.Dataset, switching bool) (why, command
 	case !slices.ContainsFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool { return !x.inside(m.Cluster) }):
 		return ", and no replica elsewhere to switch over to. Add a replica to spec.members", editDataset(d)
 	case app == nil:
-		return ", and no Application lists it, so nothing can switch it over", "kubectl -n " + d.Namespace + " get applications"
+		return ", and no Application lists the Dataset. To allow a switchover, add it to an Application's spec.datasets",
+			"kubectl -n " + d.Namespace + " get applications"
 	case x.TraitsOf(d).FromBackup:
 		return ", and can only be moved by restoring a backup, which loses the writes made after that backup", "tripodctl failover " + snapshot.Key(app).String()
 	}
@@ -151,8 +152,8 @@ func (x *Run) hubNeeds() findings {
 	}
 	switch majority := len(x.Fleet.Voters)/2 + 1; {
 	case inside && len(outside) < majority:
-		return blocker("would lose its quorum: it needs %d voting members, and only %d outside %s are connected. Restore or add hub members",
-			majority, len(outside), detection.SiteName(x.site))
+		return blocker("would lose its quorum without %s, which would leave %d of the %d required voting members. Restore or add hub members",
+			detection.SiteName(x.site), len(outside), majority)
 	case !leads:
 		return nil
 	case !slices.ContainsFunc(x.Datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Run != "" }):
@@ -235,7 +236,7 @@ func (x *Run) placedInside() (placements []*v1alpha1.Placement) {
 // lagsBehind describes a placement that has not been scheduled for a stage yet, or is empty.
 func lagsBehind(p *v1alpha1.Placement, stage v1alpha1.MaintenanceStage) string {
 	if c := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionMaintenance); c == nil || c.Reason != string(stage) {
-		return "has not had its workloads rescheduled for this stage of the maintenance yet"
+		return "is waiting for the hub to reschedule its workloads"
 	}
 	return ""
 }

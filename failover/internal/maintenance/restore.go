@@ -22,7 +22,7 @@ func (x *Run) restoreSteps() []task {
 		{name: snapshot.StepCatchUpCopies, after: []string{snapshot.StepStartWorkloads}, check: x.catchingUp,
 			result: "the primaries can now be switched back to the clusters where they ran before the maintenance"},
 		{name: snapshot.StepSwitchBack, after: []string{snapshot.StepCatchUpCopies}, check: x.primariesAway,
-			result: "no primary is still waiting to be switched back to the cluster where it ran before the maintenance"},
+			result: "the step that switches primaries back to their original clusters has finished"},
 		{name: snapshot.StepRejoinStandbys, after: []string{snapshot.StepSwitchBack}, check: x.replicasBehind, result: "the replicas at the site that was under " +
 			"maintenance have caught up with their primaries"},
 	}

@@ -142,7 +142,7 @@ func (x *Run) drain() {
 		x.report(nil, true, fmt.Sprintf("%s may be switched off, because it is fully drained. To end the maintenance afterwards: %s",
 			name, x.Committed.Run.EndCommand()))
 	case m.DrainedAt != nil:
-		x.report(blockers, false, fmt.Sprintf("%s is not safe to switch off now. It was drained for maintenance, but is needed again", name))
+		x.report(blockers, false, fmt.Sprintf("%s was drained for maintenance, but is no longer safe to switch off", name))
 		x.Status().Reason = reasonBlocked
 	default:
 		x.report(blockers, false, fmt.Sprintf("%s is being drained for maintenance, so do not switch it off yet", name))
@@ -159,7 +159,7 @@ func (x *Run) restore() {
 	x.report(nil, false, detection.SiteName(x.site)+" is back in service")
 	if r := x.FindRun(snapshot.StepRunName(x.Committed.Run, snapshot.StepSwitchBack)); r != nil &&
 		r.Status.Phase == v1alpha1.RunAborted && r.Status.Reason != snapshot.ReasonNothingToDo {
-		x.Status().Message += fmt.Sprintf(", but not every primary was switched back. See tripodctl run %s", r.Name)
+		x.Status().Message += fmt.Sprintf(", but the run that switches the primaries back was aborted. See tripodctl run %s", r.Name)
 	}
 }
 

@@ -74,6 +74,7 @@ func (x awaiting) startWithoutApproval(moving []*v1alpha1.Dataset, target target
 	recordMoves(x.Step, moving, target)
 	st := x.Status()
 	st.Loss, st.Automatic = nil, x.Committed.Run.Spec.Requester == ""
-	x.Finish(snapshot.StepApprove, "", "", "an approval is no longer needed, so the run starts. The earlier request was: "+x.Committed.Run.BareMessage())
+	x.Finish(snapshot.StepApprove, "", "", "the run has started, because an approval is no longer needed. "+
+		"This earlier request is withdrawn: "+x.Committed.Run.BareMessage())
 	makeFirstChange(x.Step, moving, target.Cluster)
 }

@@ -1,6 +1,7 @@
 package phases
 
 import (
+	"cmp"
 	"fmt"
 
 	"tripod.dev/tripod/failover/internal/runstate"
@@ -70,8 +71,8 @@ func (x closing) close(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	}
 	if result.Outcome != snapshot.Done || result.PositionBytes <= 0 {
 		x.StartRollback(snapshot.ReasonNotClosed,
-			fmt.Sprintf("the switchover was cancelled, because cluster %s did not shut down the primary of dataset %s cleanly (%s: %s)",
-				rd.PreviousPrimary, snapshot.Key(d), result.Outcome, result.Message))
+			fmt.Sprintf("cluster %s did not shut down the primary of dataset %s cleanly (%s)",
+				rd.PreviousPrimary, snapshot.Key(d), cmp.Or(result.Message, "no final position was reported")))
 		return
 	}
 	c := x.Next.Dataset(d.Name).Status.CatchUp
@@ -99,8 +100,7 @@ func catchUp(x *runstate.Step, d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	result, _ := x.Result(snapshot.StepCatchUp, d.Name)
 	c := x.Next.Dataset(d.Name).Status.CatchUp
 	c.TargetPosition, c.TargetBytes = result.Position, result.PositionBytes
-	text := fmt.Sprintf("the standby that will take over has caught up, so nothing is missing. "+
-		"It is at position %s of dataset %s, and the old primary stopped at %s",
+	text := fmt.Sprintf("the standby that will take over has every write. The standby is at position %s of dataset %s, and the old primary stopped at %s",
 		result.Position, snapshot.Key(d), was.FinalPosition)
 	x.Finish(snapshot.StepCatchUp, rd.Target, d.Name, text)
 	x.Note(snapshot.NoteResult, rd.Target, text, 0)

@@ -65,7 +65,7 @@ func (x drill) drillPreflight() {
 			Target: target, PreviousEpoch: d.Status.Epoch, Epoch: d.Status.Epoch})
 		x.Begin(snapshot.StepDrill, target, d.Name)
 	}
-	x.Note(snapshot.NoteDecision, target, "the drill promotes and tests a copy of this cluster's replica, in isolation from production", 0)
+	x.Note(snapshot.NoteDecision, target, "the drill has started, and will promote and test a copy of this cluster's replica in isolation from production", 0)
 	hooks.SkipInDrill(x.Step)
 }
 
@@ -99,7 +99,7 @@ func (x drill) awaitResults() {
 		all = false
 		if class := x.Detection.Classes[rd.Target]; class == detection.Lost || class == "" {
 			x.StartDrillCleanup(snapshot.ReasonDrillFailed,
-				fmt.Sprintf("the drill failed, because cluster %s, where the drill of dataset %s runs, is %s", rd.Target, rd.Name, snapshot.DescribeClass(class)))
+				fmt.Sprintf("the drill of dataset %s failed, because cluster %s is %s", rd.Name, rd.Target, snapshot.DescribeClass(class)))
 			return
 		}
 		x.Send(snapshot.StepDrill, snapshot.Command{Cluster: rd.Target, Dataset: snapshot.Key(d), Verb: snapshot.VerbDrillStart,
@@ -114,7 +114,7 @@ func (x drill) awaitResults() {
 			x.Note(snapshot.NoteResult, rd.Target, text, 0)
 		default:
 			x.StartDrillCleanup(snapshot.ReasonDrillFailed,
-				fmt.Sprintf("the drill of dataset %s in cluster %s failed (%s): %s", rd.Name, rd.Target, result.Outcome, result.Message))
+				fmt.Sprintf("the drill of dataset %s in cluster %s failed: %s", rd.Name, rd.Target, result.Message))
 			return
 		}
 	}
@@ -144,14 +144,14 @@ func (x drill) cleanUp() {
 		result, done := x.Result(snapshot.StepClean, rd.Name)
 		if done && (result.Outcome == snapshot.Done || result.Outcome == snapshot.Refused) {
 			x.Finish(snapshot.StepClean, rd.Target, rd.Name, string(result.Outcome)+": "+result.Message)
-			x.Note(snapshot.NoteResult, rd.Target, "the drill was cleaned up: "+result.Message, 0)
+			x.Note(snapshot.NoteResult, rd.Target, "the cleanup has finished: "+result.Message, 0)
 		}
 	}
 	if !all {
 		return
 	}
 	if reason, message := x.Status().Reason, x.Status().Message; reason != "" {
-		x.Abort(reason, message+"; the drill has been cleaned up")
+		x.Abort(reason, message+". The test resources have been cleaned up")
 		return
 	}
 	x.estimateRTO()

@@ -111,5 +111,5 @@ func (x fencing) proven(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset, proof v1al
 	x.Finish(snapshot.StepFence, rd.PreviousPrimary, d.Name, string(proof)+": "+text)
 	x.Begin(snapshot.StepPromote, rd.Target, d.Name)
 	x.Milestone(snapshot.MarkFenced, snapshot.NoteDecision, snapshot.Key(d).String(),
-		fmt.Sprintf("the old primary in cluster %s is proven stopped: %s (proof %s, epoch %d)", rd.PreviousPrimary, text, proof, rd.Epoch), since)
+		fmt.Sprintf("the old primary in cluster %s has stopped: %s (proof %s, failover epoch %d)", rd.PreviousPrimary, text, proof, rd.Epoch), since)
 }

@@ -71,7 +71,7 @@ func recordMoves(x *runstate.Step, moving []*v1alpha1.Dataset, target targets.Ta
 			state += " (" + why + ")"
 		}
 		x.Note(snapshot.NoteObservation, d.Status.Primary, fmt.Sprintf(
-			"cluster %s is %s. Dataset %s has its primary there, and its synchronous replicas are in [%s] (epoch %d)",
+			"cluster %s is %s. Dataset %s has its primary there, and its synchronous replicas are in [%s] (failover epoch %d)",
 			d.Status.Primary, state, snapshot.Key(d), strings.Join(d.Status.SyncSet, " ")+replicas.QuorumText(d), d.Status.Epoch), since)
 	}
 	x.RecordRequest()

@@ -56,7 +56,7 @@ func (x promoting) recordEarlierSteps(d *v1alpha1.Dataset, rd *v1alpha1.RunDatas
 	if !x.IsPlanned() {
 		return
 	}
-	closed, caught := "the old primary shut down cleanly", "nothing is missing on the new primary"
+	closed, caught := "the old primary shut down cleanly", "the new primary has every write"
 	if c := d.Status.CatchUp; c != nil {
 		closed, caught = closed+"; its WAL or binlog ends at "+c.FinalPosition, fmt.Sprintf("the target cluster has replicated up to position %s, so %s",
 			c.TargetPosition, caught)

@@ -45,7 +45,7 @@ func (x fencing) compare(d *v1alpha1.Dataset) (waits string) {
 		waits = x.fetch(d, ends)
 	}
 	if waits != "" && step != nil && x.Now.Sub(step.StartedAt.Time) > x.Config.Directive {
-		x.Fail(snapshot.StepCompare, d.Name, "the run timed out while determining which standby has the latest writes: "+waits)
+		x.Fail(snapshot.StepCompare, d.Name, "the search for the standby with the latest writes timed out. Its last status was: "+waits)
 	}
 	return waits
 }
@@ -87,7 +87,7 @@ func (x fencing) fetch(d *v1alpha1.Dataset, ends map[string]snapshot.Result) (wa
 		x.Finish(snapshot.StepFetch, target, d.Name, fmt.Sprintf("the failover target fetched %d bytes of missing WAL from the standby in cluster %s",
 			end.PositionBytes-ends[target].PositionBytes, ahead))
 	}
-	text := fmt.Sprintf("the failover target, cluster %s, has WAL up to position %s, and no other synchronous standby has more",
+	text := fmt.Sprintf("the failover target, cluster %s, has all the WAL that any synchronous standby received (up to position %s)",
 		target, end.Position)
 	for _, step := range []string{snapshot.StepCompare, snapshot.StepFetch, snapshot.StepLoss} {
 		if step == snapshot.StepCompare || snapshot.FindStep(x.Status(), step, d.Name) != nil {

@@ -117,7 +117,7 @@ func (x returning) fenceBack(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	x.Finish(snapshot.StepFenceBack, rd.Target, d.Name, string(found.Proof)+": "+found.Text)
 	x.Begin(snapshot.StepPromoteBack, rd.PreviousPrimary, d.Name)
 	x.Note(snapshot.NoteDecision, snapshot.Key(d).String(),
-		fmt.Sprintf("the rollback can continue, because the switchover's target in cluster %s is proven stopped: %s (proof %s, epoch %d)",
+		fmt.Sprintf("the switchover is being rolled back, and its target in cluster %s has stopped: %s (proof %s, failover epoch %d)",
 			rd.Target, found.Text, found.Proof, d.Status.Epoch), 0)
 }
 

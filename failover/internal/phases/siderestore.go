@@ -34,7 +34,7 @@ func (x sideRestore) advance() {
 	case run.Changed():
 		x.restore(b)
 	case why != "":
-		x.Abort(snapshot.ReasonNoTarget, fmt.Sprintf("the restore was cancelled, and nothing was changed, because %s", why))
+		x.Abort(snapshot.ReasonNoTarget, fmt.Sprintf("the restore was cancelled, because %s. Nothing was changed", why))
 	case run.Status.Phase != v1alpha1.RunAwaitingApproval:
 		x.RecordRequest()
 		x.Enter(v1alpha1.RunAwaitingApproval)

@@ -36,16 +36,15 @@ func ViolatedRule(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, center stri
 	most, bounded := rules.MaxLostFraction.Value()
 	switch {
 	case bounded && float64(lost) > most*float64(all):
-		return fmt.Sprintf("too many clusters are down for an automatic failover: the safety rule maxLostFraction is %s in plan %s, but %d of %d clusters are lost",
-			rules.MaxLostFraction, plan.Name, lost, all)
+		return fmt.Sprintf("losing %d of %d clusters exceeds the limit for an automatic failover (maxLostFraction is %s in plan %s)",
+			lost, all, rules.MaxLostFraction, plan.Name)
 	case len(active) < int(rules.MinActiveCenters):
 		return fmt.Sprintf(
-			"an automatic failover requires healthy clusters in %d data centers (safety rule minActiveCenters of plan %s), but the hub sees them in only %d",
-			rules.MinActiveCenters, plan.Name, len(active))
+			"the outage leaves healthy clusters in only %d of the %d data centers that plan %s requires (safety rule minActiveCenters)",
+			len(active), rules.MinActiveCenters, plan.Name)
 	case vantages < int(rules.MinVantageCenters):
-		return fmt.Sprintf("an automatic failover requires hub members in %d other data centers to confirm the outage (safety rule minVantageCenters of plan "+
-			"%s), but members in only %d are reporting",
-			rules.MinVantageCenters, plan.Name, vantages)
+		return fmt.Sprintf("the hub can confirm the outage from only %d of the %d data centers that plan %s requires (safety rule minVantageCenters)",
+			vantages, rules.MinVantageCenters, plan.Name)
 	}
 	return ""
 }

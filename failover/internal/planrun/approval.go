@@ -47,10 +47,8 @@ func (x approvalRound) showLoss() {
 		losers = append(losers, fmt.Sprintf("%s (%s, %d bytes)", a.Key(), snapshot.DescribeLoss(a.Loss), a.Loss.Bytes))
 	}
 	if loss.Possible {
-		loss.Message = fmt.Sprintf("%d applications may lose writes if the run continues. "+
-			"The largest possible loss is %s, and their replicas lag by %d bytes in total: %s",
-			len(losers),
-			snapshot.DescribeLoss(&loss), loss.Bytes, snapshot.JoinFirst(losers))
+		loss.Message = fmt.Sprintf("%d applications may lose writes if the run continues: %s. The largest possible loss is %s",
+			len(losers), snapshot.JoinFirst(losers), snapshot.DescribeLoss(&loss))
 	}
 	if st.Loss == nil || loss.Seconds > st.Loss.Seconds {
 		st.Loss = &loss
@@ -70,11 +68,11 @@ func (x approvalRound) question() string {
 	}
 	var texts []string
 	for _, reason := range detection.SortedKeys(reasons) {
-		texts = append(texts, fmt.Sprintf("%d of them because %s", reasons[reason], reason))
+		texts = append(texts, fmt.Sprintf("for %d of the applications, because %s", reasons[reason], reason))
 	}
-	text := "some applications need an approval before they move: " + snapshot.JoinFirst(texts)
+	text := "an approval is needed " + snapshot.JoinFirst(texts)
 	if st.Loss != nil && st.Loss.Possible {
-		text += "; " + st.Loss.Message
+		text += ". " + st.Loss.Message
 	}
 	return fmt.Sprintf("%s. Approve all of them with: tripodctl approve %s", text, x.Committed.Run.Name)
 }

@@ -38,7 +38,7 @@ func (x progressTracker) progress() v1alpha1.RunProgress {
 func (x progressTracker) summary() string {
 	p := x.progress()
 	if p.Applications == 0 {
-		return "the run moves no application directly, because its plan only calls other plans"
+		return "this run's plan only calls other plans, and has no applications of its own"
 	}
 	done := "moved"
 	if x.Committed.Run.Spec.Action == v1alpha1.ActionDrill {
@@ -63,13 +63,13 @@ func (x progressTracker) summary() string {
 	}
 	text := fmt.Sprintf("%d of %d applications were %s", int(p.Completed)-len(stay)-len(idle), p.Applications, done)
 	if len(idle) == int(p.Applications) {
-		return "these applications were skipped, because they had no primary left to move: " + snapshot.JoinFirst(idle)
+		return "these applications were skipped, because none of their primaries needed to move: " + snapshot.JoinFirst(idle)
 	}
 	if len(stay) > 0 {
 		text += ". The lost site is connected again, so these applications stay there: " + snapshot.JoinFirst(stay)
 	}
 	if len(idle) > 0 {
-		text += ". These applications were skipped, because they had no primary left to move: " + snapshot.JoinFirst(idle)
+		text += ". These applications were skipped, because none of their primaries needed to move: " + snapshot.JoinFirst(idle)
 	}
 	if len(cycle) > 0 {
 		text += ". These applications moved last because of a dependency cycle: " + snapshot.JoinFirst(cycle)

@@ -222,7 +222,7 @@ func (x *Run) Cover(covered map[types.NamespacedName]string) {
 	was, next := x.Committed.Run, x.Status()
 	why := fmt.Sprintf("run %s is moving the application to another cluster", was.Name)
 	if next.Reason != "" { // the whole run waits
-		why = fmt.Sprintf("run %s should move the application to another cluster, but is waiting (reason %s; see tripodctl run %[1]s)",
+		why = fmt.Sprintf("the application's move to another cluster is on hold (%[2]s). See tripodctl run %[1]s",
 			was.Name, next.Reason)
 	}
 	if len(was.Status.Applications) == 0 {

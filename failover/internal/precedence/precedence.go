@@ -108,8 +108,8 @@ func betterTarget(c *runstate.Case, moving []*v1alpha1.Dataset) *runstate.Blocke
 		return nil
 	}
 	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonNoTarget,
-		Message: fmt.Sprintf("this run has ended, and nothing was changed, because cluster %s is now a better failover target than cluster %s. "+
-			"The hub will consider a new failover to the better target",
+		Message: fmt.Sprintf("cluster %s is now a better failover target than cluster %s, so this run was cancelled and nothing was changed. "+
+			"The hub starts a new failover if the failover policy allows it",
 			answer.Cluster, chosen)}
 }
 
@@ -154,17 +154,17 @@ func nextOutage(c *runstate.Case) *runstate.Blocker {
 		if at := d.Status.Primary; at == run.Status.Datasets[0].Target {
 			return &runstate.Blocker{Action: then, Reason: snapshot.ReasonTargetLost,
 				Message: fmt.Sprintf(
-					"cluster %s was lost after it took over as the primary. This run skips its remaining steps, so that the hub can consider a new automatic failover", at)}
+					"cluster %s was lost after it took over as the primary. This run has ended early, so that another failover can start", at)}
 		} else if outages.WaitsForHookOrUser(run) {
 			return &runstate.Blocker{Action: then, Reason: snapshot.ReasonGivesWay,
 				Message: fmt.Sprintf(
-					"cluster %s, which runs the primary of dataset %s, is lost. This run skips its remaining steps, so that the hub can consider an automatic failover",
+					"cluster %s, which runs the primary of dataset %s, is lost. This run has ended early, so that a failover of that dataset can start",
 					at, d.Name)}
 		}
 	}
 	if next := outages.ReplacementOf(c.Snapshot, run); next != nil && next.Status.Phase == v1alpha1.RunPending && outages.WaitsForHookOrUser(run) {
 		return &runstate.Blocker{Action: then, Reason: snapshot.ReasonReplaced,
-			Message: fmt.Sprintf("this run has moved the primary, but skips its remaining steps, because run %s replaces this run", next.Name)}
+			Message: fmt.Sprintf("this run has moved the primary, and was then replaced by run %s. Its remaining steps were skipped", next.Name)}
 	}
 	return nil
 }
@@ -267,7 +267,7 @@ func WhyDrillYields(c *runstate.Case) string {
 			return replicas.DescribeOutage(c.Snapshot, c.Detection, c.Committed.Datasets)
 		}
 		if d.Status.Phase != v1alpha1.DatasetSteady {
-			return fmt.Sprintf("dataset %s is being initialized or is changing its primary (phase %s)", d.Name, d.Status.Phase)
+			return fmt.Sprintf("dataset %s has no stable primary yet (phase %s)", d.Name, d.Status.Phase)
 		}
 	}
 	return ""

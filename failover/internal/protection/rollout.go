@@ -33,7 +33,7 @@ func (p rollout) advance() {
 			st.Rollout = &v1alpha1.Rollout{Epoch: st.Epoch, Since: metav1.NewTime(p.Now.Truncate(time.Second))}
 		}
 		next := append(replicas.Without(outdated, st.Primary), st.Primary)[0]
-		p.rolling = fmt.Sprintf("the replica in cluster %s must restart to apply %s. %s",
+		p.rolling = fmt.Sprintf("the replica in cluster %s must restart because of %s. %s",
 			next, replicas.PendingChange(p.Snapshot, p.committed, next), p.begin(next))
 	}
 }
@@ -62,7 +62,7 @@ func (p rollout) begin(next string) string {
 	})
 	if p.strict() && p.awaited(next) && !substitute {
 		if replicas.Recloning(p.committed, next) {
-			return "The re-clone waits, because it would block writes: no third replica can temporarily replace this synchronous standby. " +
+			return "The re-clone is on hold, because writes would block without this synchronous standby. " +
 				"To allow writes without a standby: " +
 				snapshot.LowerProtection(p.committed)
 		}
@@ -89,7 +89,7 @@ func (p rollout) restart(r *v1alpha1.Rollout) {
 	_, seen := snapshot.FreshObservation(p.Snapshot, p.committed, name)
 	change := replicas.PendingChange(p.Snapshot, p.committed, name)
 	primary, serves := p.primary()
-	p.rolling = fmt.Sprintf("the replica in cluster %s is restarting for a planned change (%s)", name, waitReporter(p).describe(name))
+	p.rolling = fmt.Sprintf("the replica in cluster %s is restarting for a planned change. Currently, %s", name, waitReporter(p).describe(name))
 	switch {
 	case m == nil || change == "" && replicas.InSync(p.Snapshot, p.committed, *m):
 		p.next.Status.Rollout.Restarting = ""

@@ -150,13 +150,13 @@ func (p *reconciler) available() (bool, string, string) {
 		if ms := snapshot.MemberStatus(p.next, st.Primary); ms != nil && ms.Waits != "" {
 			return false, phase, "writes are blocked until the new primary is ready: " + waitReporter{p}.describe(st.Primary)
 		}
-		return false, phase, fmt.Sprintf("no primary is serving yet. The dataset is in phase %s, and its next primary will be in cluster %q", phase, st.Primary)
+		return false, phase, fmt.Sprintf("the dataset is unavailable until its primary has started in cluster %q (phase %s)", st.Primary, phase)
 	}
 	if class := p.detection.Classes[st.Primary]; class == "" {
-		return false, "PrimaryLost", fmt.Sprintf("the primary's cluster %s is no longer registered and accepted in the hub. "+
+		return false, "PrimaryLost", fmt.Sprintf("the primary's cluster %s is no longer one of the hub's accepted clusters. "+
 			"Join the cluster to the hub again, or move the primary with tripodctl failover", st.Primary)
 	} else if class == detection.Lost || class == detection.Silent {
-		return false, "Primary" + string(class), fmt.Sprintf("the primary's cluster %s is %s", st.Primary, snapshot.DescribeClass(class))
+		return false, "Primary" + string(class), fmt.Sprintf("the primary's cluster %s is %s. See tripodctl clusters", st.Primary, snapshot.DescribeClass(class))
 	}
 	if f, _ := replicas.CurrentFault(p.Snapshot, p.committed, st.Primary); st.Epoch == p.committed.Status.Epoch &&
 		replicas.PrimaryFailed(p.Snapshot, p.detection, p.committed) {
@@ -170,7 +170,7 @@ func (p *reconciler) available() (bool, string, string) {
 	}
 	if ms == nil || ms.State != v1alpha1.StateRunning || ms.Epoch != st.Epoch {
 		return false, "PrimaryNotRunning",
-			fmt.Sprintf("cluster %s should run the primary, but does not report a running primary (%s)",
+			fmt.Sprintf("cluster %s should run the primary, but does not report a running primary. Currently, %s",
 				st.Primary, waitReporter{p}.describe(st.Primary))
 	}
 	if o := p.Observed[snapshot.Copy{Dataset: snapshot.Key(p.committed), Cluster: st.Primary}]; len(o.ClientsAwait) > 0 {
@@ -228,7 +228,7 @@ func (p *reconciler) protected() (bool, string, string) {
 	standIns := slices.DeleteFunc(slices.Clone(p.next.Status.CurrentReplacement().StandIns), func(name string) bool { return !snapshot.InSyncSet(p.next, name) })
 	if len(missing) > len(standIns) || slices.ContainsFunc(missing, func(name string) bool { return snapshot.InSyncSet(p.next, name) }) {
 		return false, "SyncSetIncomplete",
-			fmt.Sprintf("new writes are not replicated synchronously to cluster %s (%s)", strings.Join(missing, ", "), waitReporter{p}.describe(missing[0]))
+			fmt.Sprintf("new writes are not replicated synchronously to cluster %s. Currently, %s", strings.Join(missing, ", "), waitReporter{p}.describe(missing[0]))
 	}
 	open := replicas.AckDoubt(p.next)
 	if c := meta.FindStatusCondition(p.next.Status.Conditions, v1alpha1.ConditionWritesWait); c != nil && c.Reason == snapshot.ReasonLowered {
@@ -245,7 +245,7 @@ func (p *reconciler) protected() (bool, string, string) {
 			"every acknowledged write is on the primary and on at least one synchronous standby, in cluster " + strings.Join(q.Standbys, " or ")
 	}
 	if open != "" {
-		return true, "SyncSetComplete", "the synchronous standbys are in sync, but some writes may bypass synchronous replication: " + open
+		return true, "SyncSetComplete", "the synchronous standbys are in sync. However, " + open
 	}
 	return true, "SyncSetComplete", "every synchronous standby has every acknowledged write"
 }

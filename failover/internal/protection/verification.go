@@ -81,7 +81,7 @@ func (p verification) report() {
 				fmt.Sprintf("the replica in cluster %s is excluded from failover, because its data differs from the primary (%s). %s", m.Cluster, r.Summary(), p.remedy(r)))
 			return
 		case r.Result != v1alpha1.VerificationEqual:
-			unknown = cmp.Or(unknown, fmt.Sprintf("the replica in cluster %s was not compared completely with the primary: %s", m.Cluster, r.Summary()))
+			unknown = cmp.Or(unknown, fmt.Sprintf("the verification of the replica in cluster %s is incomplete: %s", m.Cluster, r.Summary()))
 		}
 	}
 	if unknown != "" {
@@ -93,7 +93,7 @@ func (p verification) report() {
 
 func (p verification) remedy(r *v1alpha1.ReplicaVerification) string {
 	if r.RecloneApprovedAt == nil {
-		return "To re-clone the replica and keep its old data: tripodctl approve " + DiscardSubject(p.next, r.Cluster)
+		return "To set the replica's data aside and re-clone it from the primary: tripodctl approve " + DiscardSubject(p.next, r.Cluster)
 	}
 	for _, c := range p.commands {
 		if result, ok := p.Results[c.ID]; ok && c.Verb == snapshot.VerbReclone && c.Cluster == r.Cluster && result.Outcome != snapshot.Done {

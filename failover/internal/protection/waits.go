@@ -26,11 +26,11 @@ func (p waitReporter) describe(cluster string) string {
 		return fmt.Sprintf("cluster %s has not reported the state of its replica yet", cluster)
 	case ms.Fault != "" && ms.Waits == "":
 		f, _ := replicas.CurrentFault(p.Snapshot, p.committed, cluster)
-		return fmt.Sprintf("the replica in cluster %s reports a fault (%s)", cluster, f.Describe())
+		return fmt.Sprintf("the database in cluster %s reports a fault (%s)", cluster, f.Describe())
 	case ms.Waits != "":
 		return cluster + " " + ms.Waits
 	}
-	return strings.TrimSuffix(fmt.Sprintf("the replica in cluster %s is %s: %s", cluster, ms.State, ms.Message), ": ")
+	return strings.TrimSuffix(fmt.Sprintf("the database in cluster %s is %s: %s", cluster, ms.State, ms.Message), ": ")
 }
 
 // absentStandbys returns the members of the sync set to which the primary sends no WAL, or a whole quorum

@@ -66,7 +66,7 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 		if why := whyNotAutomatic(s, det, app, datasets); why != nil {
 			ready, reason, message = false, why.Reason, why.Message
 		}
-	} else if reason != "RunInProgress" {
+	} else if reason != "RunInProgress" && !strings.Contains(blocked, "tripodctl ") { // One next step is enough.
 		message += ". See tripodctl preflight " + snapshot.Key(app).String()
 	}
 	setCondition(s, app, v1alpha1.ConditionReady, ready, reason, message)
@@ -217,11 +217,11 @@ func lagCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) v1alpha
 	ms := snapshot.MemberStatus(d, cluster)
 	switch {
 	case ms == nil || ms.State == v1alpha1.StateUnknown:
-		c.Result, c.Message = v1alpha1.PreflightFailed, "the replica's state is unknown, because its cluster does not report it"
+		c.Result, c.Message = v1alpha1.PreflightFailed, "the replica's state is unknown, because its cluster does not report it. Check that cluster's agent"
 	case replicas.WhyIncomplete(s, d, cluster) != "":
 		c.Result, c.Message = v1alpha1.PreflightFailed, replicas.WhyIncomplete(s, d, cluster)
 	case ms.State != v1alpha1.StateStreaming:
-		c.Result, c.Message = v1alpha1.PreflightFailed, fmt.Sprintf("the replica is not streaming from the primary (its state is %s)", ms.State)
+		c.Result, c.Message = v1alpha1.PreflightFailed, fmt.Sprintf("the replica is not streaming from the primary (its state is %s). Check its pod's log", ms.State)
 	}
 	return c
 }
@@ -236,7 +236,7 @@ func readyCondition(checks []v1alpha1.PreflightCheck, run *v1alpha1.RecoveryRun,
 		if phase == "" {
 			phase = "Pending"
 		}
-		return false, "RunInProgress", fmt.Sprintf("run %s is in progress (%s). See tripodctl run %[1]s",
+		return false, "RunInProgress", fmt.Sprintf("run %s is in %s. See tripodctl run %[1]s",
 			run.Name, strings.TrimSuffix("phase "+phase+": "+run.Status.Message, ": "))
 	case datasets == 0:
 		return true, "Stateless", "the application is stateless (it has no dataset), so it needs no database failover"

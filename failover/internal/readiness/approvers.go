@@ -36,8 +36,8 @@ func approversCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan) v1alpha1.
 	case len(who.Groups) == 0 && len(who.People) == need:
 		c.Result = v1alpha1.PreflightWarning
 		c.Message = fmt.Sprintf(
-			"a run that an approver requests can never be approved. "+
-				"A run needs %d approvals, only that many users may approve, and nobody may approve their own request. Grant the permission to one more user", need)
+			"every approver (%d in total) must approve a run, but nobody may approve their own request. If an approver requests a run, it can never be approved. "+
+				"Bind the ClusterRole tripod:approver to one more user", need)
 	}
 	return c
 }

@@ -51,5 +51,5 @@ func restoreReadiness(checks []v1alpha1.PreflightCheck, d *v1alpha1.Dataset) (re
 			faults = append(faults, fmt.Sprintf("cluster %s fails the preflight check %s: %s", m.Cluster, checks[i].Check, checks[i].Message))
 		}
 	}
-	return "NoTargetReady", cmp.Or(strings.Join(faults, "; "), "the dataset lists no other cluster in spec.members, so no cluster can restore it")
+	return "NoTargetReady", cmp.Or(strings.Join(faults, "; "), "no other cluster can restore the dataset. Add a second cluster to its spec.members")
 }

@@ -132,9 +132,9 @@ func (o forecast) classThen(c detection.Cluster) detection.Class {
 func (o forecast) confirmation() *snapshot.Refusal {
 	if n := planning.ReportingCenters(o.Snapshot, o.center); n < o.Config.VantageCenters && o.Fleet.Watching > o.Config.VantageAge {
 		return &snapshot.Refusal{Reason: snapshot.ReasonTooFewVantages, Message: fmt.Sprintf(
-			"if data center %s were lost, no automatic failover would start. Hub members in %d other data centers must confirm an outage, "+
-				"but members in only %d are reporting. Restore or add hub members (see tripodctl hub status)",
-			o.center, o.Config.VantageCenters, n)}
+			"if data center %s were lost, no automatic failover would start. The hub could confirm the outage from only %d of the required %d other data centers. "+
+				"Restore or add hub members (see tripodctl hub status)",
+			o.center, n, o.Config.VantageCenters)}
 	}
 	breaker := func(why string) *snapshot.Refusal {
 		return &snapshot.Refusal{Reason: snapshot.ReasonBreaker,
@@ -146,7 +146,7 @@ func (o forecast) confirmation() *snapshot.Refusal {
 	}
 	for _, l := range o.detection.Losses {
 		if l.Center != o.center && (o.Uptime-l.At < o.Config.BreakerWindow || o.detection.Classes[l.Cluster] == detection.Silent) {
-			return breaker(fmt.Sprintf("cluster %s was lost recently, and automatic failover is suspended if a second data center is lost within %v",
+			return breaker(fmt.Sprintf("cluster %s was lost recently, and losing a second data center within %v would suspend automatic failover",
 				l.Cluster, o.Config.BreakerWindow))
 		}
 	}

@@ -56,7 +56,7 @@ func assessHubOutage(s *snapshot.Snapshot, det detection.Detection, app *v1alpha
 func hubOutageRisk(f detection.Fleet, det detection.Detection, d *v1alpha1.Dataset) *outageRisk {
 	stops := func(reason, why string) *outageRisk {
 		return &outageRisk{metav1.ConditionFalse, reason, fmt.Sprintf(
-			"the primary of dataset %s would stop during a hub outage. To keep running, it needs contact with its standbys' clusters, but %s", d.Name, why)}
+			"if the hub went down, the primary of dataset %s would stop to prevent a split brain, because %s", d.Name, why)}
 	}
 	primary, pledgers := d.Status.Primary, replicas.Pledgers(f, d)
 	if len(pledgers) == 0 {
@@ -68,15 +68,16 @@ func hubOutageRisk(f detection.Fleet, det detection.Detection, d *v1alpha1.Datas
 		switch reached, probed := f.AgentProbes[detection.AgentPair{From: primary, To: name}]; {
 		case det.Classes[name] == detection.Lost || det.Classes[name] == "":
 			return stops("PledgerDisconnected", fmt.Sprintf(
-				"cluster %s is disconnected. See tripodctl clusters", name))
+				"its standby's cluster %s is disconnected. See tripodctl clusters", name))
 		case !cluster.HasAgentAddress:
 			return stops("NoAgentAddress", fmt.Sprintf("the agent of cluster %s has no address for other agents. "+
 				"Upgrade that agent, or set the address: tripodctl agent-manifest %s --upgrade --agent-address HOST:PORT", name, name))
 		case !probed:
-			unverified = &outageRisk{metav1.ConditionUnknown, "NotVerified", fmt.Sprintf("dataset %s might stop during a hub outage. To keep running, it needs a "+
-				"connection from the agent of cluster %s to the agent of cluster %s, which is untested. "+
-				"If this persists, upgrade the agent: tripodctl agent-manifest %s --upgrade",
-				d.Name, primary, name, primary)}
+			unverified = &outageRisk{metav1.ConditionUnknown, "NotVerified",
+				fmt.Sprintf("if the hub went down, dataset %s would need a connection from the agent of cluster %s to the agent of cluster %s. "+
+					"That connection has not been tested yet. "+
+					"If this persists, upgrade the agent: tripodctl agent-manifest %s --upgrade",
+					d.Name, primary, name, primary)}
 		case !reached:
 			return stops("AgentUnreachable", fmt.Sprintf(
 				"the agent of cluster %s cannot reach the agent of cluster %s. See tripodctl clusters", primary, name))
@@ -84,7 +85,7 @@ func hubOutageRisk(f detection.Fleet, det detection.Detection, d *v1alpha1.Datas
 	}
 	if unverified == nil && !d.Status.Failsafe {
 		return stops("PledgesNotEnabled",
-			"the hub has not enabled this fallback yet. If this persists, upgrade all hub members and agents (see tripodctl hub members)")
+			"running without the hub is not enabled yet. If this persists, upgrade all hub members and agents (see tripodctl hub members)")
 	}
 	return unverified
 }

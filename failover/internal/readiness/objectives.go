@@ -3,6 +3,7 @@ package readiness
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -43,17 +44,17 @@ func evaluateObjectives(s *snapshot.Snapshot, app *v1alpha1.Application, dataset
 		return metav1.ConditionTrue, "Met", "every dataset has a replica that is recent enough to meet the RPO"
 	}
 	m := run.Status.Measured
-	took := m.RTO()
+	took, action := m.RTO(), strings.ToLower(string(run.Spec.Action))
 	switch {
 	case rpo != nil && run.Status.LostMoreThan(int64(*rpo)):
 		return metav1.ConditionFalse, "RPOMissed",
-			fmt.Sprintf("the last failover or switchover missed the RPO of %d s. Its data loss was %s. See tripodctl report %s", *rpo, m.RPO, run.Name)
+			fmt.Sprintf("the last %s missed the RPO of %d s. Its data loss was %s. See tripodctl report %s", action, *rpo, m.RPO, run.Name)
 	case rto > 0 && snapshot.ParseSeconds(took) > time.Duration(rto)*time.Second:
 		return metav1.ConditionFalse, "RTOMissed",
-			fmt.Sprintf("the last failover or switchover missed the RTO of %d s, because it took %s s. See tripodctl report %s", rto, took, run.Name)
+			fmt.Sprintf("the last %s missed the RTO of %d s, because it took %s s. See tripodctl report %s", action, rto, took, run.Name)
 	}
-	return metav1.ConditionTrue, "Met", fmt.Sprintf("the last failover or switchover met the recovery objectives. Run %s took %s s, and its data loss was %s",
-		run.Name, took, m.RPO)
+	return metav1.ConditionTrue, "Met", fmt.Sprintf("the last %s met the recovery objectives. Run %s took %s s, and its data loss was %s",
+		action, run.Name, took, m.RPO)
 }
 
 // hasCopyWithin is true if a standby is in the sync set, or lags by at most the given seconds. Only the

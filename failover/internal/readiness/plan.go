@@ -135,8 +135,8 @@ func safetyRulesCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan) v1alpha
 		var why string
 		switch {
 		case bounded && float64(clusters[center]) > most*float64(len(s.Fleet.Clusters)):
-			why = fmt.Sprintf("the safety rule maxLostFraction allows only %s of all clusters to be lost, but %d of %d clusters are in data center %s",
-				rules.MaxLostFraction, clusters[center], len(s.Fleet.Clusters), center)
+			why = fmt.Sprintf("data center %s has %d of the %d clusters, which is more than the safety rule maxLostFraction (%s) allows to be lost",
+				center, clusters[center], len(s.Fleet.Clusters), rules.MaxLostFraction)
 		case len(clusters)-1 < int(rules.MinActiveCenters):
 			why = fmt.Sprintf("the safety rule minActiveCenters requires clusters in %d surviving data centers, but losing data center %s would leave %d",
 				rules.MinActiveCenters, center, len(clusters)-1)

@@ -97,7 +97,7 @@ func disasterDuringDrill(t *testing.T, b *Business) {
 	if err != nil {
 		t.Error(err)
 	}
-	says(t, must(t)(f.Tripodctl(t.Context(), "run", run)), "GivesWay", "the drill has been cleaned up")
+	says(t, must(t)(f.Tripodctl(t.Context(), "run", run)), "GivesWay", "The test resources have been cleaned up")
 	if left := f.drills(t.Context(), t, standby); left != "" {
 		t.Errorf("of the drill in %s is left: %s", standby, left)
 	}

@@ -53,7 +53,7 @@ func TestS18FailbackAndHolds(t *testing.T) {
 		t.Error(err)
 	}
 	said := must(t)(f.Tripodctl(t.Context(), "failback", application))
-	says(t, said, "Completed", "nothing is missing")
+	says(t, said, "Completed", "has every write")
 	t.Log(said)
 	if err := b.AwaitTransfers(t.Context(), 100, time.Minute); err != nil {
 		t.Errorf("transfers at home: %v", err)

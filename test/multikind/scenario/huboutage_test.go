@@ -72,7 +72,7 @@ func TestS83AFleetWithoutConfiguredAddressesSurvivesTheHub(t *testing.T) {
 	setAddress(standby, fmt.Sprintf(`"%s:%d"`, f.address(primary), center.AgentPort))
 	f.awaitHubOutageCondition(t, "AgentUnreachable")
 	f.awaitOutput(t, "the agent of "+primary+" cannot reach the agent of "+standby, true, "clusters")
-	f.awaitOutput(t, "would stop during a hub outage", true, "apps")
+	f.awaitOutput(t, "would stop to prevent a split brain", true, "apps")
 	setAddress(standby, "null")
 	f.awaitHubOutageCondition(t, "PledgersReachable")
 

@@ -197,7 +197,7 @@ func completeSwitchover(t *testing.T, load *Business, a, b string) {
 	}
 	began := traffic.Monotonic()
 	said := must(t)(f.Tripodctl(t.Context(), "switchover", ledger.Namespace+"/ledger", "--to", b))
-	says(t, said, "Closing", "Completed", "writes were blocked for at most", string(v1alpha1.FenceAcknowledged), "nothing is missing")
+	says(t, said, "Closing", "Completed", "writes were blocked for at most", string(v1alpha1.FenceAcknowledged), "has every write")
 	t.Log(said)
 	if err := load.AwaitTransfers(t.Context(), 100, time.Minute); err != nil {
 		t.Error(err)

@@ -18,7 +18,7 @@ var built embed.FS
 func For(major string) ([]byte, error) {
 	content, err := built.ReadFile("built/tripod_commits-" + major + "-" + runtime.GOARCH + ".so")
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("this tripod-guard binary was built without its commit-monitoring module for PostgreSQL %s on architecture %s",
+		return nil, fmt.Errorf("this build of tripod-guard has no extension module for PostgreSQL %s on %s",
 			major, runtime.GOARCH)
 	}
 	return content, err

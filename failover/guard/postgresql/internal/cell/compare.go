@@ -24,7 +24,7 @@ type comparer struct{ *command }
 func (c comparer) key() string { return strconv.FormatInt(c.Comparison, 10) }
 
 func (c comparer) lost() error {
-	return refused("the copied rows cannot be verified because cell %s lost its database snapshot in a restart or to a newer comparison", c.Cell)
+	return refused("cell %s no longer has the database snapshot that is needed to verify the copied rows", c.Cell)
 }
 
 // checkUnused refuses a comparison whose snapshot can no longer be taken.
@@ -49,7 +49,7 @@ func (c comparer) hold(ctx context.Context) error {
 	}
 	if !s.Copied {
 		// PostgreSQL cannot finish this copy again: see checkCopySlots.
-		return refused("the copy in cell %s is no longer complete, probably because its primary has crashed", c.Cell)
+		return refused("the copy in cell %s is no longer complete. Its primary has probably crashed", c.Cell)
 	}
 	all, err := c.openRows(ctx)
 	if err != nil {

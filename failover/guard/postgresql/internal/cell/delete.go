@@ -29,7 +29,7 @@ func (c *command) delete(ctx context.Context) error {
 		obsolete = obsolete.Without(r.Move.Slots)
 	}
 	if needed := c.Slots.Without(obsolete); len(needed) > 0 {
-		return refused("the rows of key slots %s cannot be deleted because cell %s owns the slots or is still moving them", needed, c.Cell)
+		return refused("the rows of key slots %s cannot be deleted, because cell %s still needs them", needed, c.Cell)
 	}
 	all, err := c.openRows(ctx)
 	if err != nil {
@@ -74,8 +74,8 @@ func (c *command) checkCopied(ctx context.Context, t table, pages string) error 
 	}
 	found, err := value[bool](ctx, c.rows, "SELECT EXISTS (SELECT "+pages+" AND "+t.filter(c.state.Scheme, uncopied)+")")
 	if found {
-		return refused("table %s in cell %s has rows that belong to other cells (key slots %s). Tripod keeps the rows because no move has copied them. "+
-			"Copy them to their cells, and then delete them here (see docs/cell-applications.md#design-the-tables)", t.Name, c.Cell, uncopied)
+		return refused("table %s in cell %s has rows that belong to other cells (key slots %s) and may exist nowhere else. Copy the rows to their cells, "+
+			"and then delete the originals (see docs/cell-applications.md#design-the-tables)", t.Name, c.Cell, uncopied)
 	}
 	return err
 }

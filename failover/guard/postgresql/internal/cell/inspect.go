@@ -59,8 +59,8 @@ func findForeignRows(ctx context.Context, rows conn, all tables, scheme slots.Sc
 			return nil, fmt.Errorf("cannot read table %s: %w", t.Name, err)
 		}
 		if found {
-			problems = append(problems, fmt.Sprintf("table %s has rows whose keys the KeySpace assigns to other cells (shards), "+
-				"so the rows would become unreachable. Add their key slots to this cell's initialSlots, or delete the rows", t.Name))
+			problems = append(problems, fmt.Sprintf("table %s has rows that would become unreachable, because the KeySpace assigns their keys to other cells. "+
+				"Delete the rows, or assign their key ranges to this cell in initialSlots", t.Name))
 		}
 	}
 	return problems, nil

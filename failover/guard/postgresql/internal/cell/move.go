@@ -83,8 +83,10 @@ func (c *command) checkReplication(ctx context.Context) error {
 		return interrupted("the database of cell %s has no record of the move's logical replication", c.Cell)
 	case r.Timeline != timeline:
 		return interrupted("the primary of cell %s changed during the copy", c.Cell)
-	case !slices.Equal(r.Tables, c.Tables) || r.Pins != len(c.state.Scheme.Pinned):
-		return interrupted("the KeySpace's tables or pinned keys changed during the copy")
+	case !slices.Equal(r.Tables, c.Tables):
+		return interrupted("the KeySpace's spec.tables changed during the copy")
+	case r.Pins != len(c.state.Scheme.Pinned):
+		return interrupted("the KeySpace's spec.pinnedKeys changed during the copy")
 	}
 	return nil
 }

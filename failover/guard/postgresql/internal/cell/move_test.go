@@ -110,7 +110,7 @@ func lateCommands(r *rig) {
 	r.finish("b", cellcommand.Subscribe)
 	r.expect(r.request("b", cellcommand.Delete), cellcommand.Refused)
 	r.expect(r.request("a", cellcommand.Delete), cellcommand.Refused)
-	r.expect(r.request("a", cellcommand.Close), cellcommand.Refused, "not closed")
+	r.expect(r.request("a", cellcommand.Close), cellcommand.Refused, "writes have not been paused")
 	r.client("a").fails("55006", "TRUNCATE entries_low", "ALTER TABLE accounts ADD note text", "DROP TABLE entries_high",
 		"CREATE TABLE entries_rest PARTITION OF entries DEFAULT")
 	r.client("b").run("CREATE TABLE unrelated (id integer)").fails("55006", "TRUNCATE entries", "DROP TABLE entries")
@@ -155,7 +155,7 @@ func damagedCopy(r *rig) {
 		r.Error("the digests are equal although a row differs")
 	}
 	r.servers["b"].RestartGuard()
-	r.expect(r.request("b", cellcommand.Hold), cellcommand.Refused, "lost")
+	r.expect(r.request("b", cellcommand.Hold), cellcommand.Refused, "no longer has the database snapshot")
 	r.superuser("b").run("UPDATE pg_subscription_rel SET srsubstate = 'f'") // A crash just after the copy leaves this state.
 	r.expect(r.request("b", cellcommand.Hold), cellcommand.Refused, "no longer complete")
 	r.awaitRefusedCopy("lost its replication slot")
@@ -167,7 +167,7 @@ func damagedCopy(r *rig) {
 	r.expect(r.request("a", cellcommand.Close), cellcommand.Refused, "was dropped")
 	r.expect(r.request("b", cellcommand.Seal), cellcommand.Pending)
 	r.openIn("b")
-	r.mentions(r.finish("b", cellcommand.Sync), "slots 0-4 stay closed")
+	r.mentions(r.finish("b", cellcommand.Sync), "refuses transactions for key slots 0-4,")
 	r.client("b").fails("TC503", "SELECT tripod.enter(1)")
 
 	r.superuser("b").run("UPDATE tripod_cell.state SET complete = concat_ws(',', nullif(complete, ''), '0-4')")
@@ -276,7 +276,7 @@ func keepUncopiedRows(r *rig) {
 
 	r.Slots = slots.Set{{First: 1, Last: 1}}
 	response := r.servers["a"].In(r.T).Do(r.request("a", cellcommand.Delete))
-	r.mentions(response, "public.forgotten", "no move has copied")
+	r.mentions(response, "public.forgotten", "may exist nowhere else")
 	r.client("a").returns("[1]", "SELECT array_agg(id) FROM forgotten")
 	r.superuser("a").run("SET session_replication_role = replica; DELETE FROM forgotten")
 	r.finish("a", cellcommand.Delete)

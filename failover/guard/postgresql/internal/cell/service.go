@@ -204,7 +204,7 @@ func invalidCommand(format string, args ...any) error {
 
 // interrupted refuses to continue a copy that may have missed changes. The format gives the cause.
 func interrupted(format string, args ...any) error {
-	return refused("%s. The copied rows may be incomplete, so the move must start again", fmt.Sprintf(format, args...))
+	return refused("%s, so the rows must be copied again", fmt.Sprintf(format, args...))
 }
 
 func isBusy(err error) bool {

@@ -15,7 +15,7 @@ func (c source) ready(ctx context.Context) error {
 		return invalidCommand("wrongly treats cell %s as the source of a move", c.Cell)
 	}
 	if missing := c.Move.Slots.Without(c.state.Complete.Intersect(c.state.Leaving)); len(missing) > 0 {
-		return refused("key slots %s cannot move out of cell %s because its database does not own them or lacks their rows", missing, c.Cell)
+		return refused("the database of cell %s has not recorded key slots %s as ready to move out", c.Cell, missing)
 	}
 	return c.awaitHolders(ctx, &c.earlier, anyCheck)
 }
@@ -73,7 +73,7 @@ func (c source) createSlot(ctx context.Context) error {
 	}
 	creation := c.slotCreation
 	if !creation.finished() {
-		return pending("PostgreSQL is creating the move's replication slot, and must wait for all open write transactions to end. " +
+		return pending("logical replication cannot start until all open write transactions end. " +
 			"Find them in pg_stat_activity and pg_prepared_xacts")
 	}
 	c.slotCreation = nil
@@ -109,7 +109,7 @@ func (c source) lag(ctx context.Context) (int64, error) {
 		return 0, err
 	}
 	if len(lag) == 0 {
-		return 0, interrupted("the move's replication slot %s was dropped or exceeded max_slot_wal_keep_size", objectName(c.Move))
+		return 0, interrupted("PostgreSQL replication slot %s was dropped or exceeded max_slot_wal_keep_size", objectName(c.Move))
 	}
 	return lag[0], nil
 }

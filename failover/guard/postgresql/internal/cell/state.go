@@ -59,11 +59,13 @@ func (s state) admit(r cellcommand.Request) error {
 		return unfinished{outcome: cellcommand.Behind}
 	case r.Epoch < cellcommand.FirstEpoch:
 		return invalidCommand("lacks the version number of the key slot assignment")
-	case s.Epoch > 0 && (s.Scheme.Hashed != r.Scheme.Hashed || s.Scheme.Slots != r.Scheme.Slots):
-		return refused("the KeySpace's spec.keyType or spec.slots differs from the values that the database was set up with (%d slots). "+
-			"Re-create the KeySpace with the original values", s.Scheme.Slots)
+	case s.Epoch > 0 && s.Scheme.Slots != r.Scheme.Slots:
+		return refused("the KeySpace's spec.slots is %d, but the database was set up with %d slots. Re-create the KeySpace with the original value",
+			r.Scheme.Slots, s.Scheme.Slots)
+	case s.Epoch > 0 && s.Scheme.Hashed != r.Scheme.Hashed:
+		return refused("the database was set up with a different spec.keyType. Re-create the KeySpace with the original value")
 	case !slices.Equal(s.Scheme.Pinned[:pins], r.Scheme.Pinned[:pins]):
-		return refused("the KeySpace's spec.pinnedKeys conflicts with the keys that the database has already pinned. Begin the list with %q", s.Scheme.Pinned)
+		return refused("the KeySpace's spec.pinnedKeys must begin with %q, because the database has already pinned those keys in that order", s.Scheme.Pinned)
 	}
 	return nil
 }
@@ -159,7 +161,7 @@ func (s state) finalMarker(move *cellcommand.Move) (id int64, err error) {
 	for slot := range move.Slots.All() {
 		r, _ := s.Ranges.Find(slot)
 		if r.Cell != move.From || r.MovingTo != move.To {
-			return 0, invalidCommand("finishes moving key slot %d from cell %s to cell %s, although the slot is not closed to writes", slot, move.From, move.To)
+			return 0, invalidCommand("finishes moving key slot %d from cell %s to cell %s, although writes have not been paused", slot, move.From, move.To)
 		}
 		id = min(id, -r.Epoch)
 	}

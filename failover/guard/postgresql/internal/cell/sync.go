@@ -70,7 +70,7 @@ func (c *command) sync(ctx context.Context) error {
 		return err
 	}
 	if missing := c.state.Ranges.OwnedBy(c.Cell).Without(c.state.Complete); len(missing) > 0 {
-		c.report("key slots %s stay closed to transactions because the database has no record of receiving their rows, as after a restore. "+
+		c.report("the database refuses transactions for key slots %s, because their rows may be missing, for example after a restore. "+
 			"See \"Slots that stay closed\" in docs/cell-applications.md", missing)
 	}
 	if err := c.recordReleasedEpoch(ctx); err != nil {

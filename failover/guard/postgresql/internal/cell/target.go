@@ -35,9 +35,9 @@ func (s subscription) waiting() error {
 	case !s.Copied && s.CopyErrors >= maxCopyErrors:
 		return refused("copying the tables failed %d times. The error is in the PostgreSQL log of this cell's primary", s.CopyErrors)
 	case !s.Copied && s.CopyErrors > 0, !s.Connected && s.ApplyErrors > 0:
-		return pending("logical replication of the moving rows has failed and is being retried. The error is in the PostgreSQL log of this cell's primary")
+		return pending("logical replication has failed and is being retried. The error is in the PostgreSQL log of this cell's primary")
 	case !s.Connected:
-		return pending("the move is waiting for logical replication to connect to the primary that the rows are copied from")
+		return pending("logical replication has not connected to the source database yet")
 	}
 	return errWorking
 }
@@ -69,7 +69,7 @@ func (c target) subscribe(ctx context.Context) error {
 		return err
 	}
 	if foreign := c.Move.Slots.Without(c.state.Ranges.OwnedBy(c.Move.From)); len(foreign) > 0 {
-		return refused("the rows of key slots %s cannot be copied from cell %s, which does not own those slots", foreign, c.Move.From)
+		return refused("its database does not list key slots %s as belonging to the source cell %s", foreign, c.Move.From)
 	}
 	connection, err := c.connectionString()
 	if err != nil {
@@ -118,7 +118,7 @@ func (c target) checkCopySlots(ctx context.Context, connection string) error {
 	// A worker may have finished a table, and dropped its slot, since the first query.
 	needed, err = column[string](ctx, c.db, idleCopies, objectName(c.Move))
 	if slices.ContainsFunc(needed, func(slot string) bool { return slices.Contains(missing, slot) }) {
-		return interrupted("the copy of a table lost its replication slot in a crash or a network failure")
+		return interrupted("the copy of a table was interrupted and lost its replication slot")
 	}
 	return err
 }
@@ -162,7 +162,7 @@ func (c target) connectToSource(ctx context.Context, connection string) (remote 
 	}
 	config.Password = c.Password
 	if remote.Conn, err = pgx.ConnectConfig(ctx, config); err != nil {
-		return remote, pending("the rows cannot be copied yet because the primary cannot connect to the primary of cell %s at %s (%v)",
+		return remote, pending("the primary cannot connect to the primary of cell %s at %s (%v)",
 			c.Move.From, c.SourceAddress, err)
 	}
 	return remote, nil

@@ -47,9 +47,9 @@ func (s *session) awaitHolders(ctx context.Context, w *waitList, lock uint32) er
 	case len(holders) == 0:
 		return nil
 	case holders[0].PID == 0:
-		return pending("the move is waiting for a prepared transaction that may have used the moving rows. Find it in pg_prepared_xacts")
+		return pending("the move is waiting for a prepared transaction to end. See pg_prepared_xacts")
 	}
-	return pending("the move is waiting for the open transaction of process %d, which may have used the moving rows. Find it in pg_stat_activity",
+	return pending("the move is waiting for the open transaction of process %d to end. See pg_stat_activity",
 		holders[0].PID)
 }
 
