@@ -52,7 +52,7 @@ func TestARolloutHaltsAtTheFirstReplicaWithOtherCollations(t *testing.T) {
 				t.Errorf("the rollout did %q, want %q", got, tc.deeds)
 			}
 			if !strings.Contains(tc.deeds, "north-2") {
-				r.lacks(v1alpha1.ConditionUpToDate, "halted by the collation check in cluster south-1: "+tc.check.Problem)
+				r.lacks(v1alpha1.ConditionUpToDate, "halted until the replica in cluster south-1 passes the collation check. That replica reports: "+tc.check.Problem)
 			}
 		})
 	}

@@ -42,7 +42,7 @@ func TestTwoApprovalsStayTwoOtherPeople(t *testing.T) {
 }
 
 func TestTheEvidenceHasTheRuleAndBothNames(t *testing.T) {
-	const want = "the run was requested by eve on behalf of ann. If a step needs an approval, 2 of the authorized users must approve it"
+	const want = "the run was requested by eve on behalf of ann. Approvers required for each step that needs approval: 2"
 	if d := asked(t); !slices.ContainsFunc(d.notes, func(n Note) bool { return n.Text == want }) {
 		t.Errorf("no note says %q: %+v", want, d.notes)
 	}

@@ -38,11 +38,11 @@ func TestTheLossIsBoundedByWhatTheTargetSurelyHolds(t *testing.T) {
 		"one that fell silent with the copy's stream": {20 * time.Second, 20 * time.Second, func(*world) {}, 14, "up to 14 s"},
 		"one that was cut off from the copy before":   {50 * time.Second, 20 * time.Second, func(*world) {}, 44, "up to 44 s"},
 		"one that pledges may keep": {20 * time.Second, 20 * time.Second, (*world).livesOnPledges,
-			334, "up to 26 s of acknowledged writes may be lost. The loss can grow until the primary in cluster north-1 is stopped"},
-		"one that nothing guards":              {20 * time.Second, 20 * time.Second, (*world).unguarded, 334, "not every process"},
+			334, "up to 26 s of acknowledged writes may be lost. The loss can grow, because the disconnected primary in cluster north-1"},
+		"one that nothing guards":              {20 * time.Second, 20 * time.Second, (*world).unguarded, 334, "some processes may continue writing"},
 		"a connected primary in failsafe mode": {2 * time.Second, 0, (*world).livesOnPledges, 16, "up to 16 s"},
 		"one that nobody has seen level with the target": {-1, 20 * time.Second, (*world).livesOnPledges, snapshot.UnknownLoss,
-			"unknown, because cluster north-1 is disconnected"},
+			"unknown, because the disconnected primary in cluster north-1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t).steady()
@@ -242,7 +242,7 @@ func TestAnUnknownLossIsAcceptedInWords(t *testing.T) {
 	}
 	w.order("south-1")
 	w.turns(3)
-	if l := w.run().Status.Loss; l == nil || l.Extent != v1alpha1.LossUnknown || !strings.Contains(w.run().Status.Message, "possible loss (unknown)") {
+	if l := w.run().Status.Loss; l == nil || l.Extent != v1alpha1.LossUnknown || !strings.Contains(w.run().Status.Message, "possible loss is unknown") {
 		t.Fatalf("shown: %+v, %s", l, w.run().Status.Message)
 	}
 	w.approve("ben", snapshot.UnknownLoss)

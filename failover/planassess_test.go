@@ -149,7 +149,7 @@ func TestAPlanAsksForTheRoomOfAllTogether(t *testing.T) {
 			t.Fatalf("the first alone: %s", c.Message)
 		}
 		if ready := w.assessed(city()).Conditions[0]; ready.Reason != want || want == "Capacity" &&
-			!strings.Contains(ready.Message, "north-2: if the plan moved all applications from data center north-1 here, this cluster would lack 1 of cpu") {
+			!strings.Contains(ready.Message, "north-2: if the plan moved all applications from data center north-1 here, this cluster would lack 1 CPU") {
 			t.Errorf("%s: %s", ready.Reason, ready.Message)
 		}
 	}

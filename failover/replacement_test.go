@@ -168,7 +168,7 @@ func TestWhoseRunCannotBeReplaced(t *testing.T) {
 			w.answer = unanswered(VerbFence)
 			w.order("north-2")
 			w.beats(3)
-		}, v1alpha1.RunPreflight, ReasonInsteadOf, "is in phase Fencing"},
+		}, v1alpha1.RunPreflight, ReasonInsteadOf, "now in phase Fencing"},
 		"a switchover": {func(w *world) {
 			w.answer = unanswered(VerbCatchUp)
 			w.plan("north-2", 60)
@@ -177,7 +177,7 @@ func TestWhoseRunCannotBeReplaced(t *testing.T) {
 		"one that has ended": {func(w *world) {
 			w.order("north-2")
 			w.beats(20)
-		}, v1alpha1.RunAborted, ReasonNothingToDo, "application pay/ledger has no unfinished promotion"},
+		}, v1alpha1.RunAborted, ReasonNothingToDo, "is not such a failover of application pay/ledger"},
 		"one of a hub that did not note what its proofs rest on": {func(w *world) {
 			w.answer = unanswered(VerbPromote)
 			w.order("north-2")

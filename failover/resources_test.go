@@ -42,7 +42,7 @@ func TestWhatATargetLacksIsNamedBeforehand(t *testing.T) {
 		change      func(w *world, k *v1alpha1.KubernetesStatus)
 	}{
 		"memory": {"Capacity", "1Gi of memory", func(_ *world, k *v1alpha1.KubernetesStatus) { k.Requested = amount("4", "15Gi") }},
-		"cpu and memory": {"Capacity", "500m of cpu and 1Gi of memory", func(_ *world, k *v1alpha1.KubernetesStatus) {
+		"cpu and memory": {"Capacity", "500m CPU and 1Gi of memory", func(_ *world, k *v1alpha1.KubernetesStatus) {
 			k.Requested = amount("6500m", "15Gi")
 		}},
 		"room for what is there": {"Capacity", "already unschedulable in this cluster", func(_ *world, k *v1alpha1.KubernetesStatus) { k.Crowded = []string{"pay"} }},

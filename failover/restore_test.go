@@ -203,7 +203,7 @@ func TestARestoreOfADatabaseChangesNothing(t *testing.T) {
 	w := newWorld(t).steady()
 	w.orderRestore("far", "north-2")
 	w.turns(5)
-	w.wantRun(v1alpha1.RunAborted, "no initialized dataset that is recovered from backups")
+	w.wantRun(v1alpha1.RunAborted, "no initialized dataset that uses backups for recovery")
 }
 
 func TestARestoreBesideADatabaseIsApprovedAndHoldsUpNoFailover(t *testing.T) {

@@ -65,7 +65,7 @@ func TestAResumedRunAdoptsOnlyTheFixOfAFailedHook(t *testing.T) {
 	d.word("one", snapshot.StepResume, v1alpha1.DecisionApprove)
 	d.play(3 * time.Second)
 	d.wantAt("ledger", "north-2")
-	d.wantEvidence("hook fails failed, and was then edited or removed")
+	d.wantEvidence("hook fails failed, and was then removed from plan city")
 	if !d.s.FindRun("one").WaitsForPerson() {
 		d.failf("the question went with the failed hook")
 	}

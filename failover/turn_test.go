@@ -335,7 +335,7 @@ func TestTheLossOfAnUnguardedPrimaryIsUnknown(t *testing.T) {
 	o.Guarded = v1alpha1.Unguarded
 	w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}] = o
 	if loss := EstimateLoss(&w.s, w.db(), "south-1"); loss.Seconds < snapshot.UnknownLoss ||
-		!strings.Contains(loss.Message, "when the cluster is cut off; if dataset") || !strings.Contains(loss.Message, "when last observed") {
+		!strings.Contains(loss.Message, "is disconnected from the hub; if dataset") || !strings.Contains(loss.Message, "when last observed") {
 		t.Errorf("of one that is not guarded: %+v", loss)
 	}
 }

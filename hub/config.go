@@ -230,8 +230,7 @@ func (c Config) Validate() error {
 		add("storeHistoryRevisions is %d, which is too few for watch clients to catch up. Use at least 1000, or omit the setting", c.StoreHistoryRevisions)
 	}
 	if quota := c.StoreQuota; quota != nil && quota.Value() < smallestQuota {
-		add("storeQuota is %v, but the quota cannot be disabled and must be at least 64Mi. "+
-			"Omit the setting to limit the hub's database to the default of 8Gi", quota)
+		add("storeQuota is %v, but this size limit for the hub's database must be at least 64Mi. Raise it, or omit it for the default of 8Gi", quota)
 	}
 	if err := errors.Join(c.Audit.validate(), c.Tracing.Validate(), c.View.validate(), c.Terminal.validate()); err != nil {
 		wrong = append(wrong, err)

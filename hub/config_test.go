@@ -82,7 +82,7 @@ func TestLoadConfig(t *testing.T) {
 		"a quota may have a unit": {change: func(s string) string { return s + "storeQuota: 16Gi\n" }},
 		"a store without a quota is refused": {
 			change: func(s string) string { return s + "storeQuota: 0\n" },
-			want:   "the quota cannot be disabled",
+			want:   "must be at least 64Mi",
 		},
 		"an address that stands twice is refused": {
 			change: func(s string) string { return strings.Replace(s, "192.0.2.3", "192.0.2.2", 1) },

@@ -94,15 +94,15 @@ func (c Config) Validate() error {
 	case c.RaftLease > c.RaftHeartbeat:
 		return fmt.Errorf("the raft leader lease is %v: it must not exceed the raft heartbeat timeout, %v", c.RaftLease, c.RaftHeartbeat)
 	case c.GuardMargin <= 0 || c.GuardMargin > c.TTL-2*c.Tick:
-		return fmt.Errorf("the guard margin (how long before lease expiry a primary is stopped) is %v, but it must be positive and at most %v, "+
-			"which is the lease TTL minus two heartbeat intervals", c.GuardMargin, c.TTL-2*c.Tick)
+		return fmt.Errorf("the guard margin is %v, but must be positive and at most %v. This setting is how long before its lease expires a primary is stopped",
+			c.GuardMargin, c.TTL-2*c.Tick)
 	case c.GuardMargin > c.Tick:
-		return fmt.Errorf("the guard margin (how long before lease expiry a primary is stopped) is %v, "+
-			"but it must not exceed the tick (heartbeat interval) of %v, or primaries could stop during a hub outage", c.GuardMargin, c.Tick)
+		return fmt.Errorf("the guard margin is %v, but must not exceed the heartbeat interval of %v. "+
+			"A larger margin stops primaries too long before their lease expires", c.GuardMargin, c.Tick)
 	case math.IsNaN(c.Drift) || c.Drift <= 0 || c.Drift > 0.2:
 		return fmt.Errorf("the tolerated clock drift is %v: it must be above 0 and at most 0.2, for instance 0.02", c.Drift)
 	case c.Short.TTL > c.TTL:
-		return fmt.Errorf("the short lease TTL of the hub's timing profile \"Fast\" is %v, but it must not exceed the regular lease TTL of %v", c.Short.TTL, c.TTL)
+		return fmt.Errorf("the timing profile \"Fast\" uses a short lease TTL of %v, which must not exceed the regular lease TTL of %v", c.Short.TTL, c.TTL)
 	case c.Short != Short{}:
 		return c.Shortest().Validate()
 	}

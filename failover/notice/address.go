@@ -48,10 +48,10 @@ func readAddress(secret *corev1.Secret, dialer *net.Dialer) *address {
 	}
 	if a.signer, err = webhooks.NewWebhook(value("key")); err != nil || len(strings.TrimPrefix(value("key"), "whsec_")) < shortestKey {
 		faults = append(faults, errors.New(
-			"the webhook's signing key must be at least 24 bytes, encoded in base64 as UTF-8 text: generate one with `head -c 32 /dev/urandom | base64`"))
+			"the webhook's signing key must be at least 24 bytes, encoded in base64 as UTF-8 text. Generate a key with `head -c 32 /dev/urandom | base64`"))
 	}
 	if err := errors.Join(faults...); err != nil {
-		a.fault = fmt.Errorf("no notifications can be sent until you fix Secret %s/%s: %w", secret.Namespace, secret.Name, err)
+		a.fault = fmt.Errorf("the Secret %s/%s is invalid: %w", secret.Namespace, secret.Name, err)
 	}
 	return a
 }

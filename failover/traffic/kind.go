@@ -95,7 +95,7 @@ func (ks Kinds) Open(settings map[string]json.RawMessage, member Member) (List, 
 	for i, k := range ks {
 		member.Carries = func(g *v1alpha1.GlobalService) bool { return list.Carries(k.Name, g) }
 		if list[i], err = openers[i](member); err != nil {
-			return nil, fmt.Errorf("cannot start the traffic driver %s: %w", k.Name, err)
+			return nil, fmt.Errorf("traffic driver %s: %w", k.Name, err)
 		}
 		list[i].Name = k.Name
 	}

@@ -16,9 +16,9 @@ import (
 var (
 	// ErrOlderEpoch is returned by Switch for a route older than the one in effect
 	// (invariant I5).
-	ErrOlderEpoch = errors.New("the route update is stale: a newer route is already in effect")
+	ErrOlderEpoch = errors.New("a newer route is already in effect")
 	// ErrOff is returned by Switch of a driver that the member's configuration does not turn on.
-	ErrOff = errors.New("the driver is not enabled in the hub's configuration")
+	ErrOff = errors.New("the driver is not enabled in this hub member's configuration")
 )
 
 // Driver makes routes effective. It is safe for concurrent use, and its calls end with their

@@ -81,7 +81,7 @@ func (r *Rules) Validate(ctx context.Context, a admission.Attributes, o admissio
 		return admission.NewForbidden(a, errors.New(verdict))
 	}
 	warning.AddWarning(ctx, "",
-		"this request is allowed for now, but will be refused after `tripodctl access enforce` turns on the hub's stricter access rules. Reason: "+verdict)
+		verdict+". This request is allowed for now, but will be refused after an administrator runs `tripodctl access enforce`")
 	audit.AddAuditAnnotation(ctx, annotationRefused, verdict)
 	return nil
 }

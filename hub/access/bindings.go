@@ -48,7 +48,7 @@ func checkNoEscalation(ctx context.Context, c *check, template *unstructured.Uns
 	beyond := template.Object["aggregationRule"] != nil ||
 		role != nil && grant.Namespace == "" && slices.ContainsFunc(role.Rules, func(r rbacv1.PolicyRule) bool { return len(r.NonResourceURLs) > 0 })
 	if role == nil || beyond || slices.ContainsFunc(permissionsOf(role.Rules, grant.Namespace), func(r permission) bool { return !c.may(ctx, r) }) {
-		c.require(ctx, grant, fmt.Sprintf("distributing %s %s, which grants permissions that the user does not have,",
+		c.require(ctx, grant, fmt.Sprintf("distributing %s %s, which grants permissions that the user does not have",
 			template.GetKind(), template.GetName()))
 	}
 	return err
@@ -77,7 +77,7 @@ func checkRoleIsUnambiguous(ctx context.Context, c *check, template *unstructure
 	}
 	role, err := readRole(ctx, c, grant)
 	if role == nil || role.Labels[v1alpha1.LabelPlace] != "true" {
-		c.require(ctx, grant, fmt.Sprintf("distributing %s %s, which binds a ClusterRole that the hub cannot inspect in the target clusters,",
+		c.require(ctx, grant, fmt.Sprintf("distributing %s %s, which binds a ClusterRole that the hub cannot inspect in the target clusters",
 			template.GetKind(), template.GetName()))
 	}
 	return err

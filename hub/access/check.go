@@ -94,7 +94,7 @@ func (c *check) summary() string {
 	var parts []string
 	for _, refusal := range c.refusals[:min(len(c.refusals), most)] {
 		if refusal.Grant != (permission{}) {
-			refusal.Reason += fmt.Sprintf(" requires an RBAC permission that user %q does not have (%s)", c.user.GetName(), refusal.Grant)
+			refusal.Reason = fmt.Sprintf("user %q lacks an RBAC permission (%s) that is required for %s", c.user.GetName(), refusal.Grant, refusal.Reason)
 		}
 		parts = append(parts, refusal.Reason)
 	}

@@ -33,12 +33,12 @@ func checkService(ctx context.Context, c *check, before, after *v1alpha1.GlobalS
 	}
 	// A shared gateway also serves hosts that the hub does not know, so the first claim proves nothing there.
 	if _, reserved := c.hosts.reservation(wanted); after.Spec.HTTP != nil && !reserved && !c.may(ctx, permission{Verb: "patch", Resource: namespaces.Resource}) {
-		c.refuse(fmt.Sprintf("this hostname is not reserved for the namespace, so a gateway may not route it. "+
+		c.refuse(fmt.Sprintf("a host must be reserved for the namespace before a gateway can route it. "+
 			"Ask the hub's administrator to add %s to the annotation %s of namespace %s",
 			after.Spec.Host, v1alpha1.AnnotationHosts, after.Namespace))
 	}
 	if owner, taken := c.hosts.conflict(wanted); taken {
-		c.refuse(fmt.Sprintf("host %s overlaps %s, which belongs to namespace %s together with its subdomains. "+
+		c.refuse(fmt.Sprintf("host %s overlaps %s, which belongs to namespace %s. "+
 			"Choose another host, or have the hub's administrator reserve the host in the annotation %s of namespace %s",
 			after.Spec.Host, owner.host, owner.namespace, v1alpha1.AnnotationHosts, after.Namespace))
 	}

@@ -27,7 +27,7 @@ func checkCluster(ctx context.Context, c *check, before, after *v1alpha1.Cluster
 func checkDecision(ctx context.Context, c *check, a admission.Attributes) {
 	if a.GetNamespace() != "" && a.GetOperation() != admission.Delete {
 		resource := path.Join(a.GetResource().Resource, a.GetSubresource())
-		c.require(ctx, onTripod(strings.ToLower(string(a.GetOperation())), resource, "", ""), "writing objects or fields that only the hub may write")
+		c.require(ctx, onTripod(strings.ToLower(string(a.GetOperation())), resource, "", ""), "writing objects or fields that the hub manages")
 	}
 }
 

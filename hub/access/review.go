@@ -183,7 +183,7 @@ func (v *review) serviceAccount(ctx context.Context, namespace string, b boundSu
 	}
 	if slices.ContainsFunc(routes, func(route permission) bool { return v.today(b).may(ctx, route) }) {
 		note(fmt.Sprintf("after `tripodctl access enforce`, clusters will see this service account's requests through the hub as %s. "+
-			"To keep its access, add that name to the clusters' role bindings",
+			"To keep the account's access, add that name to the clusters' role bindings",
 			v1alpha1.InClusters(name)))
 	}
 	if namespace == "" && v.today(b).may(ctx, onTripod("approve", "recoveryruns", "", "")) {

@@ -85,8 +85,8 @@ func checkApproval(ctx context.Context, c *check, before, approval *v1alpha1.App
 		namespace, name, err := serviceaccount.SplitUsername(requester)
 		administrator := slices.Contains(c.user.GetGroups(), user.SystemPrivilegedGroup) // an administrator can impersonate anybody
 		if err == nil && !administrator && c.may(ctx, permission{Verb: "create", Resource: "serviceaccounts/token", Namespace: namespace, Name: name}) {
-			c.refuse(fmt.Sprintf("user %q counts as the requester, because they can act as service account %s/%s, which requested run %s. "+
-				"Requesters cannot approve their own runs, so a different user must approve it",
+			c.refuse(fmt.Sprintf("user %q can act as service account %s/%s, which requested run %s. "+
+				"Self-approval is not allowed, so a different user must approve the run",
 				c.user.GetName(), namespace, name, run.Name))
 		}
 	}

@@ -61,7 +61,7 @@ func verbsToCopy(resource schema.GroupResource) []string {
 func validateDrillSchedule(ctx context.Context, c *check, app *v1alpha1.Application) {
 	c.strict = true
 	if _, err := crontab.ParseHourly(app.Spec.Drills.Schedule); err != nil {
-		c.refuse(fmt.Sprintf(`spec.drills.schedule %q is invalid: %v: write the five fields of a crontab line, such as "0 3 1 * *", or @daily, @weekly or @monthly`,
+		c.refuse(fmt.Sprintf(`spec.drills.schedule %q is invalid: %v. Write the five fields of a crontab line, such as "0 3 1 * *", or @daily, @weekly or @monthly`,
 			app.Spec.Drills.Schedule, err))
 	}
 	if !c.may(ctx, onTripod("create", "recoveryruns", "", "")) {

@@ -114,7 +114,7 @@ func checkManifests(ctx context.Context, c *check, p *v1alpha1.Placement, templa
 		}
 		seen = append(seen, manifest)
 		if err := cmp.Or(podsecurity.CheckPlaced(p, namespace.Labels, manifest), validateByPolicies(ctx, c, p, manifest)); err != nil {
-			c.refuse(fmt.Sprintf("the manifest that placement %s renders for cluster %s is not allowed: %v", p.Name, cluster.Name, err))
+			c.refuse(fmt.Sprintf("placement %s may not deploy to cluster %s: %v", p.Name, cluster.Name, err))
 		}
 	}
 	return checkRoleIsUnambiguous(ctx, c, template)

@@ -20,7 +20,7 @@ func testWhatADatabaseNeeds(t *testing.T, h *hub) {
 	for _, o := range [][2]string{
 		{"apiVersion: v1, kind: Namespace, metadata: {name: kept}", "annotate dset db"},
 		{"apiVersion: v1, kind: Secret, metadata: {namespace: kept, name: db-credentials}", "annotate dset db"},
-		{ours + "Cluster, metadata: {name: kept-1}, spec: {region: r, center: c}", "1. tripodctl switchover"},
+		{ours + "Cluster, metadata: {name: kept-1}, spec: {region: r, center: c}", "First move the primary with tripodctl switchover"},
 		{ours + "Cluster, metadata: {name: kept-2}, spec: {region: r, center: c}", "from spec.members"},
 		{ours + "Placement, metadata: {namespace: kept, name: db}, " + places, "KeepAll"},
 		{ours + "Dataset, metadata: {namespace: kept, name: db}, spec: {driver: postgresql, members: [{cluster: kept-1, " +
@@ -53,7 +53,7 @@ func testWhatADatabaseNeeds(t *testing.T, h *hub) {
 	forbiddenFor(t, "all datasets", api.DeleteAllOf(ctx, d, client.InNamespace("kept")), "annotate dset db")
 	less := d.DeepCopy()
 	less.Spec.Members = less.Spec.Members[1:]
-	forbiddenFor(t, "the primary's member", api.Update(ctx, less), "1. tripodctl switchover")
+	forbiddenFor(t, "the primary's member", api.Update(ctx, less), "First move the primary with tripodctl switchover")
 	less.Spec.Members = d.Spec.Members[:1]
 	succeeds(t, api.Update(ctx, less, client.DryRunAll))
 	succeeds(t, api.Delete(ctx, made("apiVersion: v1, kind: Secret, metadata: {namespace: kept, name: other}")))

@@ -143,7 +143,7 @@ func testApprovals(t *testing.T, h *hub) {
 		"the requester in another's name": {mask, "by-alice", "do not impersonate"},
 		"a run that does not exist":       {bob, "no-such", `there is no run "no-such"`},
 		"a copy of no dataset":            {bob, "discard.approvals.no-such.north-1.0", "there is no dataset approvals/no-such"},
-		"a copy at another epoch":         {bob, "discard.approvals.ledger.north-1.7", "failover epoch 0"},
+		"a copy at another epoch":         {bob, "discard.approvals.ledger.north-1.7", "(status.epoch) of dataset approvals/ledger is 0, not 7"},
 	} {
 		if _, err := approve(test.config, test.run); !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: %v, want a refusal with %q", name, err, test.want)
@@ -219,7 +219,7 @@ func testWordsAreBound(t *testing.T, h *hub) {
 	succeeds(t, api.Delete(t.Context(), first))
 	h.standing(t, testRun("monthly"), "")
 	_, err = say(said)
-	forbiddenFor(t, "a word for the deleted run", err, "belongs to another run")
+	forbiddenFor(t, "a word for the deleted run", err, "is not the UID of run")
 }
 
 // comesTo replaces the status of a stored run.

@@ -101,7 +101,7 @@ func TestTheProblemNamesTheRecord(t *testing.T) {
 		"truncated": {lines[:5], []audittrail.Head{r.log.Head()},
 			"records 6 to 9 are missing after this line. They existed when the hub published a signed checkpoint"},
 		"forged mark": {replace(4, `trail.tripod.dev/mark":"sign`, `trail.tripod.dev/mark":"begin`), nil,
-			"audit.log:5: the line is not a valid audit record: this signed checkpoint of the audit log may have been edited, because its format differs"},
+			"audit.log:5: this signed checkpoint of the audit log may have been edited, because its format differs"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := complaints(verify(t, map[string]string{r.path: strings.Join(c.lines, "")}, c.heads...))

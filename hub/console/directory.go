@@ -115,12 +115,12 @@ func (d directory) discover(ctx context.Context) (found discovery, err error) {
 	defer func() { _ = response.Body.Close() }() // it was read only
 	switch err := json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(&found); {
 	case response.StatusCode != http.StatusOK || err != nil:
-		return found, fmt.Errorf("the identity provider at %s returned %s instead of an OpenID configuration. Check the issuer URL", address, response.Status)
+		return found, fmt.Errorf("%s returned %s instead of an OpenID configuration. Check the issuer URL", address, response.Status)
 	case found.Issuer != d.issuer.URL:
 		return found, fmt.Errorf("the OpenID configuration at %s names another issuer, %q. Correct the issuer URL in the hub's AuthenticationConfiguration",
 			address, found.Issuer)
 	case !strings.HasPrefix(found.Authorize, "https://") || !strings.HasPrefix(found.Token, "https://"):
-		return found, errors.New("the identity provider has no HTTPS authorization_endpoint and token_endpoint, so users cannot sign in with it")
+		return found, errors.New("its OpenID configuration must have HTTPS URLs in authorization_endpoint and token_endpoint")
 	}
 	return found, nil
 }
@@ -129,7 +129,7 @@ func (d directory) discover(ctx context.Context) (found discovery, err error) {
 func (d directory) flow(ctx context.Context, returnTo string) (*flow, error) {
 	found, err := d.discover(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("cannot query the identity provider %s: %w", d.issuer.URL, err)
+		return nil, fmt.Errorf("cannot use the identity provider %s: %w", d.issuer.URL, err)
 	}
 	scopes := d.client.Scopes
 	if scopes == nil {

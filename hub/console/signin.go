@@ -142,8 +142,8 @@ func (s *signIn) begin(w http.ResponseWriter, r *http.Request) (asked step, _ *f
 	}
 	i := slices.IndexFunc(all, func(d directory) bool { return d.issuer.URL == asked.Issuer })
 	if i < 0 {
-		return asked, nil, refusal{http.StatusBadRequest, fmt.Errorf("the hub does not know the identity provider %q, "+
-			"which is not an issuer in the hub's AuthenticationConfiguration", asked.Issuer)}
+		return asked, nil, refusal{http.StatusBadRequest, fmt.Errorf("the hub does not know the identity provider %q. "+
+			"Choose another provider, or have an administrator add this issuer to the hub's AuthenticationConfiguration", asked.Issuer)}
 	}
 	// The directory compares this address with those that the client has registered.
 	flow, err := all[i].flow(r.Context(), "https://"+r.Host+consoledoor.Root)

@@ -15,7 +15,7 @@ func (f *fleet) wholeClustersTakeARight(t *testing.T) {
 		manifest("ClusterRole wide-secrets", `rules: [{apiGroups: [""], resources: [secrets], verbs: [get]}]`))
 	f.root.rightsHold(t)
 	class := manifest("Placement wide/class", placing("PriorityClass", "wide", "clusters: {names: [north-1]}"))
-	refused(t, team.create(ctx, class), "does not have (place on")
+	refused(t, team.create(ctx, class), "lacks an RBAC permission (place on")
 	refused(t, team.create(ctx, manifest("Placement wide/role", placing("ClusterRole", "wide-secrets"))), "permissions that the user does not have")
 
 	// The kind may come later, and have no namespace.
@@ -25,10 +25,11 @@ func (f *fleet) wholeClustersTakeARight(t *testing.T) {
 
 	f.root.creates(t, class)
 	f.north.awaits(t, "PriorityClass wide", there)
-	refused(t, team.patch(ctx, "PriorityClass wide", "{globalDefault: true}"), "does not have (place on")
-	refused(t, team.delete(ctx, "PriorityClass wide"), "does not have (place on")
-	refused(t, team.patch(ctx, "Placement wide/class", "{spec: {"+overriding("PriorityClass", "/globalDefault", "true")+"}}"), "does not have (place on")
-	refused(t, team.delete(ctx, "Placement wide/class"), "does not have (place on")
+	refused(t, team.patch(ctx, "PriorityClass wide", "{globalDefault: true}"), "lacks an RBAC permission (place on")
+	refused(t, team.delete(ctx, "PriorityClass wide"), "lacks an RBAC permission (place on")
+	refused(t, team.patch(ctx, "Placement wide/class", "{spec: {"+overriding("PriorityClass", "/globalDefault", "true")+"}}"),
+		"lacks an RBAC permission (place on")
+	refused(t, team.delete(ctx, "Placement wide/class"), "lacks an RBAC permission (place on")
 
 	f.root.creates(t, manifest("Placement wide/own", placing("ClusterRole", "cluster-admin")))
 	f.root.awaits(t, "Placement wide/own", "is never distributed")

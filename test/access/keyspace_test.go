@@ -92,7 +92,7 @@ func (f *fleet) keySpaceCannotEscalate(t *testing.T) {
 
 	// The team now has every permission in its namespace.
 	f.root.rightsHold(t)
-	refused(t, team.patch(ctx, name, "status: {epoch: 9}", "status"), "only the hub may write")
+	refused(t, team.patch(ctx, name, "status: {epoch: 9}", "status"), "fields that the hub manages")
 	must(t, team.patch(ctx, name, "spec: {approvals: {required: 1}}"))
 	refused(t, team.patch(ctx, name, "spec: {approvals: null}"), `verb "mandate"`)
 	refused(t, team.delete(ctx, name), `verb "mandate"`)

@@ -43,7 +43,7 @@ func (f *fleet) teamStaysInItsClusters(t *testing.T) {
 		team.patch(ctx, "Placement near/app", "metadata: {ownerReferences: [{apiVersion: v1, kind: ConfigMap, name: none, uid: none}]}"),
 		team.delete(ctx, "Placement near/app"),
 	} {
-		refused(t, err, `does not have (use on clusters.tripod.dev "south-1" in namespace near`)
+		refused(t, err, `lacks an RBAC permission (use on clusters.tripod.dev "south-1" in namespace near`)
 	}
 
 	f.root.creates(t, binding("near", "all", "cluster-admin", "near"))
@@ -164,8 +164,8 @@ func (f *fleet) hostHasOneNamespace(t *testing.T) {
 	second.creates(t, manifest("GlobalService second/lent", serving("lent.first.example.test")))
 
 	const throughGateway = "spec: {drivers: [Gateway], http: {gateway: {namespace: edge, name: public}, backend: {name: api, port: 80}}}"
-	refused(t, second.patch(ctx, "GlobalService second/db", throughGateway), "hostname is not reserved")
+	refused(t, second.patch(ctx, "GlobalService second/db", throughGateway), "a host must be reserved for the namespace")
 	must(t, second.patch(ctx, "GlobalService second/lent", throughGateway))
-	refused(t, second.patch(ctx, "GlobalService second/lent", "spec: {host: other.test}"), "hostname is not reserved")
+	refused(t, second.patch(ctx, "GlobalService second/lent", "spec: {host: other.test}"), "a host must be reserved for the namespace")
 	refused(t, second.patch(ctx, "GlobalService second/lent", "spec: {clientClusters: [elsewhere]}"), "cluster elsewhere")
 }

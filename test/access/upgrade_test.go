@@ -65,7 +65,7 @@ func (f *fleet) upgradeStopsNobody(t *testing.T) {
 		cluster.awaits(t, "Deployment old/app", "hostPath")
 	}
 	refused(t, operator.patch(ctx, "Placement old/app", "spec: {whenLost: Keep}"), "cannot patch")
-	refused(t, tom.patch(ctx, "Placement old/app", "spec: {whenLost: Keep}"), "does not have (use on")
+	refused(t, tom.patch(ctx, "Placement old/app", "spec: {whenLost: Keep}"), "lacks an RBAC permission (use on")
 	f.root.creates(t, strings.Split(grants, "---\n")[1:]...)
 	must(t, f.south.patch(ctx, "Namespace old", "metadata: {labels: {tripod.dev/hub-namespace: 'true'}}"))
 	f.root.rightsHold(t)

@@ -18,8 +18,7 @@ const (
 // pending check is ignored, because it must not delay a failover.
 func CollationMismatch(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) string {
 	if problem := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: cluster}].FailedCheck(CheckCollation); problem != "" {
-		return fmt.Sprintf("the replica in cluster %s may return wrong query results, "+
-			"because it has different collation versions from those recorded in dataset %s (%s)", cluster, snapshot.Key(d), problem)
+		return fmt.Sprintf("the replica in cluster %s has different collation versions from those recorded in dataset %s (%s)", cluster, snapshot.Key(d), problem)
 	}
 	return ""
 }
@@ -30,7 +29,7 @@ func CollationHalt(s *snapshot.Snapshot, d *v1alpha1.Dataset) string {
 	for _, m := range d.Spec.Members {
 		o := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: m.Cluster}]
 		if problem := o.FailedCheck(CheckCollation, CheckCollationPending); problem != "" && m.Cluster != d.Status.Primary && o.Outdated == "" {
-			return fmt.Sprintf("The rolling restart is halted by the collation check in cluster %s: %s", m.Cluster, problem)
+			return fmt.Sprintf("The rolling restart is halted until the replica in cluster %s passes the collation check. That replica reports: %s", m.Cluster, problem)
 		}
 	}
 	return ""

@@ -40,8 +40,7 @@ func WhyHeld(s *snapshot.Snapshot, app *v1alpha1.Application, datasets []*v1alph
 			continue
 		}
 		hold := HoldTime(app)
-		return fmt.Sprintf("cluster %s recently had an outage or a change of primary, "+
-			"and is excluded from automatic failover until it has been stable for %v (at least %v from now)", cluster, hold,
+		return fmt.Sprintf("cluster %s is excluded from automatic failover until it has been stable for %v (at least %v from now)", cluster, hold,
 			HoldRemaining(s, ms.HeldSince, cluster, hold).Round(time.Second))
 	}
 	return ""

@@ -50,7 +50,7 @@ func WhyIncomplete(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) st
 	}
 	switch {
 	case state == v1alpha1.CopyEmpty:
-		return fmt.Sprintf("cluster %s has an empty volume, and no replica of dataset %s", cluster, snapshot.Key(d))
+		return fmt.Sprintf("cluster %s has an empty volume instead of a replica of dataset %s", cluster, snapshot.Key(d))
 	case state == v1alpha1.CopyPartial:
 		return fmt.Sprintf("cluster %s has an incomplete replica of dataset %s that is being re-cloned", cluster, snapshot.Key(d))
 	case state == "" && !snapshot.InSyncSet(d, cluster):
@@ -92,13 +92,12 @@ func WhyPauseTooLong(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.
 	switch {
 	case s.TraitsOf(d).FromBackup:
 		return fmt.Sprintf(
-			"cluster %s has only backups of dataset %s and no replica, so it can take over only with data loss. Use tripodctl restore or tripodctl failover",
+			"cluster %s has only backups of dataset %s and no replica. To recover from a backup, with data loss, use tripodctl restore or tripodctl failover",
 			target, snapshot.Key(d))
 	case det.Classes[source] != detection.Healthy:
-		return fmt.Sprintf("cluster %s cannot take over from cluster %s, which is %s", target, source, snapshot.DescribeClass(det.Classes[source]))
+		return fmt.Sprintf("the primary's cluster %s is %s", source, snapshot.DescribeClass(det.Classes[source]))
 	case !ok || o.Role != v1alpha1.RolePrimary || o.State != v1alpha1.StateRunning || o.Epoch != d.Status.Epoch:
-		return fmt.Sprintf("cluster %s cannot take over from cluster %s, which does not report a running primary of dataset %s",
-			target, source, snapshot.Key(d))
+		return fmt.Sprintf("the source cluster %s does not report a running primary of dataset %s", source, snapshot.Key(d))
 	case !slices.Contains(o.Streaming, target):
 		return fmt.Sprintf("cluster %s is not replicating dataset %s from the primary in cluster %s", target, snapshot.Key(d), source)
 	}
@@ -108,7 +107,7 @@ func WhyPauseTooLong(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.
 	for _, name := range o.Streaming {
 		if r, ok := snapshot.FreshObservation(s, d, name); ok && r.LagBytes != nil && *r.LagBytes > s.Config.SyncLagBytes {
 			return fmt.Sprintf(
-				"the replica in cluster %s is %d bytes behind the primary of dataset %s, and writes would stay blocked until it has caught up",
+				"the replica in cluster %s is %d bytes behind the primary of dataset %s and must catch up first",
 				name, *r.LagBytes, snapshot.Key(d))
 		}
 	}

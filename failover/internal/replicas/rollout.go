@@ -26,7 +26,7 @@ func RolloutOf(d *v1alpha1.Dataset) *v1alpha1.Rollout {
 // replica out of the sync set for its re-clone.
 func PendingChange(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) string {
 	if Recloning(d, cluster) {
-		return "the approved re-clone from the primary"
+		return "an approved request to replace its data with a new clone of the primary"
 	}
 	return s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: cluster}].Outdated
 }

@@ -35,7 +35,8 @@ func KeyRoutingProblem(s *snapshot.Snapshot, k *v1alpha1.KeySpace) string {
 		g := cellService(s, app, front)
 		if g == nil {
 			return fmt.Sprintf("gateways cannot route requests to cell (shard) %s, because its Application has no suitable GlobalService. "+
-				"Add one with mode ActiveOnly, its own host, and the same traffic driver, spec.http.gateway and protocol as GlobalService %s", cell.Name, front.Name)
+				"Add a GlobalService with mode ActiveOnly and its own host. Copy the traffic driver, spec.http.gateway and protocol from GlobalService %s",
+				cell.Name, front.Name)
 		}
 		routed := g.RoutedClusters()
 		if missing := slices.DeleteFunc(front.RoutedClusters(), func(c string) bool { return slices.Contains(routed, c) }); len(missing) > 0 {
@@ -58,12 +59,12 @@ func WhyCellCannotServe(s *snapshot.Snapshot, k *v1alpha1.KeySpace, cell string)
 	}
 	for _, r := range g.Status.Clusters {
 		if slices.Contains(g.Status.Active, r.Cluster) && !r.BackendReady {
-			noBackend = fmt.Sprintf("the cutover waits until Service %s has a ready pod in cluster %s", g.Spec.HTTP.Backend.Name, r.Cluster)
+			noBackend = fmt.Sprintf("the cutover to the destination shard waits until Service %s has a ready pod in cluster %s", g.Spec.HTTP.Backend.Name, r.Cluster)
 		}
 	}
 	for _, cluster := range g.UnprovenClusters() {
 		if g.RouteIn(cluster).State != v1alpha1.RouteFailed {
-			unproven = fmt.Sprintf("the cutover waits until the gateway of cluster %s can route requests to cell %s", cluster, cell)
+			unproven = fmt.Sprintf("the cutover waits until the gateway of cluster %s can route requests to the destination cell (shard) %s", cluster, cell)
 		}
 	}
 	return noBackend, unproven
@@ -89,7 +90,7 @@ func frontService(s *snapshot.Snapshot, k *v1alpha1.KeySpace) (front *v1alpha1.G
 	}
 	switched := snapshot.FalseCondition(front.Status.Conditions, v1alpha1.ConditionSwitched)
 	if switched != nil && slices.Contains([]string{"HostTaken", "Unservable", "UnknownDriver"}, switched.Reason) {
-		return nil, fmt.Sprintf(consequence+"GlobalService %s cannot serve its host name. For the cause, see `tripodctl traffic %s`", front.Name, snapshot.Key(front))
+		return nil, fmt.Sprintf(consequence+"GlobalService %s is not routing traffic. For the cause, see `tripodctl traffic %s`", front.Name, snapshot.Key(front))
 	}
 	return front, ""
 }

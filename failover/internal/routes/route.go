@@ -86,7 +86,8 @@ func readyCondition(det detection.Detection, g *v1alpha1.GlobalService, decided 
 	case switched != nil && switched.Status == metav1.ConditionFalse:
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: switched.Reason, Message: switched.Message}
 	case unknown != "":
-		return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Routed", Message: "the host name resolves to the addresses in status.answers; " + unknown}
+		return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Routed",
+			Message: "the host name resolves to the addresses in status.answers. However, " + unknown}
 	}
 	return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Routed", Message: "the host name resolves to the addresses in status.answers"}
 }

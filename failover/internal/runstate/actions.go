@@ -72,7 +72,7 @@ func pausedByUser(x *Step) bool {
 
 func pauseFor(x *Step, a *v1alpha1.Approval) {
 	x.RecordAction(a)
-	x.Pause(snapshot.ReasonPausedByPerson, fmt.Sprintf("the run was paused by %s: to continue, use tripodctl run resume %s",
+	x.Pause(snapshot.ReasonPausedByPerson, fmt.Sprintf("the run was paused by %s. To continue: tripodctl run resume %s",
 		a.Spec.Approver, x.Committed.Run.Name))
 }
 

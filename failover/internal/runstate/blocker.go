@@ -91,13 +91,12 @@ func NothingToMove(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 	switch {
 	case spec.Backup != "":
 		message = fmt.Sprintf(
-			"there is nothing to restore, and nothing was changed, because application %s/%s has no initialized dataset that is recovered from backups",
+			"there is nothing to restore, because application %s/%s has no initialized dataset that uses backups for recovery. Nothing was changed",
 			spec.Application.Namespace, spec.Application.Name)
 	case spec.InsteadOf != "":
 		message = fmt.Sprintf("--instead-of can only replace a failover that is waiting to promote a replica. "+
-			"Application %s/%s has no unfinished promotion in run %s, so nothing was changed",
-			spec.Application.Namespace,
-			spec.Application.Name, spec.InsteadOf)
+			"Run %s is not such a failover of application %s/%s, so nothing was changed",
+			spec.InsteadOf, spec.Application.Namespace, spec.Application.Name)
 	case spec.Action == v1alpha1.ActionFailback:
 		message = fmt.Sprintf("no failback is needed, and nothing was changed. Every dataset of application %s/%s already has its primary in its home cluster",
 			spec.Application.Namespace, spec.Application.Name)
@@ -119,7 +118,7 @@ func OutageEnded(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 }
 
 func SourceBack() *Blocker {
-	return &Blocker{Abort, snapshot.ReasonSourceBack, "the failover was cancelled, and nothing was changed, because the lost site is connected again"}
+	return &Blocker{Abort, snapshot.ReasonSourceBack, "the primary's site is available again, so the failover was cancelled and nothing was changed"}
 }
 
 // outageUnconfirmed delays an automatic run while the outage is unconfirmed, or is not the only one.
@@ -140,7 +139,8 @@ func outageUnconfirmed(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 func ParentPaused(c *Case) *Blocker {
 	for _, p := range c.Ancestors()[1:] {
 		if p.Status.Phase == v1alpha1.RunPaused && p.Status.Reason == snapshot.ReasonPausedByPerson {
-			return &Blocker{Wait, snapshot.ReasonParentPaused, fmt.Sprintf("this run waits, because its parent run %s is paused: %s", p.Name, p.BareMessage())}
+			return &Blocker{Wait, snapshot.ReasonParentPaused,
+				fmt.Sprintf("this run is waiting, because a user has paused its parent run. To continue: tripodctl run resume %s", p.Name)}
 		}
 	}
 	return nil
@@ -153,7 +153,8 @@ func Overtaken(c *Case, d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) *Blocker {
 		slices.Contains([]string{"", c.Committed.Run.Name, c.Committed.Run.Spec.InsteadOf}, d.Status.Run) {
 		return nil
 	}
-	return &Blocker{Abort, snapshot.ReasonOvertaken, fmt.Sprintf("this run has stopped, because another failover or switchover has taken over dataset %s",
+	return &Blocker{Abort, snapshot.ReasonOvertaken, fmt.Sprintf("this run has stopped, because another failover or switchover has taken over dataset %s. "+
+		"To find that run: tripodctl runs",
 		rd.Name)}
 }
 
@@ -177,7 +178,7 @@ func DecisionOutdated(c *Case, moves []v1alpha1.RunDataset) *Blocker {
 	for _, rd := range moves {
 		if c.Committed.Run.Status.Timeline.ApprovedAt == nil && !replicas.Lossless(c.Snapshot, c.Detection, c.Committed.Dataset(rd.Name), rd.Target) {
 			return &Blocker{Abort, snapshot.ReasonNoTarget, fmt.Sprintf(
-				"the run was cancelled, and nothing was changed. Cluster %s is no longer a synchronous standby of dataset %s, so a failover to it could lose writes",
+				"the automatic failover was cancelled to avoid data loss, and nothing was changed. The target cluster %s is no longer a synchronous standby of dataset %s",
 				rd.Target, rd.Name)}
 		}
 	}

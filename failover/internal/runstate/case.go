@@ -1,8 +1,10 @@
 package runstate
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"tripod.dev/tripod/failover/internal/detection"
@@ -141,10 +143,12 @@ func (c *Case) StepError(name, dataset string) string {
 	if j == nil || j.State == v1alpha1.StepSucceeded {
 		return ""
 	}
+	message := j.Message
 	if r, done := c.Result(name, dataset); done && (r.Outcome == snapshot.Failed || r.Outcome == snapshot.Unreachable) {
-		return string(r.Outcome) + ": " + r.Message
+		message = string(r.Outcome) + ": " + r.Message
 	}
-	return j.Message
+	// Callers already say that the step has not succeeded.
+	return cmp.Or(strings.TrimPrefix(message, string(snapshot.Failed)+": "), message)
 }
 
 // Ancestors returns the run and its ancestors.

@@ -28,7 +28,7 @@ func DrillTarget(c *Case) (string, string) {
 	if why == "" {
 		why = fmt.Sprintf("cluster %s has no replica; ", requested)
 	}
-	return "", fmt.Sprintf("no standby is available for a drill (%s). Start the drill again when a standby is streaming", strings.TrimSuffix(why, "; "))
+	return "", fmt.Sprintf("no standby is available for a drill (%s). Run the drill in a cluster that has a streaming standby", strings.TrimSuffix(why, "; "))
 }
 
 // whyNotDrillable explains why the replicas in a cluster cannot be drilled, or is empty.
@@ -42,7 +42,7 @@ func whyNotDrillable(c *Case, cluster string) string {
 		case snapshot.Member(d, cluster) == nil:
 			return fmt.Sprintf("cluster %s has no replica of dataset %s", cluster, d.Name)
 		case d.Status.Primary == cluster:
-			return fmt.Sprintf("cluster %s runs the primary of dataset %s, which a drill never touches", cluster, d.Name)
+			return fmt.Sprintf("cluster %s runs the primary of dataset %s", cluster, d.Name)
 		case !ok || o.State != v1alpha1.StateStreaming:
 			return fmt.Sprintf("the replica of dataset %s in cluster %s is not streaming", d.Name, cluster)
 		}
@@ -55,7 +55,7 @@ func (x *Step) StartDrillCleanup(reason, message string) {
 	x.Enter(v1alpha1.RunCleaning)
 	x.Wait(reason, message)
 	if reason != "" {
-		x.Note(snapshot.NoteDecision, x.Committed.Run.Name, "the drill ends early (reason "+reason+"): "+message, 0)
+		x.Note(snapshot.NoteDecision, x.Committed.Run.Name, describeDecision("the drill ends early", reason, message), 0)
 	}
 	x.Commands = nil
 	for _, rd := range x.Status().Datasets {

@@ -65,7 +65,7 @@ func (j *Journal) Pause(reason, message string) {
 		if st.Phase == v1alpha1.RunPending {
 			st.ResumePhase = v1alpha1.RunPreflight
 		}
-		j.Note(snapshot.NoteDecision, j.Next.Run.Name, "the run was paused (reason "+reason+"): "+message, 0)
+		j.Note(snapshot.NoteDecision, j.Next.Run.Name, describeDecision("the run was paused", reason, message), 0)
 	}
 	st.Phase, st.Reason, st.Message = v1alpha1.RunPaused, reason, message
 }
@@ -78,7 +78,7 @@ func (j *Journal) Resume(why string) {
 		phase = v1alpha1.RunFencing
 	}
 	j.Enter(phase)
-	j.Note(snapshot.NoteDecision, j.Next.Run.Name, "the run was resumed: "+why, 0)
+	j.Note(snapshot.NoteDecision, j.Next.Run.Name, "the run was resumed ("+why+")", 0)
 	for i := range j.Status().Steps {
 		s := &j.Status().Steps[i]
 		if s.State == v1alpha1.StepRunning && !s.IsHook() {
@@ -91,7 +91,15 @@ func (j *Journal) Abort(reason, message string) {
 	j.Enter(v1alpha1.RunAborted)
 	j.Wait(reason, message)
 	j.Status().Timeline.FinishedAt = j.Timestamp()
-	j.Note(snapshot.NoteDecision, j.Next.Run.Name, "the run ended without completing (reason "+reason+"): "+message, 0)
+	j.Note(snapshot.NoteDecision, j.Next.Run.Name, describeDecision("the run ended without completing", reason, message), 0)
+}
+
+// describeDecision returns the note for a run that stops. The message of a user's pause or abort already states the outcome.
+func describeDecision(outcome, reason, message string) string {
+	if reason == snapshot.ReasonPausedByPerson || reason == snapshot.ReasonAborted {
+		return message
+	}
+	return outcome + " (reason " + reason + "): " + message
 }
 
 func (j *Journal) Complete() {

@@ -50,13 +50,13 @@ func (x *Step) keepPlan() {
 	}
 	if text, err := json.Marshal(kept); err != nil || len(text) > maxPlanCopyBytes {
 		x.Note(snapshot.NoteObservation, plan.Name,
-			fmt.Sprintf("edits to plan %s will affect this run while it is in progress, because the plan is larger than %d KiB and the run cannot keep its own copy",
+			fmt.Sprintf("plan %s is larger than %d KiB, so the run cannot save a copy. Avoid editing the plan until the run ends, because edits take effect immediately",
 				plan.Name, maxPlanCopyBytes>>10), 0)
 		return
 	}
 	x.Status().Plan = kept
-	x.Note(snapshot.NoteObservation, plan.Name, fmt.Sprintf("the run follows its own copy of generation %d of plan %s, taken when the run started",
-		plan.Generation, plan.Name), 0)
+	x.Note(snapshot.NoteObservation, plan.Name, fmt.Sprintf("the run follows plan %s as it was when the run started (metadata.generation %d)",
+		plan.Name, plan.Generation), 0)
 }
 
 // RecordPlanEdits adds each change of the run's plan to the evidence.
@@ -82,8 +82,9 @@ func (x *Step) RecordPlanEdits() {
 	}
 	// The annotation holds only the latest edits, which also bounds this loop.
 	for generation := max(kept.ObservedGeneration+1, plan.Generation-int64(len(editors))); generation <= plan.Generation; generation++ {
-		editor := cmp.Or(editors[generation], "an unknown user (see the audit log)")
-		x.Note(snapshot.NoteObservation, name, fmt.Sprintf("plan %s was edited by %s (generation %d) during the run, which continues with the earlier version",
+		editor := cmp.Or(editors[generation], "an unknown user")
+		x.Note(snapshot.NoteObservation, name, fmt.Sprintf("plan %s was edited by %s (metadata.generation %d). "+
+			"The run continues with the earlier version of the plan",
 			name, editor, generation), 0)
 	}
 	kept.ObservedUID, kept.ObservedGeneration = plan.UID, plan.Generation
@@ -109,8 +110,12 @@ func (x *Step) AdoptFixedHooks(runs ...*v1alpha1.RecoveryRun) {
 			}
 			if snapshot.Differ(&now, &own) {
 				own, changed = now, true
+				outcome := "edited in plan %s. The run continues with the edited hook"
+				if planning.HookNamed(plan, old.Name) == nil {
+					outcome = "removed from plan %s. The run continues without the hook"
+				}
 				x.Note(snapshot.NoteDecision, old.Name,
-					fmt.Sprintf("hook %s failed, and was then edited or removed in plan %s. The run continues with that correction", old.Name, x.Committed.Run.Spec.Plan), 0)
+					fmt.Sprintf("hook %s failed, and was then "+outcome, old.Name, x.Committed.Run.Spec.Plan), 0)
 			}
 		}
 		hooks = append(hooks, own...)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"tripod.dev/tripod/failover/internal/approvals"
@@ -21,9 +22,17 @@ import (
 func ApprovalText(c *Case, t targets.Target) string {
 	text := t.NeedsApproval
 	if t.Loss.Possible {
-		text += fmt.Sprintf(". The approver must accept the possible loss (%s): %s", snapshot.DescribeLoss(&t.Loss), t.Loss.Message)
+		text += ". The possible loss is " + describeAcceptedLoss(&t.Loss)
 	}
 	return fmt.Sprintf("the run needs an approval, because %s. Approve with: tripodctl approve %s", text, c.Committed.Run.Name)
+}
+
+// describeAcceptedLoss returns the bound that approvers accept and its explanation. The message of an unknown loss already says "unknown".
+func describeAcceptedLoss(loss *v1alpha1.LossEstimate) string {
+	if strings.HasPrefix(loss.Message, "unknown") {
+		return loss.Message
+	}
+	return fmt.Sprintf("%s (%s)", snapshot.DescribeLoss(loss), loss.Message)
 }
 
 // moves returns the datasets that the run moves, from its journal. If a leader died between the
@@ -191,8 +200,7 @@ func switchoverTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, stri
 				why, c.Committed.Run.Name)
 	}
 	to, _ := c.Fleet.Cluster(name)
-	t.Sync, t.Loss = true, v1alpha1.LossEstimate{Message: "no data loss is possible, " +
-		"because a switchover promotes the standby only after it has received every write"}
+	t.Sync, t.Loss = true, v1alpha1.LossEstimate{Message: "all data is preserved, because the standby receives every write before a switchover promotes it"}
 	t.NeedsApproval = targets.NeedsApproval(c.Committed.App, t, to)
 	return t.Target, ""
 }
@@ -209,7 +217,7 @@ func restoredDatasets(c *Case) []*v1alpha1.Dataset {
 // requires another user's approval.
 func restoreTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, string) {
 	spec := c.Committed.Run.Spec
-	t, why := targets.Target{Cluster: spec.To.Cluster, NeedsApproval: "a restore loses everything that was written after the backup was taken"}, ""
+	t, why := targets.Target{Cluster: spec.To.Cluster, NeedsApproval: "a restore replaces the current data"}, ""
 	for _, d := range moving {
 		switch class := c.Detection.Classes[t.Cluster]; {
 		case class != detection.Healthy:

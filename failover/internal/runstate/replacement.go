@@ -63,7 +63,8 @@ func ReplacementBlocker(c *Case) *Blocker {
 		return &Blocker{Action: Suspend}
 	case next != nil:
 		return &Blocker{pause, snapshot.ReasonReplaced,
-			fmt.Sprintf("run %s was requested to replace this run, which is now paused. To continue this run instead: tripodctl run abort %s", next.Name, next.Name)}
+			fmt.Sprintf("this run is paused, because run %s was requested to replace it. To cancel the replacement and continue this run: tripodctl run abort %s",
+				next.Name, next.Name)}
 	case resting && st.Phase == v1alpha1.RunPaused:
 		return &Blocker{Action: resume, Message: "the replacement run has ended without changing anything"}
 	}
@@ -83,7 +84,7 @@ func awaitReplacedRun(c *Case) *Blocker {
 		return nil
 	case slices.ContainsFunc(c.Committed.Datasets, func(d *v1alpha1.Dataset) bool { return Inherits(c, d) && d.Status.UnsettledAfter == 0 }):
 		return ending("this failover cannot safely replace the unfinished run %s, which an older hub version started. "+
-			"Nothing was changed. Reconnect that run's target cluster, so that it can finish",
+			"Nothing was changed. To let the earlier run finish, reconnect its target cluster",
 			spec.InsteadOf)
 	case old == nil:
 		return nil
@@ -97,8 +98,9 @@ func awaitReplacedRun(c *Case) *Blocker {
 		return nil
 	}
 	return &Blocker{WaitInPreflight, snapshot.ReasonInsteadOf,
-		fmt.Sprintf("this run is waiting to replace run %s, which is in phase %s. A run can be replaced only while it is waiting to promote a replica. %s",
-			old.Name, old.Status.Phase, old.BareMessage())}
+		fmt.Sprintf("this run is waiting to replace run %s. That run (now in phase %s) can be replaced only when it is stuck waiting to promote a replica. "+
+			"To see its progress: tripodctl run %[1]s",
+			old.Name, old.Status.Phase)}
 }
 
 // Inherits is true for a dataset that waits for the replaced run's target.

@@ -23,7 +23,7 @@ func (j *Journal) recordFailure(d *v1alpha1.Dataset) {
 		return
 	}
 	j.Note(snapshot.NoteObservation, snapshot.Key(d).String(),
-		fmt.Sprintf("the primary in cluster %s has been failing for %v: %s", d.Status.Primary, f.Lasted, f.Describe()), 0)
+		fmt.Sprintf("the primary in cluster %s has been failing for %v (%s)", d.Status.Primary, f.Lasted, f.Describe()), 0)
 	d.Status.LastFailure = &v1alpha1.PrimaryFailure{Cluster: d.Status.Primary, Reason: f.Reason, Epoch: d.Status.Epoch + 1,
 		At: metav1.NewTime(j.input.Now.Truncate(time.Second))}
 }
@@ -42,7 +42,8 @@ func (x *Step) PermitPromotion(d *v1alpha1.Dataset, former string, proof v1alpha
 // RevokeRole is the decision that moves a role: it starts the next epoch with target as the new primary.
 // After that commit no grant names the dataset to the old primary.
 func (j *Journal) RevokeRole(d *v1alpha1.Dataset, target string) {
-	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf("the primary moves from cluster %s to cluster %s (epoch %d)",
+	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf("the primary moves from cluster %s to cluster %s. "+
+		"The dataset's failover counter (status.epoch) is now %d",
 		d.Status.Primary, target, d.Status.Epoch+1),
 		j.input.SinceRenewal(d.Status.Primary, 0))
 	if j.input.TraitsOf(d).FromBackup {
@@ -59,8 +60,7 @@ func (j *Journal) RevokeRole(d *v1alpha1.Dataset, target string) {
 // CloseWrites closes a dataset for writes, so that a switchover's target can catch up.
 func (j *Journal) CloseWrites(d *v1alpha1.Dataset, target string) {
 	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(),
-		fmt.Sprintf("the switchover stops writes in cluster %s, so that cluster %s can catch up and take over (epoch %d)",
-			d.Status.Primary, target, d.Status.Epoch), 0)
+		fmt.Sprintf("the switchover stops writes in cluster %s, so that cluster %s can catch up and take over", d.Status.Primary, target), 0)
 	if d.Status.ReturnedRun == j.input.Committed.Run.Name { // an earlier run had this name
 		d.Status.ReturnedRun, d.Status.ReturnedUID = "", ""
 	}
@@ -91,6 +91,6 @@ func (j *Journal) commitBackup(d *v1alpha1.Dataset, target string) {
 	}
 	d.Status.Restored = &v1alpha1.RestoredBackup{Name: b.Name, Cluster: b.Cluster, StartedAt: b.StartedAt, Epoch: d.Status.Epoch + 1}
 	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf(
-		"the new primary is restored from backup %s, taken at %s and kept in store %s. The backup was verified in cluster %s (epoch %d)",
-		b.Name, b.StartedAt.UTC().Format(time.RFC3339), b.Store, b.CheckedIn, d.Status.Epoch+1), 0)
+		"the new primary will be restored from backup %s, taken at %s and kept in store %s. The backup was verified in cluster %s",
+		b.Name, b.StartedAt.UTC().Format(time.RFC3339), b.Store, b.CheckedIn), 0)
 }

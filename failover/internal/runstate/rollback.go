@@ -13,7 +13,7 @@ import (
 func (x *Step) StartRollback(reason, message string) {
 	x.Enter(v1alpha1.RunReturning)
 	x.Wait(reason, message)
-	x.Note(snapshot.NoteDecision, x.Committed.Run.Name, "the run is rolling back to the old primary (reason "+reason+"): "+message, 0)
+	x.Note(snapshot.NoteDecision, x.Committed.Run.Name, message+". The run is rolling back to the old primary (reason "+reason+")", 0)
 	// This turn's commands for other datasets are dropped.
 	x.Commands = nil
 	for i, d := range x.Committed.Datasets {
@@ -48,7 +48,8 @@ func (x *Step) RevertRoleChange(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 		x.Begin(snapshot.StepReopen, a, d.Name)
 	case v1alpha1.DatasetFencing:
 		x.Note(snapshot.NoteDecision, snapshot.Key(d).String(),
-			fmt.Sprintf("cluster %s becomes the primary again, because the switchover was cancelled before any replica was promoted (epoch %d)",
+			fmt.Sprintf("cluster %s becomes the primary again, because the switchover was cancelled before any replica was promoted. "+
+				"The dataset's failover counter (status.epoch) is now %d",
 				a, d.Status.Epoch+1), 0)
 		replicas.AdvanceEpoch(next, a)
 		x.PermitPromotion(d, rd.Target, v1alpha1.FenceNotGranted)

@@ -39,7 +39,7 @@ func (x *Step) RecordRequest() {
 	if run.Spec.Impersonator != "" {
 		text = fmt.Sprintf("the run was requested by %s on behalf of %s", run.Spec.Impersonator, run.Spec.Requester)
 	}
-	text += fmt.Sprintf(". If a step needs an approval, %d of the authorized users must approve it", max(1, policy.Required))
+	text += fmt.Sprintf(". Approvers required for each step that needs approval: %d", max(1, policy.Required))
 	if len(policy.Groups) > 0 {
 		text += ". Approvers must be in one of the groups " + strings.Join(policy.Groups, ", ")
 	}

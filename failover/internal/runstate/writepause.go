@@ -118,7 +118,8 @@ func WhyRollBack(c *Case) (reason, message string) {
 		case source != detection.Healthy && source != detection.Unobservable && !closing:
 			return "", "" // there is nothing to return to: the target goes on
 		case target == detection.Lost:
-			reason, message = snapshot.ReasonTargetLost, fmt.Sprintf("the target cluster %s was lost before it took over", rd.Target)
+			reason, message = snapshot.ReasonTargetLost, fmt.Sprintf("the switchover was cancelled, because the target cluster %s was lost before it took over",
+				rd.Target)
 		}
 	}
 	if by := c.AbortedBy(); by != "" {
@@ -126,7 +127,7 @@ func WhyRollBack(c *Case) (reason, message string) {
 	}
 	if limit := pauseLimit(c); reason == "" && writesClosedFor(c) >= limit {
 		return snapshot.ReasonPauseLimit, fmt.Sprintf(
-			"the switchover was cancelled, because it had blocked writes for %v, which is its pause limit (last status: %s)", limit,
+			"the switchover was cancelled, because writes had been blocked for the maximum of %v that --pause-limit allows (last status: %s)", limit,
 			cmp.Or(c.Committed.Run.BareMessage(), "the run was in phase "+string(c.Committed.Run.Status.Phase)))
 	}
 	return reason, message

@@ -75,7 +75,7 @@ func (x Reporter) countAnswers() []v1alpha1.RunAnswers {
 		remarks := slices.Compact(slices.Sorted(slices.Values(answers.Discounted)))
 		a := v1alpha1.RunAnswers{Step: q.Step, Agreed: answers.By, Remarks: remarks[:min(len(remarks), maxRemarks)]}
 		if answers.Rejected != "" {
-			a.Agreed, a.Remarks = nil, append(a.Remarks, fmt.Sprintf("user %s has rejected this request, so approvals of it do not count", answers.Rejected))
+			a.Agreed, a.Remarks = nil, append(a.Remarks, fmt.Sprintf("user %s has rejected this request, which overrides all approvals", answers.Rejected))
 		}
 		all = append(all, a)
 	}

@@ -39,10 +39,10 @@ func (a *Answers) Condition(primary string) (status metav1.ConditionStatus, reas
 	switch {
 	case a == nil:
 		return metav1.ConditionUnknown, reasonNotKnown,
-			fmt.Sprintf("it is unknown whether every commit waits for the synchronous standbys, because cluster %s does not report that. "+
-				"Update tripod-guard in the database pod, or the dataset's driver", primary)
+			fmt.Sprintf("cluster %s does not report whether every commit waits for the synchronous standbys. "+
+				"To enable this check, update tripod-guard in the database pod, or the dataset's driver", primary)
 	case a.Enforced:
-		return metav1.ConditionTrue, reasonEnforced, "no write is acknowledged or visible to readers before it has reached the synchronous standbys"
+		return metav1.ConditionTrue, reasonEnforced, "every write reaches the synchronous standbys before it is acknowledged or visible to readers"
 	case len(a.Lowered) > 0:
 		return metav1.ConditionFalse, ReasonLowered,
 			fmt.Sprintf(
@@ -55,8 +55,7 @@ func (a *Answers) Condition(primary string) (status metav1.ConditionStatus, reas
 				"because their wait for replication was cancelled. A failover can lose such writes%s", a.Early, primary, a.why())
 	}
 	return metav1.ConditionFalse, reasonNotEnforced,
-		fmt.Sprintf("clients of the primary in cluster %s can bypass synchronous replication by canceling a commit or by lowering their synchronous commit "+
-			"setting. A failover can lose such writes%s",
+		fmt.Sprintf("clients of the primary in cluster %s can bypass synchronous replication, for example by canceling a commit. A failover can lose such writes%s",
 			primary, a.why())
 }
 
@@ -64,7 +63,7 @@ func (a *Answers) why() string {
 	if a.Reason == "" {
 		return ""
 	}
-	return ". Tripod cannot prevent this, because " + a.Reason
+	return ". Tripod cannot enforce synchronous commits here: " + a.Reason
 }
 
 // FailedCheck returns the problem of the first of the named checks that a copy has failed, or "".

@@ -22,7 +22,7 @@ func DescribeClass(c detection.Class) string {
 	case detection.Lost:
 		return "unreachable and declared lost"
 	default:
-		return "unknown to the hub or not accepted by it"
+		return "not among the hub's accepted clusters"
 	}
 }
 
@@ -71,7 +71,7 @@ func OrNoComment(s string) string {
 // JoinFirst joins at most the first ten texts.
 func JoinFirst(texts []string) string {
 	if n := len(texts); n > 10 {
-		return strings.Join(texts[:10], "; ") + fmt.Sprintf("; and %d more, see status.applications", n-10)
+		return strings.Join(texts[:10], "; ") + fmt.Sprintf("; and %d more (see status.applications)", n-10)
 	}
 	return strings.Join(texts, "; ")
 }

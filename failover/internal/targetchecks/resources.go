@@ -44,7 +44,7 @@ func Resources(s *snapshot.Snapshot, app *v1alpha1.Application, services []*v1al
 	case slices.Contains(k.Crowded, app.Namespace):
 		Fail(&capacity, fmt.Sprintf("pods of namespace %s are already unschedulable in this cluster: add nodes or free up capacity", app.Namespace))
 	case free.CPU.Sign() < 0 || free.Memory.Sign() < 0:
-		Fail(&capacity, fmt.Sprintf("to run the workloads that now run in cluster %s, this cluster would lack %s: add nodes or free up capacity",
+		Fail(&capacity, fmt.Sprintf("this cluster is too small to take over the workloads of cluster %s. It lacks %s. Add nodes or free up capacity",
 			active, Shortage(free)))
 	}
 	return append(checks, capacity, storage, kinds, images)
@@ -106,7 +106,7 @@ func Shortage(free v1alpha1.Resources) string {
 	var out []string
 	if free.CPU.Sign() < 0 {
 		free.CPU.Neg()
-		out = append(out, free.CPU.String()+" of cpu")
+		out = append(out, free.CPU.String()+" CPU")
 	}
 	if free.Memory.Sign() < 0 {
 		free.Memory.Neg()

@@ -30,7 +30,7 @@ func WhyStandbyCannotStart(app *v1alpha1.Application, target string) string {
 	lacking, _ := Standby(app)
 	for _, c := range lacking {
 		if c.Target == target {
-			return fmt.Sprintf("cluster %s would not be able to run the application (%s)", target, c.Message)
+			return fmt.Sprintf("cluster %s is not ready to run the application (%s)", target, c.Message)
 		}
 	}
 	return ""

@@ -39,7 +39,7 @@ func estimate(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) (v1alpha
 		outlives = ""
 	}
 	if outlives == "" && replicas.PrimaryFaulty(s, d) {
-		outlives = "the failed primary may recover and accept writes before the hub has stopped it"
+		outlives = "the failed primary may recover and accept writes"
 	}
 	o, seen := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: target}]
 	switch {
@@ -66,8 +66,8 @@ func lossByTrail(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string, held,
 	soFar := snapshot.CeilSeconds(held + s.Config.Transit())
 	loss.Seconds = snapshot.CeilSeconds(held + s.Config.Transit() + s.Config.LeaseBound() + s.Config.Answer)
 	loss.Message = fmt.Sprintf("if dataset %s fails over to cluster %s, up to %d s of acknowledged writes may be lost. "+
-		"The loss can grow until the primary in cluster %s is stopped, because %s. If stopping it takes longer than %v, the run asks for approval again",
-		snapshot.Key(d), target, soFar, d.Status.Primary, outlives, s.Config.Answer)
+		"The loss can grow, because %s. If the primary in cluster %s is not stopped within %v, the run asks for approval again",
+		snapshot.Key(d), target, soFar, outlives, d.Status.Primary, s.Config.Answer)
 	return loss, soFar
 }
 
@@ -76,10 +76,10 @@ func lossByTrail(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string, held,
 func WhyOutlivesLease(s *snapshot.Snapshot, d *v1alpha1.Dataset, primary string) string {
 	switch {
 	case !replicas.IsGuarded(s, d, primary):
-		return fmt.Sprintf("not every process that can write to dataset %s in cluster %s stops automatically when the cluster is cut off",
+		return fmt.Sprintf("some processes may continue writing to dataset %s while cluster %s is disconnected from the hub",
 			snapshot.Key(d), primary)
 	case replicas.InFailsafe(s, d):
-		return fmt.Sprintf("cluster %s is disconnected from the hub, but may continue writing to dataset %s while it can reach its standbys",
+		return fmt.Sprintf("the disconnected primary in cluster %s may continue writing to dataset %s while its standbys are reachable",
 			primary, snapshot.Key(d))
 	}
 	return ""
@@ -103,7 +103,7 @@ func lossByLag(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, outlives strin
 	behind, known := ReportedLag(s, d, target)
 	if !known {
 		return snapshot.UnboundedLoss(fmt.Sprintf(
-			"cluster %s does not report its replication lag, and the hub leader has not seen it caught up with the primary in cluster %s",
+			"cluster %s does not report its replication lag behind the primary in cluster %s",
 			target, d.Status.Primary))
 	}
 	// The lease counts for a connected primary too: it may fall silent just as the approval is given, and
@@ -163,8 +163,8 @@ func lossAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target strin
 	named := d.Status.Primary
 	lacks, known := LagAfterUnresolved(s, d, target)
 	if !known {
-		loss := snapshot.UnboundedLoss(fmt.Sprintf("an unfinished failover to cluster %s may have let that cluster accept writes to dataset %s, "+
-			"and the hub does not know how far behind cluster %s is", named, snapshot.Key(d), target))
+		loss := snapshot.UnboundedLoss(fmt.Sprintf("cluster %s may have accepted writes to dataset %s during an earlier, unfinished failover. "+
+			"The hub does not know how far behind cluster %s is", named, snapshot.Key(d), target))
 		return loss, loss.Seconds
 	}
 	stopsBy, soFar := s.Config.LeaseBound()+s.Config.Answer, lacks
@@ -172,8 +172,8 @@ func lossAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target strin
 		stopsBy, soFar = s.Config.LeaseBound(), max(0, lacks-silent)
 	}
 	loss := v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(soFar + stopsBy), Bytes: missingBytes(s, d, target)}
-	loss.Message = fmt.Sprintf("if dataset %s fails over to cluster %s, up to %d s of writes may be lost, "+
-		"because an unfinished failover may have made cluster %s the primary. If stopping that primary takes longer than %v, the run asks for approval again",
+	loss.Message = fmt.Sprintf("if dataset %s fails over to cluster %s, up to %d s of writes may be lost. Cluster %s may already be running a primary. "+
+		"If that primary is not stopped within %v, the run asks for approval again",
 		snapshot.Key(d), target, loss.Seconds, named, s.Config.Answer)
 	return loss, snapshot.CeilSeconds(soFar)
 }

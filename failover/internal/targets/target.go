@@ -54,7 +54,10 @@ func ChooseBetween(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	for _, m := range datasets[0].Spec.Members {
 		c, reason := Evaluate(s, det, app, datasets, m.Cluster)
 		if site, _ := s.Fleet.Cluster(m.Cluster); reason == "" && !detection.MayTarget(site, from, to) {
-			reason = fmt.Sprintf("cluster %s is at the site being left or outside the requested destination", m.Cluster)
+			reason = fmt.Sprintf("cluster %s is outside the requested destination", m.Cluster)
+			if detection.NoSite(to) || detection.InSite(site, to) {
+				reason = fmt.Sprintf("cluster %s is at the site that the application must leave", m.Cluster)
+			}
 		}
 		if reason != "" {
 			if m.Cluster != datasets[0].Status.Primary {
@@ -82,7 +85,7 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 	c := Candidate{Target: Target{Cluster: name}, Sync: true, SameRegion: true, inSet: true}
 	to, ok := s.Fleet.Cluster(name)
 	if !ok {
-		return c, fmt.Sprintf("cluster %s is not registered with this hub, or its spec.admission is not Accepted", name)
+		return c, fmt.Sprintf("cluster %s is not among the hub's accepted clusters (see kubectl get clusters)", name)
 	}
 	if class := det.Classes[name]; class != detection.Healthy {
 		return c, fmt.Sprintf("cluster %s is %s", name, snapshot.DescribeClass(class))
@@ -92,7 +95,7 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 			return c, fmt.Sprintf("cluster %s has no replica of dataset %s", name, snapshot.Key(d))
 		}
 		if d.Status.Primary == name {
-			return c, fmt.Sprintf("cluster %s is the primary already", name)
+			return c, fmt.Sprintf("the target cluster %s is the primary already", name)
 		}
 		if o, ok := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: name}]; ok && o.State == v1alpha1.StateDiverged {
 			return c, fmt.Sprintf("the replica in cluster %s has diverged from the primary", name)
@@ -139,14 +142,13 @@ func NeedsApproval(app *v1alpha1.Application, c Candidate, to detection.Cluster)
 	case c.differs != "":
 		return fmt.Sprintf("%s. If this replica is promoted, its differing data permanently replaces the primary's", c.differs)
 	case c.restores:
-		return fmt.Sprintf("the data in cluster %s would be restored from a backup, which loses the writes made after that backup", c.Cluster)
+		return fmt.Sprintf("the data in cluster %s would be restored from a backup", c.Cluster)
 	case c.unresolved != "" && c.inSet:
-		return fmt.Sprintf("an unfinished failover to cluster %s may have let that cluster accept writes, which may be lost if cluster %s takes over",
-			c.unresolved, c.Cluster)
+		return fmt.Sprintf("cluster %s may have accepted writes during an earlier, unfinished failover", c.unresolved)
 	case !c.Sync && c.absent != "":
-		return fmt.Sprintf("cluster %s is unavailable, and may hold acknowledged writes that would be lost if cluster %s took over", c.absent, c.Cluster)
+		return fmt.Sprintf("cluster %s is unavailable, and may hold acknowledged writes that cluster %s lacks", c.absent, c.Cluster)
 	case !c.Sync:
-		return fmt.Sprintf("cluster %s is not a synchronous standby, so acknowledged writes may be lost", c.Cluster)
+		return fmt.Sprintf("cluster %s is not a synchronous standby", c.Cluster)
 	case !c.SameRegion && policy.AcrossRegions != v1alpha1.FailoverAutomatic:
 		return fmt.Sprintf("cluster %s is in another region (%s), and the application does not allow automatic moves across regions (spec.failover.acrossRegions)",
 			c.Cluster, to.Region)

@@ -52,8 +52,7 @@ func (t *Table) Switch(_ context.Context, route traffic.Route) error {
 	defer t.mu.Unlock()
 	had, known := t.services[route.Service]
 	if known && had.UID == route.UID && route.Epoch < had.Epoch {
-		return fmt.Errorf("the DNS records of GlobalService %s were not changed (received route version %d, current version %d): %w",
-			route.Service, route.Epoch, had.Epoch, traffic.ErrOlderEpoch)
+		return fmt.Errorf("%w for GlobalService %s (version %d), so version %d was ignored", traffic.ErrOlderEpoch, route.Service, had.Epoch, route.Epoch)
 	}
 	t.services[route.Service] = route
 	t.publishLocked()

@@ -180,7 +180,7 @@ func (p *Prober) Finding(g *v1alpha1.GlobalService) Finding {
 	for _, e := range p.choice(g) {
 		target, err := p.target(e)
 		if err != nil {
-			f.Unprobed = append(f.Unprobed, fmt.Sprintf("the health of endpoint %s is not probed: %v", e.Target(), err))
+			f.Unprobed = append(f.Unprobed, fmt.Sprintf("endpoint %s is not probed for health (%v)", e.Target(), err))
 			continue
 		}
 		p.mu.Lock()

@@ -61,7 +61,7 @@ func TestOnlyAllowedEndpointsOfActiveClustersAreDialledAndOnlyForAChoice(t *test
 	if !slices.Equal(n.dialled, []string{"192.0.2.1:80"}) {
 		t.Errorf("dialled %v", n.dialled)
 	}
-	if c, _ := p.Finding(mixed).Condition(); c.Reason != "NotProbed" || !strings.Contains(c.Message, "198.51.100.1:80 is not probed: not allowed") {
+	if c, _ := p.Finding(mixed).Condition(); c.Reason != "NotProbed" || !strings.Contains(c.Message, "198.51.100.1:80 is not probed for health (not allowed)") {
 		t.Errorf("got %+v", c)
 	}
 	if f := New(Config{}).Finding(mixed); f.asked || len(f.Unprobed) > 0 {

@@ -50,7 +50,7 @@ type Board struct {
 // New starts nothing: see Run and Lead.
 func New(config Config) (*Board, error) {
 	if len(config.Drivers) == 0 || config.Services == nil || config.WriteStatus == nil {
-		return nil, errors.New("traffic routing cannot start because of a bug in Tripod. Please report it (Config.Drivers, Services or WriteStatus is missing)")
+		return nil, errors.New("a bug in Tripod left traffic routing without its drivers, service list or status writer. Please report the bug")
 	}
 	if config.Log == nil {
 		config.Log = slog.Default()

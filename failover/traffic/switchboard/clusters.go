@@ -58,7 +58,7 @@ func (r *reporter) clusterProgress(g *v1alpha1.GlobalService) (failed, slow []st
 			failed = append(failed, fmt.Sprintf("cluster %s cannot apply the traffic route: %s", cluster, report.Message))
 		case time.Since(first.since) >= slowAfter:
 			slow = append(slow, fmt.Sprintf("cluster %s does not serve the current route yet: %s", cluster,
-				cmp.Or(report.Message, "its agent has not reported; check with `tripodctl clusters` that the agent is connected and up to date")))
+				cmp.Or(report.Message, "its agent has not reported the route's status. Check with `tripodctl clusters` that the agent is connected and up to date")))
 		default:
 			waiting = true
 			r.queue.AddAfter(keyOf(g), slowAfter/4)

@@ -120,7 +120,7 @@ func (r *reporter) switched(g *v1alpha1.GlobalService) (c metav1.Condition, know
 		switch behind := time.Since(p.behindSince); {
 		case !drivers.Carries(l.Name, g):
 		case errors.Is(p.err, traffic.ErrOff):
-			off = append(off, fmt.Sprintf("traffic driver %s does not publish this route on the hub leader: %v", l.Name, p.err))
+			off = append(off, fmt.Sprintf("traffic driver %s does not publish this route, because %v", l.Name, p.err))
 		case p.err != nil:
 			failed = append(failed, fmt.Sprintf("traffic driver %s could not apply the current route, and the hub will retry: %.300s", l.Name, p.err))
 		case p.has(route):

@@ -138,7 +138,7 @@ func openingOf(file File) (opening, *Problem, error) {
 	r, err := parse(line)
 	switch {
 	case err != nil:
-		problem.Reason = fmt.Sprintf("the file does not begin with a signed checkpoint: %v", err)
+		problem.Reason = fmt.Sprintf("the file does not begin with a signed checkpoint (%v)", err)
 	case r.head == nil || r.head.Mark != Begin:
 		problem.Reason = fmt.Sprintf("the first lines of this audit log file were removed. The file begins with record %d instead of a signed checkpoint",
 			r.sequence)

@@ -85,10 +85,10 @@ func (w *walk) settle(torn string) {
 	w.odd = nil
 	switch {
 	case odd != nil && w.hashed != torn:
-		w.trail.add(odd.file, odd.line, "the line is not a valid audit record: %s", w.reason)
+		w.trail.add(odd.file, odd.line, "%s", w.reason)
 	case odd == nil && torn != "":
 		w.trail.add(w.at.file, w.at.line,
-			"a line was removed after this record. The audit log notes that a crash left an incomplete line here, and that line is no longer in the file")
+			"a line was removed after this record. The removed line was an incomplete record that a crash had left")
 	}
 }
 

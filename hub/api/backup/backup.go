@@ -151,7 +151,7 @@ func checkSum(path string) (sum string, size int64, err error) {
 	}
 	// Pages are of 512 bytes at least.
 	if info.Size()%512 != sha256.Size {
-		return "", 0, fmt.Errorf("the file is truncated or is not a hub backup. Its size (%d bytes) does not fit a database followed by a SHA-256 checksum",
+		return "", 0, fmt.Errorf("the file (%d bytes) is truncated or is not a hub backup. Copy the file again, or use another backup",
 			info.Size())
 	}
 	size = info.Size() - sha256.Size
@@ -172,7 +172,7 @@ func checkSum(path string) (sum string, size int64, err error) {
 func (f *Facts) read(tx *bolt.Tx) error {
 	meta, keys := tx.Bucket(bucketMeta), tx.Bucket(bucketKeys)
 	if meta == nil || keys == nil {
-		return errors.New("the file contains no hub data")
+		return errors.New("the file contains no hub data. Use another backup")
 	}
 	number := func(key []byte) uint64 {
 		if v := meta.Get(key); len(v) == 8 {
@@ -253,7 +253,7 @@ func Extract(backup string, facts Facts, path string) error {
 	hash := sha256.New()
 	_, err = io.CopyN(io.MultiWriter(out, hash), in, facts.Bytes)
 	if err == nil && hex.EncodeToString(hash.Sum(nil)) != facts.SHA256 {
-		err = errors.New("the backup file changed after it was verified")
+		err = errors.New("the backup file changed after it was verified. Wait until nothing writes to the file, and try again")
 	}
 	if err == nil {
 		err = out.Sync()

@@ -45,7 +45,7 @@ func (t Token) VerifyChain(chain []*x509.Certificate, serverName string) (*x509.
 		}
 		return ca, nil
 	}
-	return nil, fmt.Errorf("the join token of cluster %q expects a different CA (sha256:%s) than this hub presents, so it may be for another hub. "+
-		"Check the hub's address, or create a token on this hub with `tripodctl join-token %s`",
-		t.Cluster, hex.EncodeToString(t.CAHash[:]), t.Cluster)
+	return nil, fmt.Errorf("the join token of cluster %q expects a different CA than this hub presents. "+
+		"Check the hub's address, or create a token on this hub with `tripodctl join-token %s` (expected CA: sha256:%s)",
+		t.Cluster, t.Cluster, hex.EncodeToString(t.CAHash[:]))
 }

@@ -124,7 +124,7 @@ func (t Token) User() string { return UserPrefix + t.ID }
 
 // Rejected explains a 401 from the hub: it no longer knows the token.
 func (t Token) Rejected() error {
-	return fmt.Errorf("the hub does not accept the join token of cluster %q, because the token was used, has expired or was revoked. To join, %s",
+	return fmt.Errorf("the hub does not accept the join token of cluster %q. A token is valid for one use, until it expires or is revoked. To join, %s",
 		t.Cluster, Remedy(t.Cluster))
 }
 

@@ -83,7 +83,7 @@ func Install(o *genericoptions.AdmissionOptions, c Config) {
 func typedObject[T any](object runtime.Object) (*T, error) {
 	fields, ok := object.(*unstructured.Unstructured)
 	if !ok {
-		return nil, fmt.Errorf("internal error: the hub cannot validate the object, because its type %T is not a custom resource. Report this as a bug",
+		return nil, fmt.Errorf("the hub cannot validate this object. Report this as a bug (unexpected Go type %T)",
 			object)
 	}
 	typed := new(T)

@@ -109,7 +109,7 @@ func (c *databaseCheck) keepsPlacement(ctx context.Context, object runtime.Objec
 		if !slices.ContainsFunc(removed, func(t v1alpha1.PlacedTemplate) bool { return d.RunsOn(t.Kind, t.Name) }) {
 			return ""
 		}
-		return stepsToRetire(d) + ". To leave the database running instead, set the placement's spec.whenRemoved to KeepAll first"
+		return stepsToRetire(d) + ". To delete only the Placement, set its spec.whenRemoved to KeepAll first"
 	})
 }
 
@@ -158,7 +158,8 @@ func (c *databaseCheck) warnOfEvacuation(ctx context.Context, a admission.Attrib
 		return d.WhyRequires(next.Name)
 	})
 	if why != "" {
-		warning.AddWarning(ctx, "", fmt.Sprintf("databases still depend on cluster %s: %s. For planned work, run: tripodctl maintenance start %[1]s", next.Name, why))
+		warning.AddWarning(ctx, "", fmt.Sprintf("databases still depend on cluster %s (%s). "+
+			"For planned work, use this command instead of a taint: tripodctl maintenance start %[1]s", next.Name, why))
 	}
 	return err
 }
@@ -198,7 +199,8 @@ func stepsToLeave(d *v1alpha1.Dataset, cluster string) string {
 		return ""
 	case d.Status.Primary == cluster:
 		return fmt.Sprintf(
-			"cluster %s has the primary of dataset %s/%s. First: 1. tripodctl switchover %[2]s/APPLICATION, or tripodctl failover if the cluster is lost; 2. %[4]s",
+			"cluster %s has the primary of dataset %s/%s. "+
+				"First move the primary with tripodctl switchover %[2]s/APPLICATION (or tripodctl failover if the cluster is lost). Then %[4]s",
 			cluster, d.Namespace, d.Name, edit)
 	}
 	return fmt.Sprintf("cluster %s has a replica of dataset %s/%s. First %s", cluster, d.Namespace, d.Name, edit)

@@ -47,7 +47,7 @@ func (c *keySpaceCheck) SetExternalKubeClientSet(hub kubernetes.Interface) { c.h
 
 func (c *keySpaceCheck) ValidateInitialization() error {
 	if c.hub == nil {
-		return errors.New("internal error: admission plugin TripodKeySpace has no client")
+		return errors.New("the plugin has no API client. Report this as a bug")
 	}
 	return nil
 }

@@ -54,8 +54,7 @@ func (c *mandateCheck) SetAuthorizer(a authorizer.Authorizer) { c.authorizer = a
 
 func (c *mandateCheck) ValidateInitialization() error {
 	if c.hub == nil || c.authorizer == nil {
-		return errors.New("internal error: the hub cannot enforce mandatory plans, because admission plugin TripodMandate was not initialized. " +
-			"Report this as a bug")
+		return errors.New("the plugin needs an API client and an authorizer. Report this as a bug")
 	}
 	return nil
 }

@@ -52,9 +52,11 @@ func (c *planCheck) Validate(_ context.Context, a admission.Attributes, _ admiss
 	var faults field.ErrorList
 	for i, h := range plan.Spec.Hooks {
 		if h.Plan != nil && (!h.OfWholePlan() || plan.Spec.Use == v1alpha1.PlanAutomatic) {
-			faults = append(faults, field.Invalid(field.NewPath("spec", "hooks").Index(i).Child("plan"), h.Plan.Name,
-				"a hook can call another plan only at BeforePlan, BeforeWave, AfterWave or AfterPlan. "+
-					"The calling plan must also set spec.use to \"Ordered\", which means that it runs only on request"))
+			why := "a hook can call another plan only at BeforePlan, BeforeWave, AfterWave or AfterPlan"
+			if h.OfWholePlan() {
+				why = `a plan that runs automatically cannot call another plan. Set spec.use to "Ordered", so that this plan runs only on request`
+			}
+			faults = append(faults, field.Invalid(field.NewPath("spec", "hooks").Index(i).Child("plan"), h.Plan.Name, why))
 		}
 		faults = append(faults, validateShift(field.NewPath("spec", "hooks").Index(i), h)...)
 		if h.Wait == nil || present[h.Wait.Condition] {
@@ -83,9 +85,9 @@ func validateShift(path *field.Path, h v1alpha1.PlanHook) field.ErrorList {
 	}
 	if needed := (w.Steps-1)*w.IntervalSeconds + w.Steps*proofSeconds; w.Steps > 1 && h.TimeoutSeconds < needed {
 		return field.ErrorList{field.Invalid(path.Child("timeoutSeconds"), h.TimeoutSeconds, fmt.Sprintf(
-			"the timeout is too short for this traffic shift, which needs at least %d seconds (including %d per step for the gateways to confirm). "+
+			"the timeout is too short for this traffic shift, which needs at least %d seconds. "+
 				"Raise timeoutSeconds (up to 3600), or lower weights.steps or weights.intervalSeconds",
-			needed, proofSeconds))}
+			needed))}
 	}
 	return nil
 }

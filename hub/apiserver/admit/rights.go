@@ -2,6 +2,7 @@ package admit
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -53,8 +54,7 @@ func (c *rightsCheck) SetAuthorizer(a authorizer.Authorizer) { c.authorizer = a 
 
 func (c *rightsCheck) ValidateInitialization() error {
 	if c.roles == nil || c.authorizer == nil {
-		return fmt.Errorf("internal error: the hub cannot check permissions, because admission plugin %s was not initialized. Report this as a bug",
-			admissionRights)
+		return errors.New("the plugin needs an API client and an authorizer. Report this as a bug")
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func (c *rightsCheck) validateBinding(ctx context.Context, a admission.Attribute
 func (c *rightsCheck) validatePlacement(ctx context.Context, a admission.Attributes, object *unstructured.Unstructured) error {
 	placement, err := typedObject[v1alpha1.Placement](object)
 	if err != nil {
-		return apierrors.NewBadRequest(fmt.Sprintf("cannot read the placement: %v", err))
+		return apierrors.NewBadRequest(fmt.Sprintf("a field of the Placement has an invalid type or format (%v). See kubectl explain placement.spec", err))
 	}
 	for i, selected := range placement.Spec.Resources {
 		kind := schema.FromAPIVersionAndKind(selected.APIVersion, selected.Kind)

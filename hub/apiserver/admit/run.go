@@ -43,8 +43,7 @@ func (c *runCheck) SetAuthorizer(a authorizer.Authorizer) { c.authorizer = a }
 
 func (c *runCheck) ValidateInitialization() error {
 	if c.authorizer == nil {
-		return fmt.Errorf("internal error: the hub cannot check permissions on runs, because admission plugin %s was not initialized. Report this as a bug",
-			admissionRun)
+		return errors.New("the plugin has no authorizer. Report this as a bug")
 	}
 	return nil
 }
@@ -95,8 +94,7 @@ func (c *runCheck) mayDelete(ctx context.Context, a admission.Attributes) error 
 		return apierrors.NewInternalError(fmt.Errorf("cannot check whether user %q may delete runs: %w", a.GetUserInfo().GetName(), err))
 	}
 	return admission.NewForbidden(a,
-		errors.New("you may not set an owner on a run, because you lack the RBAC verb \"delete\" on recoveryruns. "+
-			"Deleting the owner would also delete the run. Omit metadata.ownerReferences"))
+		errors.New("setting an owner on a run requires the RBAC verb \"delete\" on recoveryruns, which you do not have. Omit metadata.ownerReferences"))
 }
 
 // removes is true for a deletion, and for the update that takes the last finalizer off an

@@ -2,6 +2,7 @@ package admit
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -52,8 +53,7 @@ func (s *stamp) SetAuthorizer(a authorizer.Authorizer) { s.authorizer = a }
 
 func (s *stamp) ValidateInitialization() error {
 	if s.runs == nil || s.datasets == nil || s.authorizer == nil {
-		return fmt.Errorf("internal error: the hub cannot validate runs and approvals, because admission plugin %s was not initialized. Report this as a bug",
-			admissionStamp)
+		return errors.New("the plugin needs an API client and an authorizer. Report this as a bug")
 	}
 	return nil
 }
@@ -82,8 +82,7 @@ func (s *stamp) Admit(ctx context.Context, a admission.Attributes, _ admission.O
 		for _, field := range []string{"parent", "parentUID"} {
 			if parent, _, _ := unstructured.NestedString(object.Object, "spec", field); parent != "" {
 				return admission.NewForbidden(a,
-					fmt.Errorf("spec.%s (%q) must be omitted. The field makes this run inherit a parent run's approval, "+
-						"and only the hub can create child runs", field, parent))
+					fmt.Errorf("spec.%s (%q) must be omitted, because only the hub can create child runs", field, parent))
 			}
 		}
 		names := map[string]any{"requester": who.GetName()}
@@ -170,7 +169,7 @@ func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admissio
 	}
 	if uid != string(run.GetUID()) {
 		return admission.NewForbidden(a,
-			fmt.Errorf("this decision was refused, because its spec.runUID %q belongs to another run, not to the current run %s. "+
+			fmt.Errorf("spec.runUID %q is not the UID of run %s. "+
 				"Review `tripodctl run %[2]s` and decide again", uid, name))
 	}
 	ordered, err := typedObject[v1alpha1.RecoveryRun](run)
@@ -205,7 +204,7 @@ func (s *stamp) mayApprove(ctx context.Context, a admission.Attributes, run stri
 	}
 	if decision != authorizer.DecisionAllow {
 		return admission.NewForbidden(a,
-			fmt.Errorf("user %q may only withdraw their own requests. Any other approval or rejection requires the RBAC verb \"approve\" on recoveryruns, "+
+			fmt.Errorf("user %q may not approve or reject this run. That requires the RBAC verb \"approve\" on recoveryruns, "+
 				"which the role %s grants %s",
 				a.GetUserInfo().GetName(), "tripod:approver", reason))
 	}
@@ -242,11 +241,16 @@ func (s *stamp) validateDiscard(ctx context.Context, a admission.Attributes, dis
 	}
 	epoch, _, _ := unstructured.NestedInt64(dataset.Object, "status", "epoch")
 	primary, _, _ := unstructured.NestedString(dataset.Object, "status", "primary")
-	if epoch != discard.Epoch || primary == discard.Cluster {
+	if primary == discard.Cluster {
 		return admission.NewForbidden(a,
-			fmt.Errorf("the replica's data cannot be discarded, because this approval is outdated or names the primary (dataset %s/%s, failover epoch %d, "+
-				"primary in cluster %q). The Dataset's condition Diverged or ReplicasEqual shows the current approval command",
-				discard.Namespace, discard.Dataset, epoch, primary))
+			fmt.Errorf("the data in cluster %s cannot be discarded, because that cluster runs the primary of dataset %s/%s",
+				primary, discard.Namespace, discard.Dataset))
+	}
+	if epoch != discard.Epoch {
+		return admission.NewForbidden(a,
+			fmt.Errorf("this approval is outdated, because the failover counter (status.epoch) of dataset %s/%s is %d, not %d. "+
+				"The Dataset's condition Diverged or ReplicasEqual shows the current approval command",
+				discard.Namespace, discard.Dataset, epoch, discard.Epoch))
 	}
 	return nil
 }
@@ -254,7 +258,7 @@ func (s *stamp) validateDiscard(ctx context.Context, a admission.Attributes, dis
 func setSpec(object *unstructured.Unstructured, values map[string]any) error {
 	for key, value := range values {
 		if err := unstructured.SetNestedField(object.Object, value, "spec", key); err != nil {
-			return apierrors.NewBadRequest(fmt.Sprintf("the field spec must be a YAML or JSON object: %v", err))
+			return apierrors.NewBadRequest("the field spec must be a YAML or JSON object")
 		}
 	}
 	return nil

@@ -2,7 +2,7 @@ package admit
 
 import (
 	"context"
-	"fmt"
+	"errors"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -26,8 +26,7 @@ func (c *wordCheck) SetDynamicClient(hub dynamic.Interface) { c.hub = hub }
 
 func (c *wordCheck) ValidateInitialization() error {
 	if c.hub == nil {
-		return fmt.Errorf("internal error: the hub cannot validate requests, because admission plugin %s was not initialized. Report this as a bug",
-			admissionWord)
+		return errors.New("the plugin has no API client. Report this as a bug")
 	}
 	return nil
 }

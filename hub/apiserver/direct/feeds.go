@@ -194,7 +194,7 @@ func (typedCodec) Identifier() runtime.Identifier { return "tripod-typed" }
 
 // Encode implements runtime.Encoder.
 func (typedCodec) Encode(obj runtime.Object, _ io.Writer) error {
-	return fmt.Errorf("internal error: the hub tried to write an object of type %T to read-only storage. Report this as a bug", obj)
+	return fmt.Errorf("internal error: the hub tried to write an object to read-only storage. Report this as a bug (Go type %T)", obj)
 }
 
 // Decode implements runtime.Decoder.

@@ -42,8 +42,7 @@ func (recordCodec) Identifier() runtime.Identifier { return "tripod-record" }
 func (recordCodec) Encode(obj runtime.Object, w io.Writer) error {
 	r, ok := obj.(*record)
 	if !ok {
-		return fmt.Errorf("internal error: the hub cannot encode an object for its database, because the object has the unexpected type %T. "+
-			"Report this as a bug", obj)
+		return fmt.Errorf("internal error: the hub cannot encode an object for its database. Report this as a bug (unexpected Go type %T)", obj)
 	}
 	encoder := json.NewEncoder(w)
 	encoder.SetEscapeHTML(false) // what is stored is escaped, or was not to be
@@ -57,7 +56,7 @@ func (recordCodec) Encode(obj runtime.Object, w io.Writer) error {
 func (recordCodec) Decode(data []byte, _ *schema.GroupVersionKind, into runtime.Object) (runtime.Object, *schema.GroupVersionKind, error) {
 	r, ok := into.(*record)
 	if !ok {
-		return nil, nil, fmt.Errorf("internal error: the hub cannot decode an object from its database into the unexpected type %T. Report this as a bug",
+		return nil, nil, fmt.Errorf("internal error: the hub cannot decode an object from its database. Report this as a bug (unexpected Go type %T)",
 			into)
 	}
 	r.fields = nil

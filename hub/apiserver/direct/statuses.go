@@ -75,7 +75,7 @@ func (s *Statuses) Update(ctx context.Context, obj client.Object) error {
 	}
 	field := reflect.ValueOf(obj).Elem().FieldByName("Status")
 	if !field.IsValid() {
-		return fmt.Errorf("internal error: the hub tried to update the status of an object of type %T, which has no status. Report this as a bug", obj)
+		return fmt.Errorf("internal error: the hub tried to update the status of an object that has no status. Report this as a bug (Go type %T)", obj)
 	}
 	status, err := json.Marshal(field.Interface())
 	if err != nil {
@@ -178,8 +178,8 @@ func resourceOf(obj client.Object) (schema.GroupResource, error) {
 func kindOf(obj client.Object) (schema.GroupVersionKind, error) {
 	kind, err := apiutil.GVKForObject(obj, kinds.Scheme())
 	if err != nil || kind.GroupVersion() != v1alpha1.GroupVersion {
-		return schema.GroupVersionKind{}, fmt.Errorf("internal error: the hub cannot update the status of an object of type %T, "+
-			"which is not a Tripod API kind. Report this as a bug", obj)
+		return schema.GroupVersionKind{}, fmt.Errorf("internal error: the hub cannot update the status of an object that is not a Tripod API kind. "+
+			"Report this as a bug (Go type %T)", obj)
 	}
 	return kind, nil
 }

@@ -36,7 +36,7 @@ func TestS20TheTargetIsLostBeforeItHasTakenOver(t *testing.T) {
 	f.comesTo(t, first, v1alpha1.RunPaused, "--instead-of "+first)
 
 	next := f.order(t, "failover", application, "--instead-of", first, "--to", primary)
-	f.comesTo(t, next, v1alpha1.RunAwaitingApproval, standby+" may have let that cluster accept writes, which may be lost if cluster "+primary)
+	f.comesTo(t, next, v1alpha1.RunAwaitingApproval, standby+" may have accepted writes during an earlier, unfinished failover", "fails over to cluster "+primary)
 	asks, err := f.recoveryRun(t.Context(), next)
 	if err != nil {
 		t.Fatal(err)

@@ -116,7 +116,7 @@ func TestS23TheTargetLacksSomething(t *testing.T) {
 		"StorageClass": "storage class s23-fast, which placement s23 refers to, does not exist",
 		"CustomKinds":  "kind Cache.s23.example.test, which placement s23 refers to, does not exist",
 		"Images":       "tripod.dev/s23:missing, so the workloads of placement s23-web",
-		"Capacity":     "this cluster would lack",
+		"Capacity":     "this cluster is too small to take over",
 	})
 	if err != nil {
 		t.Error(err)

@@ -21,7 +21,7 @@ func TestATeamMovesItsOwnApplication(t *testing.T) {
 	b := business(t, f)
 
 	_, err := f.Tripodctl(t.Context(), move...)
-	saysError(t, err, "does not have (use on")
+	saysError(t, err, "lacks an RBAC permission (use on")
 	hub.do("create rolebinding clusters --clusterrole tripod:use-all-clusters --group pay")
 	var out string
 	if err := f.await(t.Context(), 2*time.Minute, "the team has moved the ledger", func(ctx context.Context) (_ string, err error) {
