@@ -31,8 +31,8 @@ func Erase(_ context.Context, config Config, confirmed bool, out io.Writer) erro
 		}
 		if len(names) > 0 {
 			return fmt.Errorf(
-				"nothing was erased, because the hub still has %d %s (%s). Start the hub members again, and run `tripodctl remove hub` first. "+
-					"To erase only this member of a running hub, empty directory %s manually",
+				"nothing was erased, because the hub still has %d %s (%s). To erase the whole hub, start its members and run `tripodctl remove hub` first. "+
+					"To erase only this member, empty directory %s manually",
 				len(names), resource, strings.Join(names[:min(5, len(names))], ", "), config.DataDir)
 		}
 	}
@@ -52,7 +52,8 @@ func Erase(_ context.Context, config Config, confirmed bool, out io.Writer) erro
 	fmt.Fprintf(out, "Not erased (keep or delete them yourself): the audit log, backups, the configuration file and %s.\n", config.HubTokenFile)
 	if !confirmed {
 		fmt.Fprintln(out,
-			"Nothing was changed. Add --yes to erase this hub member's data. Keep a copy of the pki directory, because backups cannot be read without it.")
+			"Nothing was changed. Add --yes to erase this hub member's data. Before you do, copy the pki directory, "+
+				"which holds the keys that decrypt your backups.")
 		return nil
 	}
 	return os.Remove(lock.Name())

@@ -101,14 +101,14 @@ func newMember(ctx context.Context, config Config, logger *slog.Logger, metrics 
 		return nil, err
 	}
 	for _, step := range []struct {
-		name string
+		name string // empty if the step's errors name their own subject
 		do   func(context.Context) error
 	}{
 		// 0. A place of our own.
 		{"data directory", m.openDataFolder},
 		// 1. Who we are: nothing is said or heard without a certificate.
-		{"certificates", m.openIdentity},
-		{"encryption", m.openEncryption},
+		{"", m.openIdentity},
+		{"", m.openEncryption},
 		// 2. What we know: the replicated store, and the clocks that watch leases.
 		{"hub's database", m.openStore},
 		// 3. What we perceive: committed state, vantages, observations, the view.
@@ -131,7 +131,11 @@ func newMember(ctx context.Context, config Config, logger *slog.Logger, metrics 
 		{"leader's controllers", m.openLeaderWork},
 	} {
 		if err := step.do(ctx); err != nil {
-			return nil, fmt.Errorf("cannot set up the %s: %w", step.name, remedy(err, m.config.self()))
+			err = remedy(err, m.config.self())
+			if step.name != "" {
+				err = fmt.Errorf("cannot set up the %s: %w", step.name, err)
+			}
+			return nil, err
 		}
 	}
 	return m, nil

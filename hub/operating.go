@@ -112,7 +112,7 @@ func asStatus(err error) error {
 	case errors.Is(err, member.ErrRefused), errors.Is(err, member.ErrIsLeader):
 		return status.Error(codes.FailedPrecondition, err.Error())
 	default:
-		return status.Error(codes.Unavailable, fmt.Sprintf("%v. The change may still have been applied, so check `tripodctl hub status` before you retry",
+		return status.Error(codes.Unavailable, fmt.Sprintf("%v. Before you retry, check in `tripodctl hub status` whether anything has changed",
 			err))
 	}
 }

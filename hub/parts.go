@@ -32,7 +32,7 @@ func runParts(ctx context.Context, parts []part, logger *slog.Logger) error {
 		go func() {
 			err := r.run(own)
 			if err == nil && own.Err() == nil {
-				err = errors.New("the component stopped unexpectedly")
+				err = errors.New("the component stopped without reporting an error. Check the earlier log lines, and start tripod-hub again")
 			}
 			if err != nil && own.Err() == nil {
 				failed <- fmt.Errorf("%s: %w", r.name, err)

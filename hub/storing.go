@@ -30,7 +30,7 @@ func understood() (uint32, error) {
 	}
 	level, err := strconv.ParseUint(understands, 10, 32)
 	if err != nil {
-		return 0, fmt.Errorf("this tripod-hub binary was built incorrectly, because its replication format level %q is not a number. Install a release build",
+		return 0, fmt.Errorf("this tripod-hub binary was built incorrectly, because its feature level %q is not a number. Install a release build",
 			understands)
 	}
 	return uint32(level), nil

@@ -41,8 +41,11 @@ type TerminalConfig struct {
 }
 
 func (c TerminalConfig) validate() error {
-	if c.MaxSizeMB < 0 || c.MaxAgeDays < 0 || c.MaxAgeDays > 36500 {
-		return errors.New("terminal.maxSizeMB must not be negative, and terminal.maxAgeDays must be between 1 and 36500. Omit a setting to use its default")
+	if c.MaxSizeMB < 0 {
+		return errors.New("terminal.maxSizeMB must not be negative. Omit it to use the default")
+	}
+	if c.MaxAgeDays < 0 || c.MaxAgeDays > 36500 {
+		return errors.New("terminal.maxAgeDays must be between 1 and 36500. Omit it to use the default")
 	}
 	return nil
 }
@@ -101,5 +104,5 @@ func (m *Member) askPeer(member string, r *http.Request) (*http.Response, error)
 		transport.TLSClientConfig.NextProtos = nil
 		return transport.RoundTrip(r)
 	}
-	return nil, errors.New("the server that handled the terminal session is no longer a member of the hub")
+	return nil, errors.New("that member was removed from the hub")
 }

@@ -99,7 +99,7 @@ func NewWriter(to io.Writer, key Key) *Writer { return &Writer{to: to, key: key}
 func (w *Writer) Append(plain []byte) (int, error) {
 	size := len(plain) + w.key.aead.Overhead()
 	if size > MostBytes {
-		return 0, fmt.Errorf("internal error: cannot write a block of %d bytes to an encrypted file, because the limit is %d bytes. Report this as a bug",
+		return 0, fmt.Errorf("a block of %d bytes exceeds the internal limit of %d bytes for encrypted files. Report this as a bug",
 			size, MostBytes)
 	}
 	frame := w.key.aead.Seal(binary.BigEndian.AppendUint32(w.buffer[:0], uint32(size)), nonce(w.frames), plain, nil)

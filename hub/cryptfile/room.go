@@ -16,7 +16,7 @@ func Room(folder string, bytes int64) error {
 		return fmt.Errorf("cannot determine the free disk space of %s: %w", folder, err)
 	}
 	if free := disk.Bavail * uint64(disk.Bsize); free < uint64(Reserve+bytes) {
-		return fmt.Errorf("the disk of directory %s has only %d MiB free, and %d MiB are reserved for the hub's database. Free some space",
+		return fmt.Errorf("the disk of directory %s is nearly full (%d MiB free; %d MiB must stay free for the hub's database). Free some space",
 			folder, free>>20, Reserve>>20)
 	}
 	return nil

@@ -79,7 +79,7 @@ func (b *Box) Reload() error {
 	ctx, stop := context.WithCancel(b.lifetime)
 	loaded, err := encryptionconfig.LoadEncryptionConfig(ctx, b.path, true, b.id)
 	if err == nil && len(loaded.HealthChecks) != 1 {
-		err = errors.New("the hub cannot monitor the KMS provider, because the provider has no health check")
+		err = errors.New("the KMS provider has no health check, which the hub requires")
 	}
 	if err != nil {
 		stop()

@@ -107,8 +107,7 @@ func (r Ring) Text() ([]byte, error) {
 }
 
 // ErrForeign is returned for a configuration that an operator wrote.
-var ErrForeign = errors.New("the hub cannot rotate the encryption keys, because it did not generate the encryption configuration. " +
-	"Rotate the keys by editing that file")
+var ErrForeign = errors.New("the encryption configuration is not in the format that the hub generates")
 
 // ParseRing reads what Text wrote.
 func ParseRing(text []byte) (Ring, error) {

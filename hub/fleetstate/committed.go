@@ -130,7 +130,7 @@ func (c *Committed) Admitted(cluster string) error {
 	}
 	err, known := c.admitted[cluster]
 	if !known {
-		return fmt.Errorf("cluster %q is not known to the hub. Register it with `tripodctl join-token %s`, or apply a Cluster of that name", cluster, cluster)
+		return fmt.Errorf("cluster %q is not known to the hub. Register it with `tripodctl join-token %s`", cluster, cluster)
 	}
 	return err
 }
@@ -138,6 +138,9 @@ func (c *Committed) Admitted(cluster string) error {
 func Admission(c *v1alpha1.Cluster) error {
 	if c.Spec.Admission == v1alpha1.AdmissionAccepted && c.DeletionTimestamp == nil {
 		return nil
+	}
+	if c.DeletionTimestamp != nil {
+		return fmt.Errorf("cluster %q is not accepted into the hub any more, because its Cluster object is being deleted", c.Name)
 	}
 	return fmt.Errorf("cluster %q is not accepted into the hub. To admit it, set spec.admission of Cluster %q to Accepted", c.Name, c.Name)
 }

@@ -59,7 +59,8 @@ func locate(s ApplicationState) (location, error) {
 	}
 	serial, known := s.Serials[at.cluster]
 	if !known {
-		return location{}, fmt.Errorf("the application is active in cluster %q, which is not registered with the hub. Re-create that Cluster object in the hub",
+		return location{}, fmt.Errorf("the request cannot be routed, because the application's cluster %q is not registered with the hub any more. "+
+			"Re-create that Cluster object",
 			at.cluster)
 	}
 	at.serial = serial
@@ -77,21 +78,22 @@ func locateByDatasets(s ApplicationState) (location, error) {
 		}
 		status := s.Datasets[found].Status
 		if status.Primary == "" {
-			return location{}, fmt.Errorf("the request cannot be routed, because the application's dataset %q has no primary yet", name)
+			return location{}, fmt.Errorf("the request cannot be routed, because the application's dataset %q has no primary yet. Check `tripodctl apps`", name)
 		}
 		if i == 0 {
 			at.cluster = status.Primary
 		}
 		switch {
 		case status.Phase == v1alpha1.DatasetClosing:
-			reasons = append(reasons, fmt.Sprintf("dataset %s is being closed to writes in cluster %s for a switchover", name, status.Primary))
+			reasons = append(reasons, fmt.Sprintf("dataset %s is being switched over from cluster %s", name, status.Primary))
 		case status.Phase == v1alpha1.DatasetFencing:
 			reasons = append(reasons, fmt.Sprintf("the old primary of dataset %s is being stopped (fenced) in cluster %s before cluster %s takes over",
 				name, status.PreviousPrimary, status.Primary))
 		case status.Phase == v1alpha1.DatasetPromoting:
 			reasons = append(reasons, fmt.Sprintf("the replica of dataset %s is being promoted in cluster %s", name, status.Primary))
 		case status.Primary != at.cluster:
-			reasons = append(reasons, fmt.Sprintf("the primary of dataset %s is still in cluster %s", name, status.Primary))
+			reasons = append(reasons, fmt.Sprintf("the primary of dataset %s is still in cluster %s, while the application is in cluster %s",
+				name, status.Primary, at.cluster))
 		}
 	}
 	at.unsettled = strings.Join(reasons, "; ")
@@ -108,8 +110,8 @@ func locateByServices(s ApplicationState) (location, error) {
 		}
 	}
 	if len(active) == 0 {
-		return location{}, errors.New("the hub does not know which cluster to send the request to. " +
-			"The application has no dataset, and none of its GlobalServices routes to a cluster yet")
+		return location{}, errors.New("the application is not active in any cluster yet (it has no dataset, and no GlobalService routes its traffic). " +
+			"Use a cluster's context instead")
 	}
 	at := location{cluster: active[0]}
 	if len(active) > 1 {

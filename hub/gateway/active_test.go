@@ -31,7 +31,7 @@ func TestWhereAnApplicationIsActive(t *testing.T) {
 		"a steady primary": {datasets: []*v1alpha1.Dataset{datasetAt("db", "north-1", v1alpha1.DatasetSteady)},
 			want: location{cluster: "north-1", serial: 11}},
 		"a primary that is being closed is read and not written": {datasets: []*v1alpha1.Dataset{datasetAt("db", "north-1", v1alpha1.DatasetClosing)},
-			want: location{cluster: "north-1", serial: 11, unsettled: "dataset db is being closed to writes in cluster north-1 for a switchover"}},
+			want: location{cluster: "north-1", serial: 11, unsettled: "dataset db is being switched over from cluster north-1"}},
 		"while the old one is fenced, the coming one is read": {datasets: []*v1alpha1.Dataset{datasetAt("db", "north-2", v1alpha1.DatasetFencing)},
 			want: location{cluster: "north-2", serial: 12,
 				unsettled: "the old primary of dataset db is being stopped (fenced) in cluster old-1 before cluster north-2 takes over"}},
@@ -39,17 +39,18 @@ func TestWhereAnApplicationIsActive(t *testing.T) {
 			want: location{cluster: "north-2", serial: 12, unsettled: "the replica of dataset db is being promoted in cluster north-2"}},
 		"two datasets that are not together": {datasets: []*v1alpha1.Dataset{datasetAt("db", "north-2", v1alpha1.DatasetSteady),
 			datasetAt("queue", "north-1", v1alpha1.DatasetSteady)},
-			want: location{cluster: "north-2", serial: 12, unsettled: "the primary of dataset queue is still in cluster north-1"}},
+			want: location{cluster: "north-2", serial: 12, unsettled: "the primary of dataset queue is still in cluster north-1, " +
+				"while the application is in cluster north-2"}},
 		"a dataset without a primary": {datasets: []*v1alpha1.Dataset{datasetAt("db", "", v1alpha1.DatasetForming)}, unsure: "has no primary yet"},
 		"a dataset that is not there": {declared: []string{"db"}, unsure: `dataset "db" does not exist`},
 		"a cluster that is not there": {datasets: []*v1alpha1.Dataset{datasetAt("db", "west-1", v1alpha1.DatasetSteady)},
-			unsure: `"west-1", which is not registered with the hub`},
+			unsure: `"west-1" is not registered with the hub`},
 		"no dataset, a service": {services: []*v1alpha1.GlobalService{serviceAt("www", "north-2")}, want: location{cluster: "north-2", serial: 12}},
 		"a service in two clusters": {services: []*v1alpha1.GlobalService{serviceAt("www", "north-2", "north-1")},
 			want: location{cluster: "north-2", serial: 12,
-				unwritable: "the application is active in several clusters at once (north-2, north-1): " +
-					"Apply its manifests to the hub, or write to one cluster at /clusters/NAME"}},
-		"nothing that tells": {unsure: "does not know which cluster"},
+				unwritable: "the application is active in several clusters at once (north-2, north-1). Apply its manifests to the hub, " +
+					"or write to one cluster at /clusters/NAME"}},
+		"nothing that tells": {unsure: "is not active in any cluster yet"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -184,7 +184,7 @@ func (v *voyage) explain(w http.ResponseWriter, r *http.Request, err error) (ans
 		refuse(w, moving(v, why+". It is safe to retry, and the hub sends the retry to the application's current cluster"))
 	default:
 		v.retry(w)
-		refuse(w, moving(v, why))
+		refuse(w, moving(v, why+". Try again"))
 	}
 	return true
 }
@@ -192,7 +192,7 @@ func (v *voyage) explain(w http.ResponseWriter, r *http.Request, err error) (ans
 // expired is what makes clients list anew.
 func (v *voyage) expired() metav1.Status {
 	status := v.status(http.StatusGone, metav1.StatusReasonExpired,
-		fmt.Sprintf("the resourceVersion or continue token is no longer valid, because %s: list again without it", errForeign))
+		fmt.Sprintf("%s, so list again without a resourceVersion or continue token", errForeign))
 	status.TypeMeta, status.Status = metav1.TypeMeta{Kind: "Status", APIVersion: "v1"}, metav1.StatusFailure
 	return status
 }

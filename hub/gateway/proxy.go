@@ -44,7 +44,7 @@ func (g *Routes) serveCluster(w http.ResponseWriter, r *http.Request, reading *r
 	if !ok || person.GetName() == "" {
 		// Without a name, the agent's own identity would be what acts.
 		g.config.Logger.Error("refused to forward a request that has no user identity; report this bug", "cluster", route.cluster)
-		deny(r.Context(), w, route.cluster, badGateway(route.cluster, "internal error: the hub did not pass on the caller's identity"))
+		deny(r.Context(), w, route.cluster, badGateway(route.cluster, "the hub lost the caller's identity because of an internal error. Report this as a bug"))
 		return
 	}
 	if !expressible(person) {
@@ -135,7 +135,7 @@ func rewrite(pr *httputil.ProxyRequest) {
 }
 
 var (
-	errRedirected  = errors.New("the cluster's API server returned a redirect, which the hub does not forward")
+	errRedirected  = errors.New("the cluster's API server returned a redirect, which the hub does not forward. Send this request directly to the cluster")
 	errUnauthentic = errors.New("the cluster's API server refused the credentials with which Tripod forwarded your request: see the agent's log")
 )
 

@@ -300,7 +300,7 @@ func TestRefusals(t *testing.T) {
 			}},
 		"an agent whose credentials are refused": {path: "/clusters/north-1/api", code: 502, message: "credentials",
 			answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }},
-		"a cluster that hangs up": {path: "/clusters/north-1/api", code: 502, message: "an unusable response",
+		"a cluster that hangs up": {path: "/clusters/north-1/api", code: 502, message: "the request to cluster \"north-1\" failed",
 			answer: func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }},
 	}
 	for name, test := range tests {

@@ -27,8 +27,8 @@ func badPath(err error) metav1.Status {
 func unspeakable(name string) metav1.Status {
 	return metav1.Status{Code: http.StatusForbidden, Reason: metav1.StatusReasonForbidden,
 		Message: fmt.Sprintf(
-			"the hub cannot forward requests as user %q, because the user's name, a group or an extra attribute is empty, has control characters, "+
-				"or begins or ends with a space", name)}
+			"the hub cannot forward requests as user %q. Check the user's name, groups and extra attributes for empty values, control characters, "+
+				"and leading or trailing spaces", name)}
 }
 
 func revoked() metav1.Status {
@@ -60,7 +60,7 @@ func away(name, why string) metav1.Status {
 func badGateway(name, why string) metav1.Status {
 	return metav1.Status{
 		Code: http.StatusBadGateway, Reason: metav1.StatusReasonInternalError,
-		Message: fmt.Sprintf("cluster %q returned an unusable response: %s", name, why),
+		Message: fmt.Sprintf("the request to cluster %q failed: %s", name, why),
 		Details: &metav1.StatusDetails{Name: name, Group: "tripod.dev", Kind: "clusters"},
 	}
 }
@@ -69,7 +69,7 @@ func badGateway(name, why string) metav1.Status {
 func late(name string) metav1.Status {
 	return metav1.Status{
 		Code: http.StatusGatewayTimeout, Reason: metav1.StatusReasonTimeout,
-		Message: fmt.Sprintf("cluster %q did not respond within the request timeout (one minute, or ?timeout= if that is shorter)", name),
+		Message: fmt.Sprintf("cluster %q did not respond within the request timeout (at most one minute). Check `tripodctl clusters`", name),
 		Details: &metav1.StatusDetails{Name: name, Group: "tripod.dev", Kind: "clusters"},
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 var errDroppedApplication = errors.New("the request path must begin with the application's prefix, as in /applications/NAMESPACE/NAME/api. " +
-	"Before version 1.36, kubectl --raw drops the prefix that the kubeconfig context sets, so add it to the path yourself")
+	"Write the full path, because kubectl --raw does not add the prefix before version 1.36")
 
 // inPlace returns the request for the place that its connection was made to. A
 // context names its place by the path of its address and by the name of its server;

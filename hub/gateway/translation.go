@@ -63,7 +63,7 @@ func (v *voyage) unstamp(r *http.Request, inner *url.URL) (*http.Request, *metav
 	switch {
 	case errors.Is(err, errForeign):
 		status := v.status(http.StatusConflict, metav1.StatusReasonConflict,
-			fmt.Sprintf("the object's resourceVersion is no longer valid, because %s: read the object again and repeat the change", errForeign))
+			fmt.Sprintf("%s, so read the object again and repeat the change", errForeign))
 		return r, &status
 	case errors.Is(err, errEncoding):
 		status := v.status(http.StatusUnsupportedMediaType, metav1.StatusReasonUnsupportedMediaType, err.Error())

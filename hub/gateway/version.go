@@ -13,7 +13,7 @@ import (
 // that grows within the cluster.
 
 // errForeign is a version or token of another cluster than the one asked.
-var errForeign = errors.New("it was issued by a cluster where the application is no longer active")
+var errForeign = errors.New("the application has moved to another cluster since your last read")
 
 // stamp is the end of every version that a cluster with that serial gave: the
 // serial's digits, and how many they are. It is read from the right, so no string

@@ -48,7 +48,7 @@ func newAuthorities(caSet CASet, known ...*Authority) (*authorities, error) {
 	if !slices.ContainsFunc(a.held, (*Authority).signs) {
 		i := slices.IndexFunc(known, func(k *Authority) bool { return k != nil && k.signs() })
 		if i < 0 {
-			return nil, errors.New("this hub member has no private key for any of the hub's CAs, so it cannot issue certificates")
+			return nil, errors.New("this hub member has no private key for any of the hub's CAs")
 		}
 		a.held = append(a.held, known[i])
 	}

@@ -63,7 +63,7 @@ func parseAuthority(der []byte, key crypto.Signer) (*Authority, error) {
 	}
 	public, ok := cert.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
 	if !ok || !public.Equal(key.Public()) {
-		return nil, errors.New("the private key of the hub's CA does not match the CA certificate. Restore both files from the same hub member")
+		return nil, errors.New("the private key of the hub's CA does not match the CA certificate")
 	}
 	return &Authority{cert: cert, key: key}, nil
 }
@@ -116,7 +116,7 @@ func (a *Authority) issue(l leaf, public crypto.PublicKey, now time.Time) ([]byt
 		notAfter = a.cert.NotAfter
 	}
 	if !notAfter.After(now) {
-		return nil, fmt.Errorf("no certificate can be issued for %q, because the hub's CA expired at %s. Make a new hub CA", l.commonName, a.cert.NotAfter)
+		return nil, fmt.Errorf("the hub's CA expired at %s. Make a new hub CA", a.cert.NotAfter.UTC().Format(time.RFC3339))
 	}
 	template := &x509.Certificate{
 		SerialNumber:          serial,
@@ -170,13 +170,13 @@ func encodeECKey(key *ecdsa.PrivateKey) ([]byte, error) {
 func decodeKey(data []byte) (crypto.Signer, error) {
 	block, _ := pem.Decode(data)
 	if block == nil {
-		return nil, errors.New("the private key cannot be read, because it is not in PEM format")
+		return nil, errors.New("the private key is not in PEM format")
 	}
 	if block.Type == "EC PRIVATE KEY" {
 		return x509.ParseECPrivateKey(block.Bytes)
 	}
 	if block.Type != "PRIVATE KEY" {
-		return nil, fmt.Errorf("the private key has a PEM block of type %q instead of PRIVATE KEY", block.Type)
+		return nil, fmt.Errorf("the private key has the unsupported PEM type %q (expected PKCS #8)", block.Type)
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
@@ -184,7 +184,7 @@ func decodeKey(data []byte) (crypto.Signer, error) {
 	}
 	signer, ok := key.(crypto.Signer)
 	if !ok {
-		return nil, fmt.Errorf("a private key of type %T cannot be used for signing", key)
+		return nil, errors.New("the private key's algorithm does not support signing")
 	}
 	return signer, nil
 }
@@ -192,7 +192,7 @@ func decodeKey(data []byte) (crypto.Signer, error) {
 func decodeCertificate(data []byte) ([]byte, error) {
 	block, _ := pem.Decode(data)
 	if block == nil || block.Type != "CERTIFICATE" {
-		return nil, errors.New("the certificate cannot be read, because it contains no PEM block of type CERTIFICATE")
+		return nil, errors.New("the data is not a PEM certificate")
 	}
 	return block.Bytes, nil
 }

@@ -115,7 +115,7 @@ func (e encodedBundle) decode() (*Bundle, error) {
 	}
 	serviceAccountKey, ok := key.(*ecdsa.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("file %s must contain an ECDSA key, but its key has type %T", fileServiceAccountKey, key)
+		return nil, fmt.Errorf("file %s does not contain an ECDSA key", fileServiceAccountKey)
 	}
 	key, err = decodeKey(e.EvidenceKey)
 	if err != nil {
@@ -123,7 +123,7 @@ func (e encodedBundle) decode() (*Bundle, error) {
 	}
 	evidenceKey, ok := key.(ed25519.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("file %s must contain an Ed25519 key, but its key has type %T", fileEvidenceKey, key)
+		return nil, fmt.Errorf("file %s does not contain an Ed25519 key", fileEvidenceKey)
 	}
 	if len(e.Encryption) == 0 {
 		if e.Encryption, err = encryption.Ring(nil).Text(); err != nil {
@@ -183,7 +183,7 @@ func readBundle(directory string) (*Bundle, error) {
 		}
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the hub's CA and keys in %s: %w. Either restore the directory from a backup, "+
-				"or empty it so that they are fetched from another hub member",
+				"or empty it to fetch the files from another hub member",
 				directory, err)
 		}
 		*file.data = data
@@ -194,8 +194,8 @@ func readBundle(directory string) (*Bundle, error) {
 	}
 	bundle, err := encoded.decode()
 	if err != nil {
-		return nil, fmt.Errorf("the hub's CA and keys in %s are unusable: %w. Either restore the directory from a backup, "+
-			"or empty it so that they are fetched from another hub member",
+		return nil, fmt.Errorf("the hub's CA and keys in %s are unusable (%w). Either restore the directory from a backup, "+
+			"or empty it to fetch the files from another hub member",
 			directory, err)
 	}
 	return bundle, nil

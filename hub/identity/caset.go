@@ -47,7 +47,7 @@ func (p CASet) Validate() error {
 	case p.Present == nil:
 		return errors.New("internal error: the CA rotation state in the hub's database names no current CA. Report this as a bug")
 	case p.Stage < StageSettled || p.Stage > StageServe:
-		return fmt.Errorf("this tripod-hub version does not support the current step of the hub's CA rotation (%s). "+
+		return fmt.Errorf("this tripod-hub is too old for the CA rotation in progress (%s is unknown to it). "+
 			"Install the version that the other hub members run", p.Stage)
 	case (p.Stage == StageSettled) != (p.Next == nil):
 		return fmt.Errorf("internal error: the CA rotation state in the hub's database is inconsistent (rotation stage: %s, has a next CA: %t). "+
@@ -60,7 +60,7 @@ func (p CASet) Validate() error {
 // been issued by the one that was next so far, and it may be replaced.
 func (p CASet) Begin(next *x509.Certificate) (CASet, error) {
 	if p.Stage > StageTrust {
-		return CASet{}, fmt.Errorf("an earlier CA rotation is still in progress (stage %s). Finish it first with `tripodctl hub certificates rotate-ca`",
+		return CASet{}, fmt.Errorf("an earlier CA rotation is still in progress (at the %q stage). Finish it first with `tripodctl hub certificates rotate-ca`",
 			p.Stage)
 	}
 	return CASet{Generation: p.Generation + 1, Stage: StageTrust, Present: p.Present, Next: next}, nil

@@ -37,7 +37,7 @@ func (c Certificate) Problem(now time.Time) string {
 	case !now.Before(c.NotAfter):
 		return fmt.Sprintf("expired at %s", c.NotAfter.UTC().Format(time.RFC3339))
 	case now.After(c.NotAfter.Add(-life / 4)):
-		return fmt.Sprintf("expires at %s and was not renewed (renewal method: %s)", c.NotAfter.UTC().Format(time.RFC3339), c.Renewal)
+		return fmt.Sprintf("expires at %s and was not renewed on time. It should be renewed %s", c.NotAfter.UTC().Format(time.RFC3339), c.Renewal)
 	}
 	return ""
 }
@@ -54,11 +54,11 @@ func (i *Identity) Certificates() []Certificate {
 	files := i.Files()
 	var list []Certificate
 	for _, authority := range i.trust.Load().held {
-		list = append(list, of(authority.cert, kindAuthority, files.CACertificate, "tripodctl hub certificates rotate-ca"))
+		list = append(list, of(authority.cert, kindAuthority, files.CACertificate, "manually, with tripodctl hub certificates rotate-ca"))
 	}
 	list = append(list,
-		of(i.member.Load().Leaf, string(KindMember), "ports 6443, 6444, 6445 and 2379; "+files.MemberCertificate, "automatically by the member"),
-		of(i.admin.Load(), string(KindAdmin), files.AdminKubeconfig, "automatically by the member; copy the file again"),
+		of(i.member.Load().Leaf, string(KindMember), "ports 6443, 6444, 6445 and 2379; "+files.MemberCertificate, "automatically by the hub member"),
+		of(i.admin.Load(), string(KindAdmin), files.AdminKubeconfig, "automatically by the hub member, but your copies of the file are not updated"),
 	)
 	return append(list, i.shown.list()...)
 }
@@ -183,7 +183,8 @@ func (s *shown) note(cert *x509.Certificate, issuer string, now time.Time) {
 		return // people have certificates of other lives, and no Kind of their own
 	}
 	renewal := map[Kind]string{
-		KindMember: "automatically by that member", KindAgent: "by the agent, through the hub", KindGuard: "by the agent of its cluster",
+		KindMember: "automatically by the hub member that owns the certificate",
+		KindAgent:  "by the agent, through the hub", KindGuard: "by the agent of its cluster",
 	}[peer.Kind]
 	s.mu.Lock()
 	defer s.mu.Unlock()

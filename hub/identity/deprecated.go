@@ -21,11 +21,12 @@ func (i *Identity) Plan() Plan { return i.CASet() }
 // Deprecated: use PeerTLS, which checks the kind during the handshake.
 func RequirePeer(state tls.ConnectionState, kinds ...Kind) (Peer, error) {
 	if len(state.PeerCertificates) == 0 {
-		return Peer{}, fmt.Errorf("the connection was refused, because the peer presented no certificate. The accepted certificate types are %q", kinds)
+		return Peer{}, fmt.Errorf("the connection was refused, because the peer presented no certificate. A certificate with one of the roles %q is required",
+			kinds)
 	}
 	peer, err := ParsePeer(state.PeerCertificates[0])
 	if err == nil && !slices.Contains(kinds, peer.Kind) {
-		return Peer{}, fmt.Errorf("the connection was refused, because the peer's certificate is for %q and only the certificate types %q are accepted",
+		return Peer{}, fmt.Errorf("the peer's certificate is for %q, but this connection accepts only the roles %q",
 			peer.CommonName(), kinds)
 	}
 	return peer, err

@@ -46,7 +46,7 @@ func fetchOnce(ctx context.Context, config Config) (*Bundle, error) {
 		bundle, err := fetchFrom(ctx, config, peer)
 		var refused *refusal
 		if errors.As(err, &refused) {
-			return nil, fmt.Errorf("hub member %s (%s) refused the join request: %w", peer.Name, peer.Address, err)
+			return nil, fmt.Errorf("cannot join the hub through member %s (%s): %w", peer.Name, peer.Address, err)
 		}
 		var unreadable *badBundle
 		if errors.As(err, &unreadable) {
@@ -74,7 +74,7 @@ func fetchFrom(ctx context.Context, config Config, peer PeerAddress) (*Bundle, e
 		return nil, err
 	}
 	if result.Bundle == nil {
-		return nil, &badBundle{errors.New("the hub member sent no CA and keys. Check that it runs the same version of tripod-hub")}
+		return nil, &badBundle{errors.New("the response was empty. Check that both members run the same version of tripod-hub")}
 	}
 	bundle, err := result.Bundle.decode()
 	if err != nil {

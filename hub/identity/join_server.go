@@ -13,10 +13,10 @@ import (
 func (i *Identity) ServeJoin(conn *tls.Conn) error {
 	defer func() { _ = conn.Close() }() // the answer has been read, or nobody listens
 	if err := conn.SetDeadline(time.Now().Add(joinTimeout)); err != nil {
-		return fmt.Errorf("the join request from %s failed: %w", conn.RemoteAddr(), err)
+		return fmt.Errorf("%w (client address %s)", err, conn.RemoteAddr())
 	}
 	if err := i.serveJoin(conn); err != nil {
-		return fmt.Errorf("the join request from %s failed: %w", conn.RemoteAddr(), err)
+		return fmt.Errorf("%w (client address %s)", err, conn.RemoteAddr())
 	}
 	return nil
 }
@@ -39,7 +39,7 @@ func (i *Identity) challenge(conn *tls.Conn) (e exchange, proof joinProof, err e
 		return e, proof, fmt.Errorf("cannot send the challenge: %w", err)
 	}
 	if challenge.Refusal != "" {
-		return e, proof, fmt.Errorf("refused to let member %q join the hub: %s", hello.Member, challenge.Refusal)
+		return e, proof, fmt.Errorf("refused member %q: %s", hello.Member, challenge.Refusal)
 	}
 	if e, err = newExchange(conn.ConnectionState(), hello, challenge); err != nil {
 		return e, proof, err
@@ -64,7 +64,7 @@ func (i *Identity) serveJoin(conn *tls.Conn) error {
 		return fmt.Errorf("cannot answer %q: %w", hello.Member, err)
 	}
 	if result.Refusal != "" {
-		return fmt.Errorf("refused to let member %q join the hub: %s", hello.Member, result.Refusal)
+		return fmt.Errorf("refused member %q: %s", hello.Member, result.Refusal)
 	}
 	if hello.Purpose == purposeFetch {
 		i.config.Logger.Info("sent the hub's CA and keys to a joining hub member", "member", hello.Member, "address", conn.RemoteAddr().String())
@@ -105,15 +105,15 @@ func (i *Identity) tooOld(hello joinHello) string {
 		return ""
 	}
 	if understands, inForce := max(hello.Understands, 1), (*level)(); understands < inForce {
-		return fmt.Sprintf("tripod-hub on member %q is too old. It supports the replication format up to level %d, and the hub uses level %d. "+
+		return fmt.Sprintf("tripod-hub on member %q is too old. It supports feature level %d, and the hub requires level %d. "+
 			"Install the version that the other members run (see tripodctl hub members)", hello.Member, understands, inForce)
 	}
 	return ""
 }
 
 func (i *Identity) wrongToken(hello joinHello) string {
-	return fmt.Sprintf("the hub token of member %q differs from that of member %s, or the connection is intercepted. "+
-		"Check the shared secret in hubTokenFile, and give every member the same token file",
+	return fmt.Sprintf("the hub token of member %q differs from that of member %s. Check hubTokenFile, and give every member the same token file. "+
+		"If the files already match, look for a proxy that intercepts TLS",
 		hello.Member, i.config.Name)
 }
 

@@ -23,8 +23,8 @@ func TestAProgramThatIsTooOldGetsNoBundle(t *testing.T) {
 		}
 		if !taken && (err == nil ||
 			!strings.Contains(err.Error(),
-				`tripod-hub on member "b" is too old. It supports the replication format up to level 1, `+
-					`and the hub uses level 2. Install`)) {
+				`tripod-hub on member "b" is too old. It supports feature level 1, `+
+					`and the hub requires level 2. Install`)) {
 			t.Errorf("understands %d: %v, want a refusal with the remedy", understands, err)
 		}
 	}

@@ -230,7 +230,7 @@ func TestASpyInTheMiddleLearnsNothing(t *testing.T) {
 	defer cancel()
 	_, err = Open(ctx, config)
 	_ = listener.Close()
-	if err == nil || !strings.Contains(err.Error(), "the connection is intercepted") {
+	if err == nil || !strings.Contains(err.Error(), "a proxy that intercepts TLS") {
 		t.Errorf("Open: %v, wants the member to refuse the relayed proof", err)
 	}
 	if got := string(<-seen); strings.Contains(got, "caKey") || got == "" {

@@ -100,8 +100,7 @@ func ParsePeer(cert *x509.Certificate) (Peer, error) {
 	}
 	for _, organisation := range peer.Kind.organisations() {
 		if !slices.Contains(cert.Subject.Organization, organisation) {
-			return Peer{}, fmt.Errorf("certificate %q was rejected, because its subject has the organisations (O) %q instead of %q. "+
-				"Request a new certificate from the hub",
+			return Peer{}, fmt.Errorf("certificate %q has the organisations (O) %q instead of %q. Request a new certificate from the hub",
 				cert.Subject.CommonName, cert.Subject.Organization, peer.Kind.organisations())
 		}
 	}

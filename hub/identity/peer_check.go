@@ -71,7 +71,7 @@ func (p *peerCheck) verdict(own string) error {
 	if len(p.others) <= p.same || !decided || (members == 2 && config.Bootstrap) {
 		return nil
 	}
-	return fmt.Errorf("hub member %q has a CA that its peers do not have, so its data belongs to another hub (CA %s in directory %s, but %s). "+
-		"To join the peers, stop this member, move its whole data directory away and start it again",
+	return fmt.Errorf("hub member %q has a CA that its peers do not have, so its data belongs to another hub. To join the peers, "+
+		"move its whole data directory away and start the member again. This member has CA %s in directory %s, but %s",
 		config.Name, own, p.identity.directory, strings.Join(p.others, ", "))
 }

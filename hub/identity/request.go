@@ -92,7 +92,7 @@ func (r request) judge() (grant, error) {
 	case SignerGuard:
 		g, err = r.judgeGuard(peer)
 	default:
-		err = fmt.Errorf("signer %q is not one of the hub's certificate signers", r.signer)
+		err = fmt.Errorf("signer %q is not one of the hub's certificate signers. Create a new request with another spec.signerName", r.signer)
 	}
 	if err != nil {
 		return grant{}, err

@@ -186,7 +186,7 @@ func (s *Signer) cluster(ctx context.Context, name string) (*v1alpha1.Cluster, e
 		return nil, fmt.Errorf("cannot read cluster %q: %w", name, err)
 	}
 	if cluster.Spec.Admission != v1alpha1.AdmissionAccepted {
-		return nil, refuse("no certificate was issued, because cluster %q is not accepted into the hub. Set spec.admission of the Cluster to %s",
+		return nil, refuse("cluster %q is not accepted into the hub. Set spec.admission of the Cluster to %s",
 			name, v1alpha1.AdmissionAccepted)
 	}
 	return cluster, nil
@@ -197,7 +197,7 @@ func (s *Signer) guarded(ctx context.Context, peer Peer) error {
 	dataset := &v1alpha1.Dataset{}
 	err := s.client.Get(ctx, client.ObjectKey{Namespace: peer.Namespace, Name: peer.Dataset}, dataset)
 	if apierrors.IsNotFound(err) {
-		return refuse("the hub has no dataset %s/%s, so no certificate was issued to tripod-guard in that dataset's database pod in cluster %q",
+		return refuse("the hub has no dataset %s/%s, for which a database pod in cluster %q requested a certificate. Check whether the Dataset was deleted",
 			peer.Namespace, peer.Dataset, peer.Cluster)
 	}
 	if err != nil {

@@ -79,7 +79,7 @@ func (i *Identity) verifyPeer(state tls.ConnectionState, kinds []Kind) error {
 		return err
 	}
 	if !slices.Contains(kinds, peer.Kind) {
-		return fmt.Errorf("the connection was refused, because the peer's certificate is for %q and only the certificate types %q are accepted",
+		return fmt.Errorf("the peer's certificate is for %q, but this connection accepts only the roles %q",
 			cert.Subject.CommonName, kinds)
 	}
 	return nil
@@ -95,7 +95,7 @@ func (i *Identity) explain(chain []*x509.Certificate, err error) error {
 	if last := chain[len(chain)-1]; last.IsCA {
 		theirs = Fingerprint(last)
 	}
-	return fmt.Errorf("the certificate of %q is from another hub's CA (%s; this hub's is %s). If that server should be a member of this hub, stop it, "+
-		"empty its data directory and start it again",
+	return fmt.Errorf("the certificate of %q is from another hub's CA. If that server should be a member of this hub, stop it, "+
+		"empty its data directory and start it again (its CA: %s; this hub's CA: %s)",
 		chain[0].Subject.CommonName, theirs, strings.Join(i.trust.Load().fingerprints(), ", "))
 }

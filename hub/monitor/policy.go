@@ -10,7 +10,7 @@ import (
 )
 
 var notReadyByPolicy = gauge("tripod_application_not_ready_by_policy",
-	"Set to 1 while an application is not Ready for automatic failover because its failover policy (Manual or Approval) requires an operator.",
+	"Set to 1 while an application is reported as not Ready because its failover policy is Manual or Approval.",
 	"namespace", "application")
 
 // failoverPolicies does not rely on the recovery mode alone, which is also Approval while a fault or a hold excludes the

@@ -6,11 +6,11 @@ import (
 )
 
 var (
-	routeState = gauge("tripod_service_route_state", "Whether each cluster has applied a GlobalService's current traffic routing. The value is always 1, "+
-		"and the state label is Proven (confirmed), Pending, Failed or Lost.",
+	routeState = gauge("tripod_service_route_state", "Rollout state of a GlobalService's traffic routing in each cluster, "+
+		"given in the state label: Proven (confirmed), Pending, Failed or Lost (cluster unreachable). The value is always 1.",
 		"namespace", "service", "cluster", "state")
-	gatewayPods = gauge("tripod_service_gateway_pods", "Number of gateway pods of a GlobalService. The proven label says whether they are confirmed to "+
-		"use the current traffic routing. Lost clusters are omitted.",
+	gatewayPods = gauge("tripod_service_gateway_pods", "Number of a GlobalService's gateway pods in each reachable cluster, "+
+		"by whether they are confirmed to use the current routing (label proven).",
 		"namespace", "service", "cluster", "proven")
 	trafficRatio = gauge("tripod_service_traffic_ratio", "Fraction of a GlobalService's traffic that each entry point (a cluster's gateway, "+
 		"or DNS) sends to each cluster. Header and cookie rules are not counted.",

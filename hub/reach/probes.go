@@ -26,10 +26,9 @@ func (l Limits) Probe(allowed []Probeable, cluster string, target netip.AddrPort
 	switch {
 	// An address in another's clothes is dialled as it is written, and may lead elsewhere.
 	case !named || address != target.Addr().Unmap():
-		return errors.New("the health probe was not sent, because its address and port are not allowed for this cluster. " +
-			"Add them under \"probes\" in the hub's configuration file")
+		return errors.New("that address and port are not allowed for this cluster. Add them under \"probes\" in the hub's configuration file")
 	case slices.Contains(l.OwnPorts, port) && l.own(address):
-		return errors.New("the health probe was not sent, because its target is the hub itself. Use the application's address")
+		return errors.New("that address is the hub itself. Use the application's address")
 	}
 	return nil
 }

@@ -43,8 +43,8 @@ func (l Limits) Cluster(target netip.AddrPort) error {
 		return fmt.Errorf("spec.access.server resolves to %s, which is the hub itself. Set the address of the cluster's API server", target)
 	case within(l.Clusters, address):
 	case len(l.Clusters) > 0:
-		return fmt.Errorf("the hub may not connect to the cluster, because spec.access.server resolves to %s. To allow that address, "+
-			"add it to directAccess.allow in the hub's configuration", target)
+		return fmt.Errorf("spec.access.server resolves to %s, which is not on the hub's allowlist. "+
+			"Add the address to directAccess.allow in the hub's configuration", target)
 	case local(address):
 		return fmt.Errorf(
 			"spec.access.server resolves to %s, which the hub may not connect to by default. If the cluster's API server runs there, "+

@@ -217,7 +217,7 @@ func (a *Admin) awaitOtherLeader(ctx context.Context, before Leadership) (*hubv1
 		}
 		select {
 		case <-ctx.Done():
-			return nil, status.Error(codes.DeadlineExceeded, "the hub has not elected a new leader yet. Check `tripodctl hub status`")
+			return nil, status.Error(codes.DeadlineExceeded, "the leadership transfer timed out before the hub elected a new leader")
 		case <-ticker.C:
 		}
 	}

@@ -36,8 +36,8 @@ func (a *Admin) Backup(request *hubv1.BackupRequest, stream grpc.ServerStreaming
 	if !request.GetLocal() {
 		if err := a.config.Archive.Linearize(ctx); err != nil {
 			return status.Errorf(codes.Unavailable,
-				"no backup was taken, because the hub has no leader to confirm that the data is current (%v). "+
-					"Use --local to back up the possibly stale data of hub member %s", err, a.config.Self)
+				"the hub has no leader to confirm that the data is current (%v). Use --local to back up the possibly stale data of hub member %s",
+				err, a.config.Self)
 		}
 	}
 	user, _, _ := caller(ctx) // authorized already

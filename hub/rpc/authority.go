@@ -42,7 +42,7 @@ func (a *Admin) RotateAuthority(ctx context.Context, request *hubv1.RotateAuthor
 	leader := a.member(now.Leader)
 	switch {
 	case leader == nil:
-		return nil, status.Error(codes.Unavailable, "the hub has no leader now, so its CA cannot be rotated. Try again, or see `tripodctl hub status`")
+		return nil, status.Error(codes.Unavailable, "the hub has no leader now. Try again, or see `tripodctl hub status`")
 	case leader.GetName() != a.config.Self:
 		return call(a, leader, func(c hubv1.AdminClient) (*hubv1.RotateAuthorityResponse, error) {
 			return c.RotateAuthority(ctx, request)

@@ -130,10 +130,10 @@ func trusted(u user.Info) bool {
 func ask(ctx context.Context, authenticate authenticator.Request, request *http.Request) (user.Info, error) {
 	response, ok, err := authenticate.AuthenticateRequest(request.WithContext(ctx))
 	if err != nil {
-		return nil, status.Errorf(codes.Unauthenticated, "the hub does not accept these credentials: %v", err)
+		return nil, status.Errorf(codes.Unauthenticated, "the hub does not accept these credentials (%v). Check the user in your kubeconfig", err)
 	}
 	if !ok || response.User.GetName() == "" || response.User.GetName() == user.Anonymous {
-		return nil, status.Error(codes.Unauthenticated, "the hub does not accept these credentials")
+		return nil, status.Error(codes.Unauthenticated, "the hub does not accept these credentials. Check the user in your kubeconfig")
 	}
 	return response.User, nil
 }

@@ -41,7 +41,7 @@ func (a *Admin) RotateEncryption(ctx context.Context, request *hubv1.RotateEncry
 func (a *Admin) giveEncryption(ctx context.Context, name string, configuration []byte) error {
 	to := a.member(name)
 	if to == nil {
-		return status.Errorf(codes.NotFound, "%q is not a member of this hub", name)
+		return status.Errorf(codes.NotFound, "%q is not a member of this hub any more", name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, setTimeout)
 	defer cancel()

@@ -32,8 +32,8 @@ func (a *Admin) AddMember(ctx context.Context, request *hubv1.AddMemberRequest) 
 	return a.atLeader(ctx, "", func(c hubv1.AdminClient) (*hubv1.ChangeMemberResponse, error) { return c.AddMember(ctx, request) },
 		func() (string, error) {
 			a.told(ctx, "add a hub member", request.GetName())
-			return fmt.Sprintf("hub member %s may now join, at first without a vote. Start tripod-hub on its machine with the shared hub token and a "+
-					"configuration that lists all members. `tripodctl hub members` shows when it becomes a voter", request.GetName()),
+			return fmt.Sprintf("hub member %s may now join. Start tripod-hub on its machine, with the same hubTokenFile as the other members and a "+
+					"configuration that lists all members. Follow its progress with `tripodctl hub members`", request.GetName()),
 				a.config.Changes.Add(ctx, request)
 		})
 }
@@ -82,8 +82,8 @@ func (a *Admin) atLeader(ctx context.Context, other string, pass func(hubv1.Admi
 		}
 		leader = moved.GetLeader()
 		if leader == other {
-			return nil, status.Errorf(codes.Unavailable, "hub member %s must give up the leadership for this operation, "+
-				"but it was elected leader again. Try again", other)
+			return nil, status.Errorf(codes.Unavailable, "hub member %s is still the leader, and this operation requires a different leader. "+
+				"Run `tripodctl hub transfer` and try again", other)
 		}
 	}
 	to := a.member(leader)

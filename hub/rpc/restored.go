@@ -71,12 +71,12 @@ func (a *Admin) ApproveRestore(ctx context.Context, request *hubv1.ApproveRestor
 	var blocking []string
 	for _, d := range difference.GetDifferences() {
 		if d.GetBlocks() {
-			blocking = append(blocking, d.GetCluster()+" "+d.GetName())
+			blocking = append(blocking, strings.TrimPrefix(d.GetCluster()+" "+d.GetName(), "- ")) // "-" stands for an unknown cluster
 		}
 	}
 	if len(blocking) > 0 {
 		return nil, status.Errorf(codes.FailedPrecondition,
-			"the restore cannot be approved, because the backup is older than the live state of %s. For the next steps, run `tripodctl hub restore diff`",
+			"the backup is older than the live state of %s. For the next steps, run `tripodctl hub restore diff`",
 			strings.Join(blocking, ", "))
 	}
 	if err := a.config.Restored.Approve(ctx, request.GetIncarnation(), user); err != nil {

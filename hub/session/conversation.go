@@ -48,7 +48,7 @@ func (s *Server) converse(ctx context.Context, session *agentSession, stream age
 	}
 	err := c.run(ctx, received)
 	if errors.Is(err, context.Canceled) {
-		return status.Error(codes.Unavailable, "the session has ended because the hub member is shutting down or the agent disconnected")
+		return status.Error(codes.Unavailable, "the agent's session was closed, which is normal when a hub member or an agent restarts")
 	}
 	return err
 }

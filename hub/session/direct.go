@@ -3,8 +3,11 @@ package session
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
+
+	"google.golang.org/grpc/status"
 
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
@@ -85,8 +88,7 @@ func (s *Server) Direct(ctx context.Context, cluster string, directive *agentv1.
 func (s *Server) directHere(ctx context.Context, cluster string, directive *agentv1.Directive) *agentv1.DirectiveResult {
 	session, retired := s.registry.active(cluster)
 	if session == nil {
-		return unreachable(directive, fmt.Sprintf("the command was not delivered, because hub member %s is not connected to an active agent of cluster %s",
-			s.config.Name, cluster))
+		return unreachable(directive, notConnected(s.config.Name, cluster))
 	}
 	key := callKey{cluster, directive.GetId()}
 	c, fresh := s.pending.join(key)
@@ -105,7 +107,7 @@ func (s *Server) directHere(ctx context.Context, cluster string, directive *agen
 			cluster, s.config.Name))
 	case <-retired: // it may be unable to end what it began: the one that is active now is asked
 		return unreachable(directive,
-			fmt.Sprintf("the command's result is unknown, because agent pod %s of cluster %s stopped being the active replica before it answered",
+			fmt.Sprintf("the command's result is unknown, because agent pod %s of cluster %s stopped being the active agent before it answered",
 				session.replica, cluster))
 	case <-ctx.Done():
 		return unreachable(directive, fmt.Sprintf("the agent of cluster %s did not return the command's result before the timeout", cluster))
@@ -133,17 +135,29 @@ func (s *Server) directElsewhere(ctx context.Context, cluster string, directive 
 		}
 		reasons = append(reasons, result.GetMessage())
 	}
+	// Omit the members that have no connection, so that they do not hide a more specific reason.
+	for _, member := range slices.Concat(names, []string{s.config.Name}) {
+		reasons = slices.DeleteFunc(reasons, func(reason string) bool { return reason == notConnected(member, cluster) })
+	}
+	if len(reasons) == 0 {
+		return unreachable(directive, fmt.Sprintf("no hub member is connected to an active agent of cluster %s. Check `tripodctl clusters`", cluster)), nil
+	}
 	return unreachable(directive, strings.Join(reasons, "; ")), nil
 }
 
+func notConnected(member, cluster string) string {
+	return fmt.Sprintf("hub member %s is not connected to an active agent of cluster %s", member, cluster)
+}
+
 func (s *Server) directThrough(ctx context.Context, member, cluster string, directive *agentv1.Directive) *agentv1.DirectiveResult {
+	var response *hubv1.DirectResponse
 	client, err := s.peers.client(member)
-	if err != nil {
-		return unreachable(directive, err.Error())
+	if err == nil {
+		response, err = client.Direct(ctx, &hubv1.DirectRequest{Cluster: cluster, Directive: directive})
 	}
-	response, err := client.Direct(ctx, &hubv1.DirectRequest{Cluster: cluster, Directive: directive})
 	if err != nil {
-		return unreachable(directive, fmt.Sprintf("the command could not be relayed to the cluster's agent through hub member %s: %v", member, err))
+		return unreachable(directive, fmt.Sprintf("the agent of cluster %s could not be reached directly or through hub member %s: %s",
+			cluster, member, status.Convert(err).Message()))
 	}
 	return response.GetResult()
 }

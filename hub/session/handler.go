@@ -60,9 +60,9 @@ func (s *Server) hello(stream agentv1.Sessions_SessionServer) (*agentv1.Hello, e
 	incarnation := s.config.Incarnation()
 	if hello.GetIncarnation() > incarnation {
 		return nil, status.Errorf(codes.FailedPrecondition,
-			"hub member %q is obsolete, because the hub was recovered without it (the member has hub generation %d, but the cluster has seen %d). "+
-				"Stop the member, empty its data directory, and add it again with `tripodctl hub add`",
-			s.config.Name, incarnation, hello.GetIncarnation())
+			"hub member %q is obsolete, because the hub was recovered without it. Stop the member, empty its data directory, "+
+				"and add it again with `tripodctl hub add`",
+			s.config.Name)
 	}
 	return hello, nil
 }

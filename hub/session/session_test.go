@@ -240,7 +240,7 @@ func TestADirectiveDoesNotOutliveTheTenureOfItsReplica(t *testing.T) {
 		r.active.Store(false)
 	}()
 	result, err := f.members["a"].server.Direct(ctx, "north-1", &agentv1.Directive{Id: "run/drill/1", Incarnation: 1, DeadlineMillis: time.Hour.Milliseconds()})
-	if err != nil || result.GetOutcome() != agentv1.Outcome_OUTCOME_UNREACHABLE || !strings.Contains(result.GetMessage(), "stopped being the active replica") {
+	if err != nil || result.GetOutcome() != agentv1.Outcome_OUTCOME_UNREACHABLE || !strings.Contains(result.GetMessage(), "stopped being the active agent") {
 		t.Errorf("got %v, %v", result, err)
 	}
 }

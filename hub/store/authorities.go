@@ -34,7 +34,7 @@ func (a *Authorities) Applied() (*raftlogv1.AuthoritiesRecord, error) {
 }
 
 // ErrAuthoritiesChanged says that somebody else has changed the record meanwhile.
-var ErrAuthoritiesChanged = errors.New("another request changed the hub's CAs at the same time. Check the state of the CA rotation and try again")
+var ErrAuthoritiesChanged = errors.New("another request changed the hub's CAs at the same time")
 
 // Commit replaces the record that was read, nil if there was none, by the next one.
 // On return it is committed and applied here.

@@ -68,8 +68,8 @@ func TestWithoutAMajorityAllAreNamedAndNobodyStops(t *testing.T) {
 	for _, m := range []*storetest.Member{c.Leader(), victim} {
 		c.Eventually(m.Name+" names both and says what to do", func() bool {
 			said := strings.Join(m.Store.Maintenance().Alarms(), "\n")
-			return m.Store.Maintenance().Differs() && strings.Contains(said, c.Leader().Name+" reached revision") &&
-				strings.Contains(said, victim.Name+" reached revision") && strings.Contains(said, "tripod-hub recover")
+			return m.Store.Maintenance().Differs() && strings.Contains(said, c.Leader().Name+" had checksum") &&
+				strings.Contains(said, victim.Name+" had checksum") && strings.Contains(said, "tripod-hub recover")
 		})
 	}
 	away.Start()

@@ -89,7 +89,7 @@ func TestASurvivorIsRecoveredAndTheOthersAreLeftBehind(t *testing.T) {
 	survivor := c.Members[2]
 	f := founding(survivor)
 	f.Lost = []string{"m0"}
-	if _, err := f.Draft(); err == nil || !strings.Contains(err.Error(), "list all of them") {
+	if _, err := f.Draft(); err == nil || !strings.Contains(err.Error(), "must list all other members") {
 		t.Fatalf("a recovery that forgets a member: %v", err)
 	}
 	f.Lost = []string{"m1", "m0"}

@@ -159,10 +159,10 @@ func TestConfigSaysWhatIsWrong(t *testing.T) {
 		"a complete configuration is accepted": {func(*store.Config) {}, ""},
 		"a name outside the list is refused":   {func(c *store.Config) { c.Name = "b" }, `member "b" is not in the list`},
 		"no TLS is refused":                    {func(c *store.Config) { c.TLS = nil }, "no TLS configuration"},
-		"a bad address is refused":             {func(c *store.Config) { c.Members[0].RaftAddress = "h" }, `address "h" is not host:port`},
+		"a bad address is refused":             {func(c *store.Config) { c.Members[0].RaftAddress = "h" }, `address "h", which is not host:port`},
 		"a name used twice is refused":         {func(c *store.Config) { c.Members = append(c.Members, c.Members[0]) }, "used twice"},
 		"a lease longer than the heartbeat is refused": {
-			func(c *store.Config) { c.Timing = settings.LAN(); c.Timing.LeaderLease = time.Second }, "leader lease <= heartbeat"},
+			func(c *store.Config) { c.Timing = settings.LAN(); c.Timing.LeaderLease = time.Second }, "leader lease (1s) <= heartbeat"},
 		"a reserve under two segments is refused": {func(c *store.Config) { c.SpaceReserve = 1 }, "space reserve"},
 	}
 	for name, test := range tests {

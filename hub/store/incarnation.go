@@ -43,11 +43,11 @@ func (i *Incarnations) Approve(ctx context.Context, incarnation uint64, by strin
 		return err
 	}
 	if !i.Sealed() {
-		return errors.New("there is nothing to approve, because this hub has no restore from a backup that awaits approval")
+		return errors.New("no restore is waiting for approval, so there is nothing to approve")
 	}
 	if current := i.store.Incarnation(); current != incarnation {
-		return fmt.Errorf("the approval is for another restore (the hub is at generation %d, not %d). Review `tripodctl hub restore diff` again, "+
-			"then approve with --incarnation %[1]d", current, incarnation)
+		return fmt.Errorf("--incarnation %d does not match the pending restore. Review `tripodctl hub restore diff` again, then approve with --incarnation %d",
+			incarnation, current)
 	}
 	record := i.Begun()
 	if record == nil {

@@ -144,7 +144,7 @@ func (m *Membership) Transfer(ctx context.Context, to string) error {
 	select {
 	case err := <-done:
 		if err != nil {
-			return fmt.Errorf("the hub member %s did not take over as leader: %w", cmp.Or(to, "with the newest data"), err)
+			return fmt.Errorf("the leadership transfer to %s failed (%w). Check `tripodctl hub status` and try again", cmp.Or(to, "another member"), err)
 		}
 		return nil
 	case <-ctx.Done():

@@ -33,9 +33,9 @@ func registerMetrics(m *fsm.Metrics, r prometheus.Registerer, s *Store) error {
 			func() float64 { return float64(s.raft.CommitIndex()) }),
 		gauge("revision", "Current revision of this hub member's database. As in etcd, the revision increases with each write.",
 			func() float64 { return float64(s.Revision()) }),
-		gauge("command_level", "Version of the format in which hub members replicate data, as currently used by this member.",
+		gauge("command_level", "Feature level that this hub member uses. The level rises after all members have been upgraded.",
 			func() float64 { return float64(s.Level()) }),
-		gauge("command_level_understood", "Highest version of the hub's replication format that this member's tripod-hub binary supports.", func() float64 {
+		gauge("command_level_understood", "Highest feature level that this member's tripod-hub binary supports.", func() float64 {
 			return float64(s.Understands())
 		}),
 		gauge("compacted_revision", "Revision up to which the history in the hub's database has been compacted. Older revisions cannot be read or watched.",

@@ -264,7 +264,6 @@ func (s *Store) Unadmitted() string {
 	if w := s.newcomer.waits.Load(); w != nil && *w != "" {
 		waits = ". Current state: " + *w
 	}
-	return fmt.Sprintf(
-		"hub member %s does not count toward quorum yet, because %s. It resynchronizes automatically when a majority of the other members is available%s",
+	return fmt.Sprintf("hub member %s does not count toward quorum yet, because %s. Automatic resynchronization requires a majority of the other members%s",
 		s.cfg.Name, why, waits)
 }

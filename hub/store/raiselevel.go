@@ -76,7 +76,7 @@ func (r *raiser) step(ctx context.Context) bool {
 func (r *raiser) note(waits string) {
 	before := r.waits.Swap(&waits)
 	if waits != "" && (before == nil || *before != waits) {
-		r.log.Info("the automatic upgrade of the hub's replication format is postponed until all hub members confirm that they support it",
+		r.log.Info("the automatic upgrade of the hub's feature level is postponed until all hub members confirm that they support it",
 			"currentLevel", r.store.Level(), "reason", waits)
 	}
 }
@@ -120,10 +120,9 @@ func waitsFor(next uint32, incarnation uint64, members []MemberInfo, announced m
 		case said == nil:
 			waits = append(waits, "hub member "+m.Name+" does not answer")
 		case said.GetIncarnation() != 0 && said.GetIncarnation() != incarnation:
-			waits = append(waits, fmt.Sprintf("hub member %s missed the hub's latest recovery or restore (its data has hub generation %d)",
-				m.Name, said.GetIncarnation()))
+			waits = append(waits, fmt.Sprintf("hub member %s missed the hub's latest recovery or restore", m.Name))
 		case said.GetCommandVersion() < next:
-			waits = append(waits, fmt.Sprintf("hub member %s runs %s, which supports only an older replication format (level %d)",
+			waits = append(waits, fmt.Sprintf("hub member %s runs %s, which supports only feature level %d",
 				m.Name, versionText(said.GetVersion()), said.GetCommandVersion()))
 		}
 	}
@@ -165,7 +164,7 @@ func (r *raiser) raise(ctx context.Context, next uint32, asked []MemberInfo, ann
 		defer cancel()
 		result, _, err := s.proposer.append(ctx, data, op.Command)
 		if err != nil {
-			return fmt.Errorf("cannot upgrade the replication format to level %d: %w", next, err)
+			return fmt.Errorf("cannot raise the feature level to %d: %w", next, err)
 		}
 		return result.Err
 	})

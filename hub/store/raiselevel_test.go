@@ -21,11 +21,11 @@ func TestTheLevelWaitsForEveryMember(t *testing.T) {
 		"all understand it":        {all, map[string]announcement{"a": says(2, 4), "b": says(3, 4), "c": says(2, 4)}, ""},
 		"one that has no data yet": {all, map[string]announcement{"a": says(2, 4), "b": says(3, 4), "c": says(2, 0)}, ""},
 		"a voter does not": {all, map[string]announcement{"a": says(2, 4), "b": says(1, 4), "c": says(2, 4)},
-			"b runs v1, which supports only an older replication format (level 1)"},
+			"b runs v1, which supports only feature level 1"},
 		"a member without a vote does not": {all, map[string]announcement{"a": says(2, 4), "b": says(2, 4), "c": says(1, 4)}, "c runs v1"},
 		"one does not answer":              {all, map[string]announcement{"a": says(2, 4), "b": says(2, 4)}, "c does not answer"},
 		"one is of another incarnation": {all, map[string]announcement{"a": says(2, 4), "b": says(2, 3), "c": says(2, 4)},
-			"b missed the hub's latest recovery or restore (its data has hub generation 3)"},
+			"b missed the hub's latest recovery or restore"},
 		"one is from before levels": {all, map[string]announcement{"a": says(2, 4), "b": {}, "c": says(2, 4)}, "b runs a binary without a version"},
 		"nobody is known":           {nil, nil, "members is not known yet"},
 	}

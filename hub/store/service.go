@@ -23,7 +23,7 @@ type memberService struct {
 
 // Propose implements raftlogv1.MemberServiceServer.
 func (m memberService) Propose(ctx context.Context, r *raftlogv1.ProposeRequest) (*raftlogv1.ProposeResponse, error) {
-	command, err := m.proposer.machine.Decode(r.GetCommand(), "a proposal of another member")
+	command, err := m.proposer.machine.Decode(r.GetCommand(), "a write forwarded by another member")
 	if err != nil {
 		return nil, status.Error(3, err.Error())
 	}

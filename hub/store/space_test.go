@@ -58,7 +58,7 @@ func TestFullDiskRefusesWritesAndLosesNothing(t *testing.T) {
 		t.Fatalf("reads do not go on: %v %v", get, err)
 	}
 	m.Stop()
-	if err := m.TryStart(); err == nil || !strings.Contains(err.Error(), "no space left under") {
+	if err := m.TryStart(); err == nil || !strings.Contains(err.Error(), "low on disk space under") {
 		t.Fatalf("start on a full disk: %v", err)
 	}
 	if err := os.Remove(filler); err != nil {

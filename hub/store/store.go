@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -21,6 +22,7 @@ import (
 	"tripod.dev/tripod/hub/store/fsm"
 	"tripod.dev/tripod/hub/store/logbridge"
 	"tripod.dev/tripod/hub/store/peering"
+	"tripod.dev/tripod/hub/store/storeerr"
 	raftlogv1 "tripod.dev/tripod/proto/raftlog/v1"
 )
 
@@ -67,8 +69,11 @@ type Store struct {
 func New(cfg Config) (*Store, error) {
 	s, err := open(cfg)
 	// Other members have what is lost here. Who is alone keeps what there is.
-	if !errors.Is(err, datadir.ErrLostLog) || len(cfg.Members) <= 2 {
+	if !errors.Is(err, datadir.ErrLostLog) {
 		return s, err
+	}
+	if len(cfg.Members) <= 2 {
+		return s, fmt.Errorf("%w. %s", err, storeerr.StartAfresh)
 	}
 	cfg.WithDefaults().Logger.Error("this hub member's data is unusable and was moved aside. The member will resynchronize from the other members",
 		"member", cfg.Name, "error", err)

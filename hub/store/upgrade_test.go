@@ -52,7 +52,7 @@ func TestTheLevelRisesWithTheLastMember(t *testing.T) {
 	put(t, c, c.Leader(), "before", 5)
 	levelEverywhere(c, 1)
 	for i, m := range c.Members {
-		waitsFor := []string{"m1 runs v0.1, which supports only an older replication format (level 1); hub member m2 runs v0.1",
+		waitsFor := []string{"m1 runs v0.1, which supports only feature level 1; hub member m2 runs v0.1",
 			"m2 runs v0.1", ""}[i]
 		if err := on.install(m, 2); err != nil {
 			t.Fatal(err)
@@ -109,7 +109,7 @@ func TestGoingBackWorksUntilTheLevelIsRaised(t *testing.T) {
 		err = m2.Ended()
 		m2.Stop()
 	}
-	for _, text := range []string{`member "m2" is too old. It supports the replication format up to level 1`,
+	for _, text := range []string{`member "m2" is too old. It supports feature level 1`,
 		"requires level 2", "install the tripod-hub"} {
 		if !strings.Contains(fmt.Sprint(err), text) {
 			t.Errorf("going back after the raise: %v, want %q in it", err, text)
@@ -144,7 +144,7 @@ func TestAMemberWithoutAVoteHoldsTheLevelBack(t *testing.T) {
 	}
 	waiting(c, "m3 does not answer")
 	fresh.Start()
-	waiting(c, "m3 runs v0.1, which supports only an older replication format (level 1)")
+	waiting(c, "m3 runs v0.1, which supports only feature level 1")
 	levelEverywhere(c, 1)
 	if err := on.install(fresh, 2); err != nil {
 		t.Fatal(err)
@@ -167,7 +167,7 @@ func TestAProgramThatIsTooOldCannotJoin(t *testing.T) {
 	err := fresh.Ended()
 	fresh.Stop()
 	if !errors.Is(err, store.ErrTooOld) ||
-		!strings.Contains(err.Error(), `member "m3" is too old. It supports the replication format up to level 1`) {
+		!strings.Contains(err.Error(), `member "m3" is too old. It supports feature level 1`) {
 		t.Fatalf("an old program that joins ends with %v", err)
 	}
 	if err := on.install(fresh, 2); err != nil {

@@ -253,7 +253,8 @@ func (c *ClusterStatus) reached(name string, vantages []v1alpha1.Vantage) metav1
 	switch {
 	case len(hearing) == 0:
 		condition.Status, condition.Reason = metav1.ConditionFalse, "Silent"
-		condition.Message = fmt.Sprintf("no hub member is connected to an agent of cluster %s", name)
+		condition.Message = fmt.Sprintf("no hub member is connected to an agent of cluster %s. "+
+			"Check the cluster's Deployment tripod-agent in namespace tripod-system", name)
 	case len(deaf) > 0:
 		condition.Status, condition.Reason = metav1.ConditionFalse, "Partial"
 		condition.Message = fmt.Sprintf(
@@ -272,8 +273,8 @@ func leased(cluster *v1alpha1.Cluster, over, renewed bool) metav1.Condition {
 	switch {
 	case !over && !renewed:
 		c.Status, c.Reason = metav1.ConditionUnknown, "LeaderStarted"
-		c.Message = "the current hub leader has not yet renewed the cluster's lease (its permission to run database primaries). " +
-			"A lease from an earlier leader may still be valid"
+		c.Message = "the hub has a new leader, which has not yet renewed the cluster's lease (its permission to run database primaries). Until then, " +
+			"the previous lease may still be valid"
 	case over && fleetstate.Admission(cluster) != nil:
 		c.Status, c.Reason, c.Message = metav1.ConditionFalse, "NotAccepted", fleetstate.Admission(cluster).Error()
 	case over:
@@ -289,7 +290,8 @@ func observable(name string, heard bool, reason string) metav1.Condition {
 		"state of its cluster"}
 	switch {
 	case !heard:
-		c.Status, c.Reason, c.Message = metav1.ConditionUnknown, "Silent", fmt.Sprintf("no hub member is connected to an agent of cluster %s", name)
+		c.Status, c.Reason, c.Message = metav1.ConditionUnknown, "Silent", fmt.Sprintf("no hub member is connected to an agent of cluster %s. "+
+			"Check the cluster's Deployment tripod-agent in namespace tripod-system", name)
 	case reason != "":
 		c.Status, c.Reason, c.Message = metav1.ConditionFalse, "AgentCannotObserve", reason
 	}
@@ -300,7 +302,8 @@ func ready(name string, over, heard bool, unobservable string, k *v1alpha1.Kuber
 	c := metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionUnknown}
 	switch {
 	case over || !heard:
-		c.Reason, c.Message = "Silent", fmt.Sprintf("no hub member is connected to an agent of cluster %s", name)
+		c.Reason, c.Message = "Silent", fmt.Sprintf("no hub member is connected to an agent of cluster %s. "+
+			"Check the cluster's Deployment tripod-agent in namespace tripod-system", name)
 	case unobservable != "":
 		c.Status, c.Reason, c.Message = metav1.ConditionFalse, "ApiServerUnreachable", unobservable
 	case k == nil:

@@ -134,7 +134,7 @@ func (t *Terminals) list(ctx context.Context, options ...client.ListOption) ([]v
 func (t *Terminals) approved(ctx context.Context, spec v1alpha1.TerminalSessionSpec) (*v1alpha1.TerminalSession, error) {
 	open, err := t.list(ctx, client.MatchingLabels{labelOpen: hashOf(spec.User)})
 	if err != nil {
-		return nil, unavailable("the terminal session was refused. Terminal policy rule %s requires an approval, and the hub could not look up approvals: %v",
+		return nil, unavailable("terminal policy rule %s requires an approval, but the hub could not look up approvals (%v). Try again",
 			spec.Rule, err)
 	}
 	var pending *v1alpha1.TerminalSession
@@ -164,8 +164,8 @@ func (t *Terminals) approved(ctx context.Context, spec v1alpha1.TerminalSessionS
 		pending = newObject(spec)
 		pending.Status.Phase = v1alpha1.TerminalPending
 		if err := t.store(ctx, pending); err != nil {
-			return nil, unavailable("the terminal session was refused. Terminal policy rule %s requires an approval, "+
-				"and the hub could not store the approval request: %v", spec.Rule, err)
+			return nil, unavailable("terminal policy rule %s requires an approval, but the hub could not store the approval request (%v). Try again",
+				spec.Rule, err)
 		}
 	}
 	audit.AddAuditAnnotation(ctx, v1alpha1.AnnotationTerminalSession, pending.Name)

@@ -43,7 +43,7 @@ func decide(policies []v1alpha1.TerminalPolicy, groups []string, spec *v1alpha1.
 		}
 	}
 	if near == nil {
-		near = []string{"no rule matches this user, namespace and pod"}
+		near = []string{"no rule matches this user, namespace and pod. Ask an administrator to add a rule"}
 	}
 	return v1alpha1.TerminalRule{}, forbidden("terminal policy %s refuses %s access by user %s to %s in cluster %s, because %s",
 		strings.Join(names, ", "), spec.Way, spec.User, path.Join("/", spec.Namespace, spec.Pod)[1:], spec.Cluster, strings.Join(near, "; "))
@@ -64,7 +64,7 @@ func objection(rule v1alpha1.TerminalRule, spec *v1alpha1.TerminalSessionSpec) s
 	}
 	switch {
 	case !slices.Contains(ways, spec.Way):
-		return "does not allow the access method " + string(spec.Way)
+		return "does not allow the access method " + string(spec.Way) + " (an administrator can add it to the rule)"
 	case spec.Way == v1alpha1.WayDebug && !wildcard.Admits(rule.Images, spec.Image):
 		return "allows only the images " + strings.Join(rule.Images, ", ")
 	case piped(spec) && rule.PipedInput == v1alpha1.PipedInputDenied:
@@ -72,14 +72,14 @@ func objection(rule v1alpha1.TerminalRule, spec *v1alpha1.TerminalSessionSpec) s
 	case len(rule.Programs) == 0:
 		return ""
 	}
-	why := "does not list this command line as allowed"
+	why := "does not list this command line as allowed (an administrator can add it to the rule)"
 	for _, program := range rule.Programs {
 		switch {
 		case !fits(program, spec.Command):
 		case launchers(spec.Command[0]) && !slices.Equal(program.Command, spec.Command):
-			why = "allows " + spec.Command[0] + " only exactly as listed (that command can start other programs)"
+			why = "allows " + spec.Command[0] + " only with the exact arguments that the rule lists"
 		case optionLaunchers(spec.Command[0]) && len(spec.Command) > len(program.Command):
-			why = "allows " + spec.Command[0] + " only without further arguments (they can start other programs)"
+			why = "allows " + spec.Command[0] + " only with the listed arguments (leave out the extra ones)"
 		case spec.Input && (program.Input != v1alpha1.PermissionAllowed || launchers(spec.Command[0])):
 			why = "allows this command only without input (leave out -i)"
 		default:

@@ -54,7 +54,7 @@ func protocolOf(header http.Header) (protocol, error) {
 		s.framer, err = spdy.NewFramer(io.Discard, &s.headers)
 		return s, err
 	default:
-		return nil, fmt.Errorf("the connection uses the unsupported upgrade %q with protocol %q", upgrade, version)
+		return nil, fmt.Errorf("terminal recording does not support %q connections with protocol %q", upgrade, version)
 	}
 }
 

@@ -157,5 +157,5 @@ func (r *recording) close(reason string) {
 	}
 	r.eventLocked(codeMarker, "end: "+reason)
 	_, _ = r.file.Sync(), r.file.Close() // the digest shows what has not reached the disk
-	r.closed, r.failure = true, errors.New("the terminal session has ended")
+	r.closed, r.failure = true, errors.New("the terminal session has already ended")
 }

@@ -55,7 +55,8 @@ func (s *recordings) path(name, suffix string) string { return filepath.Join(s.f
 func (s *recordings) grow(size, more int64) error {
 	switch {
 	case size+more > charge(s.budget/sessionShare):
-		return fmt.Errorf("the recording has reached %d KiB, the limit for one session. Raise terminal.maxSizeMB to allow longer recordings", size>>10)
+		return fmt.Errorf("the recording has reached %d KiB, the limit for one session. To allow more, raise terminal.maxSizeMB in the hub's configuration",
+			size>>10)
 	case s.used.Load()+charge(size+more)-charge(size) > s.budget:
 		return fmt.Errorf("terminal recordings have filled the %d MiB that terminal.maxSizeMB allows. Raise that limit in this hub member's configuration",
 			s.budget>>20)

@@ -58,7 +58,8 @@ func (t *Terminals) play(w http.ResponseWriter, r *http.Request, name string) er
 		lines, file, err = t.recordings.open(r.Context(), name)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return failure(http.StatusNotFound, metav1.StatusReasonNotFound, "hub member %s has no recording of terminal session %s", t.config.Member, name)
+		return failure(http.StatusNotFound, metav1.StatusReasonNotFound, "hub member %s has no recording of terminal session %s. "+
+			"Check status.unrecorded of the TerminalSession", t.config.Member, name)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot open the recording of terminal session %s: %w", name, err)
@@ -90,7 +91,7 @@ func (t *Terminals) relay(w http.ResponseWriter, r *http.Request, object v1alpha
 	}}
 	response, err := t.config.Peer(object.Status.Member, asked.WithContext(r.Context()))
 	if err != nil {
-		return unavailable("the recording of terminal session %s is on hub member %s, which does not answer: %v", object.Name, object.Status.Member, err)
+		return unavailable("the recording of terminal session %s is on hub member %s, which is unavailable: %v", object.Name, object.Status.Member, err)
 	}
 	defer func() { _ = response.Body.Close() }() // it was read only
 	w.Header().Set("Content-Type", response.Header.Get("Content-Type"))

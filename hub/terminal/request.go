@@ -127,8 +127,8 @@ func readDebugger(r *http.Request, spec *v1alpha1.TerminalSessionSpec) error {
 	body, err := io.ReadAll(io.LimitReader(r.Body, mostRequestBytes+1))
 	if err != nil || r.Method != http.MethodPatch || media != string(types.StrategicMergePatchType) || len(body) > mostRequestBytes ||
 		utiljson.Unmarshal(body, &patch) != nil || len(patch.Spec.Containers) != 1 || r.URL.Query().Has("dryRun") {
-		return forbidden("a TerminalPolicy applies to this cluster, so ephemeral containers must be added as kubectl debug does. "+
-			"Send one container per request, without dry run, in a strategic merge patch of at most %d bytes", mostRequestBytes)
+		return forbidden("a TerminalPolicy applies to this cluster, so add ephemeral containers with kubectl debug. "+
+			"Other clients must send one container per request, without dry run, in a strategic merge patch of at most %d bytes", mostRequestBytes)
 	}
 	container := patch.Spec.Containers[0]
 	spec.Container, spec.Image, spec.Command = container.Name, container.Image, slices.Concat(container.Command, container.Args)

@@ -74,18 +74,18 @@ func (s *session) begin(ctx context.Context) error {
 		t.leave(s.object.Name)
 		return forbidden("terminal session %s is approved, but the hub could not record its start (%v): run the command again", s.object.Name, err)
 	}
-	if err = s.missed("the hub cannot store the TerminalSession", err); err == nil {
+	if err = s.missed("the TerminalSession cannot be stored", err); err == nil {
 		s.recording, err = t.recordings.create(ctx, s.object)
 		err = s.missed("the recording cannot be started", err)
 	}
 	if err == nil {
-		err = s.missed("the audit log cannot be written", s.vouch(stageBegin, ""))
+		err = s.missed("auditing failed", s.vouch(stageBegin, ""))
 	}
 	if err != nil {
 		s.withdraw(context.WithoutCancel(ctx))
 		t.leave(s.object.Name)
-		return unavailable("hub member %s cannot record the terminal session, and policy rule %s forbids unrecorded sessions. Try another member. Cause: %v",
-			t.config.Member, s.object.Spec.Rule, err)
+		return unavailable("terminal policy rule %s forbids unrecorded sessions, so try another hub member. On member %s, %v",
+			s.object.Spec.Rule, t.config.Member, err)
 	}
 	if !s.stored.Load() {
 		status.Unrecorded = s.unrecorded
@@ -219,7 +219,7 @@ func (s *session) supervise(ctx context.Context) string {
 				return reasonClosed
 			}
 		case <-vouch.C:
-			err = s.missed("the recording or its audit record cannot be synced to disk", s.vouch(stageOutput, ""))
+			err = s.missed("recording failed", s.vouch(stageOutput, ""))
 		case <-look.C:
 			err = errors.Join(s.stillAllowed(ctx), s.stillWanted(ctx, &seen))
 		}
@@ -255,7 +255,7 @@ func (s *session) stillWanted(ctx context.Context, seen *time.Time) error {
 	case apierrors.IsNotFound(err):
 		return errors.New("the session's TerminalSession was deleted")
 	case err != nil && time.Since(*seen) > blindLimit:
-		return s.missed("this hub member cannot reach the hub's API to check whether the session has been revoked", err)
+		return s.missed("the hub cannot check whether the session is still permitted", err)
 	case err != nil:
 		return nil
 	}

@@ -152,7 +152,7 @@ func TestNothingIsShownThatTheRecordingHasNoRoomFor(t *testing.T) {
 func TestASessionThatCannotBeRecordedBeginsOnlyIfItsRuleSaysSo(t *testing.T) {
 	t.Parallel()
 	for says, hinder := range map[string]func(r *rig){
-		"the hub cannot store":                  func(r *rig) { r.noMajority.Store(true) },
+		"the TerminalSession cannot be stored":  func(r *rig) { r.noMajority.Store(true) },
 		"could not be written to the audit log": func(r *rig) { r.auditFull.Store(true) },
 		"not a directory":                       func(r *rig) { _ = os.WriteFile(r.members["a"].config.Folder, nil, 0o600) },
 		"recordings have filled the 1 MiB":      func(r *rig) { r.members["a"].recordings.used.Store(1 << 20) },
@@ -201,7 +201,7 @@ func TestAnApprovalIsASecondPersonsForOneCommandOnce(t *testing.T) {
 		t.Errorf("got %+v", ended.Status)
 	}
 	r.open("SPDY", command).ends("requires approval by a second user")
-	r.wants(r.ask("bob,security", http.MethodPost, approval, ""), http.StatusConflict, "it is Ended")
+	r.wants(r.ask("bob,security", http.MethodPost, approval, ""), http.StatusConflict, "Its phase is Ended")
 }
 
 func TestOnePersonCannotFillTheHubWithRequests(t *testing.T) {
@@ -218,7 +218,7 @@ func TestDebugAttachesOnlyToThePersonsOwnContainer(t *testing.T) {
 		return r.ask("ann", http.MethodPatch, thePod+"/ephemeralcontainers", `{"spec":{"ephemeralContainers":[`+container+`]}}`,
 			"Content-Type", "application/"+contentType+"+json")
 	}
-	r.wants(add("merge-patch", `{"name":"d","image":"tools:1"}`), http.StatusForbidden, "as kubectl debug does")
+	r.wants(add("merge-patch", `{"name":"d","image":"tools:1"}`), http.StatusForbidden, "add ephemeral containers with kubectl debug")
 	r.wants(add("strategic-merge-patch", `{"name":"d","image":"tools:1"},{"name":"e","image":"other"}`), http.StatusForbidden, "one container per request")
 	r.wants(add("strategic-merge-patch", `{"name":"d","image":"other","Image":"tools:1"}`), http.StatusForbidden, "only the images tools:*")
 	r.wants(add("strategic-merge-patch", `{"name":"first","image":"tools:1"}`), http.StatusForbidden, "requires approval by a second user")
@@ -309,8 +309,8 @@ func TestTheSweepEndsWhatNobodyServes(t *testing.T) {
 	for reason, status := range map[string]v1alpha1.TerminalSessionStatus{
 		"hub member a was interrupted while it served the session": {Phase: v1alpha1.TerminalRunning, Member: "a", StartedAt: new(metav1.Now())},
 		"hub member b has not reported the end of the session":     {Phase: v1alpha1.TerminalRunning, Member: "b", StartedAt: long},
-		"the session expired before it was approved or used":       {Phase: v1alpha1.TerminalApproved, ApprovedAt: long},
-		"": {Phase: v1alpha1.TerminalRunning, Member: "b", StartedAt: new(metav1.Now())},
+		"the session request expired unused":                       {Phase: v1alpha1.TerminalApproved, ApprovedAt: long},
+		"":                                                         {Phase: v1alpha1.TerminalRunning, Member: "b", StartedAt: new(metav1.Now())},
 	} {
 		object := newObject(spec)
 		object.Status, wants[object.Name] = status, reason

@@ -72,7 +72,7 @@ func (t *Terminals) sweep(ctx context.Context) (open bool, err error) {
 	for _, o := range sessions {
 		switch running := o.Status.Phase == v1alpha1.TerminalRunning; {
 		case !running && lapsed(&o, time.Now()):
-			conclude(&o, "the session expired before it was approved or used")
+			conclude(&o, "the session request expired unused")
 		case running && o.Status.Member == t.config.Member && !t.serves(o.Name):
 			conclude(&o, "hub member "+o.Status.Member+" was interrupted while it served the session")
 			o.Status.Recording = t.recordings.measure(ctx, o.Name)

@@ -63,7 +63,7 @@ func (s *session) vouch(stage, reason string) (err error) {
 	}
 	s.mu.Unlock()
 	if !s.terminals.config.Audit.ProcessEvents(event) {
-		return errors.Join(err, errors.New("the session could not be written to the audit log: see the hub member's log"))
+		return errors.Join(err, errors.New("the session could not be written to the audit log. See the hub member's log"))
 	}
 	return err
 }

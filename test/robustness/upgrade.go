@@ -86,11 +86,11 @@ func (u *upgrade) steps(ctx context.Context) error {
 	for _, step := range []func() error{
 		func() error { return u.install(ctx, m[0], newLevel) },
 		func() error {
-			return u.stays(ctx, m[0], "m1 runs v0.1.0, which supports only an older replication format (level 1); hub member m2 runs v0.1.0")
+			return u.stays(ctx, m[0], "m1 runs v0.1.0, which supports only feature level 1; hub member m2 runs v0.1.0")
 		},
 		func() error { return u.install(ctx, m[1], newLevel) },
 		func() error {
-			return u.stays(ctx, m[1], "m2 runs v0.1.0, which supports only an older replication format (level 1)")
+			return u.stays(ctx, m[1], "m2 runs v0.1.0, which supports only feature level 1")
 		},
 		// Second thoughts.
 		func() error { return u.install(ctx, m[0], oldLevel) },
@@ -268,7 +268,7 @@ func (u *upgrade) refused(ctx context.Context, m *storefleet.Member) error {
 	if err != nil {
 		return err
 	}
-	for _, text := range []string{`member "m0" is too old`, "up to level 1", "requires level 2", "install the tripod-hub that the other members run"} {
+	for _, text := range []string{`member "m0" is too old`, "supports feature level 1", "requires level 2", "install the tripod-hub that the other members run"} {
 		if !strings.Contains(log, text) {
 			return fmt.Errorf("the old program ends without %q in its log: %s", text, log)
 		}

@@ -20,6 +20,8 @@ type gate struct {
 	silent map[string]string
 	// clusters that must have followed, and those (with names of people) that need not.
 	clusters, without []string
+	// clustersErr is set if the clusters could not be listed, which blocks StageIssue.
+	clustersErr error
 }
 
 // members are what is waited for among the members: every stage is in force on all of
@@ -41,7 +43,7 @@ func (g gate) members() (waits []string) {
 		}
 		for _, ca := range standing.GetShows() {
 			if ca != identity.Fingerprint(g.caSet.Next) {
-				waits = append(waits, fmt.Sprintf("hub member %s still presents a certificate issued by another CA: %s", name, ca))
+				waits = append(waits, fmt.Sprintf("hub member %s does not present a certificate from the new CA yet (found: %s)", name, ca))
 			}
 		}
 	}
@@ -63,6 +65,9 @@ func (g gate) lost() bool {
 func (g gate) others() (waits []string) {
 	if g.caSet.Stage != identity.StageIssue {
 		return nil
+	}
+	if g.clustersErr != nil {
+		waits = append(waits, fmt.Sprintf("the hub cannot read the list of clusters (%v). Run the command again", g.clustersErr))
 	}
 	for _, cluster := range g.clusters {
 		if slices.Contains(g.without, cluster) {
@@ -95,7 +100,7 @@ func (g gate) cluster(cluster string) (waits []string) {
 		case !agent.GetKnown():
 			waits = append(waits, fmt.Sprintf("cluster %s: its agent %s runs a version that does not support CA rotation. Upgrade it", cluster, name))
 		case agent.GetGeneration() < g.caSet.Generation:
-			waits = append(waits, fmt.Sprintf("cluster %s: its agent %s does not know the new CA yet", cluster, name))
+			waits = append(waits, fmt.Sprintf("cluster %s: its agent %s does not know the new CA yet. If this persists, see the agent's log", cluster, name))
 		default:
 			for _, pending := range agent.GetPending() {
 				waits = append(waits, fmt.Sprintf("cluster %s: %s", cluster, pending))

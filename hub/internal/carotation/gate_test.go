@@ -58,12 +58,12 @@ func TestWhatARotationOfTheCAWaitsFor(t *testing.T) {
 		"the last word counts": {gate{caSet: issue, standings: two(member(issue, agent(900, 0)), member(issue, agent(10, issue.Generation))),
 			clusters: []string{"north"}}, nil},
 		"an old program": {gate{caSet: issue, standings: two(member(issue), member(issue, &hubv1.AgentStanding{Cluster: "north"})),
-			clusters: []string{"north"}}, []string{"upgrade it"}},
+			clusters: []string{"north"}}, []string{"Upgrade it"}},
 		"somebody comes with old": {gate{caSet: issue, standings: two(member(issue), old), clusters: []string{"north"}},
 			[]string{"anna still used a certificate of the old CA (serial 1) at 1970-01-01T00:00:10Z"}},
 		"and is left behind, as told": {gate{caSet: issue, standings: two(member(issue), old), clusters: []string{"north"}, without: []string{"anna"}}, nil},
 		"a port shows the old": {gate{caSet: serve, standings: two(member(serve), showing)},
-			[]string{"member b still presents a certificate issued by another CA: sha256:old"}},
+			[]string{"member b does not present a certificate from the new CA yet (found: sha256:old)"}},
 		"all serve": {gate{caSet: serve, standings: two(member(serve), member(serve)), clusters: []string{"north"}}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {

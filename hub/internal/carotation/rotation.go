@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -173,7 +172,8 @@ func (r *Rotation) await(ctx context.Context, caSet identity.CASet, act bool, re
 	defer limit.Stop()
 	for {
 		standings, silent := r.ask(ctx, ask)
-		gate := gate{caSet: caSet, standings: standings, silent: silent, without: request.GetWithout(), clusters: r.clusters(ctx)}
+		gate := gate{caSet: caSet, standings: standings, silent: silent, without: request.GetWithout()}
+		gate.clusters, gate.clustersErr = r.clusters(ctx)
 		members := gate.members()
 		waits, lost = slices.Concat(members, gate.others()), gate.lost()
 		if len(members) == 0 || !act {
@@ -224,10 +224,10 @@ func (r *Rotation) ask(ctx context.Context, ask rpc.AskStanding) (standings map[
 }
 
 // clusters are those that have joined and are accepted.
-func (r *Rotation) clusters(ctx context.Context) (names []string) {
+func (r *Rotation) clusters(ctx context.Context) (names []string, err error) {
 	clusters, _, err := r.Fleet.Clusters(ctx)
 	if err != nil {
-		return []string{fmt.Sprintf("the list of clusters, which the hub cannot read (%v)", err)}
+		return nil, err
 	}
 	for _, c := range clusters {
 		if c.HasJoined() && c.Spec.Admission == v1alpha1.AdmissionAccepted {
@@ -235,5 +235,5 @@ func (r *Rotation) clusters(ctx context.Context) (names []string) {
 		}
 	}
 	slices.Sort(names)
-	return names
+	return names, nil
 }

@@ -12,7 +12,7 @@ import (
 
 // ValidateRun validates a new run with the action MoveSlots. The engine checks each move again when it begins.
 func (n Namespace) ValidateRun(run *v1alpha1.RecoveryRunSpec) *field.Error {
-	const ownApprovals = "a run that moves keys between cells (shards) uses the KeySpace's spec.approvals instead of a plan. Remove this field"
+	const ownApprovals = "a resharding run cannot use a recovery plan. Remove this field. To require approvals, set the KeySpace's spec.approvals"
 	path, name := specPath.Child("slots", "keySpace"), run.Slots.KeySpace
 	i := slices.IndexFunc(n.KeySpaces, func(k v1alpha1.KeySpace) bool { return k.Name == name })
 	switch {
@@ -26,7 +26,8 @@ func (n Namespace) ValidateRun(run *v1alpha1.RecoveryRunSpec) *field.Error {
 		return field.Invalid(path, name, fmt.Sprintf("the KeySpace has not assigned its keys to cells (shards) yet. See why with tripodctl cells %s/%s",
 			run.Application.Namespace, name))
 	case run.Application.Name != run.Slots.Moves[0].From:
-		return field.Invalid(specPath.Child("application", "name"), run.Application.Name, "it must be the first move's source cell (shard), "+run.Slots.Moves[0].From)
+		return field.Invalid(specPath.Child("application", "name"), run.Application.Name,
+			fmt.Sprintf("must be %q, the source cell (shard) in spec.slots.moves[0].from", run.Slots.Moves[0].From))
 	}
 	return keyspaces.ValidateMoves(&n.KeySpaces[i], run.Slots.Moves...)
 }

@@ -143,9 +143,9 @@ func validateInitialSlots(k *v1alpha1.KeySpace) (errs field.ErrorList) {
 		case len(set) > 0 && !mayOwnSlots(&cell):
 			problem = "a cell with the role Global holds only unsharded data, and owns no keys. Remove this field, or change the cell's role"
 		case len(set.Without(all)) > 0:
-			problem = fmt.Sprintf("the KeySpace has only the key slots %s. Remove %s", all, set.Without(all))
+			problem = fmt.Sprintf("the KeySpace has only the slots (key buckets) %s. Remove %s", all, set.Without(all))
 		case len(set.Without(unassigned)) > 0:
-			problem = fmt.Sprintf("an earlier cell (shard) already lists the key slots %s. Give each slot to one cell", set.Without(unassigned))
+			problem = fmt.Sprintf("an earlier cell (shard) already lists the slots (key buckets) %s. Give each slot to one cell", set.Without(unassigned))
 		default:
 			unassigned = unassigned.Without(set)
 			continue
@@ -154,7 +154,7 @@ func validateInitialSlots(k *v1alpha1.KeySpace) (errs field.ErrorList) {
 	}
 	if len(errs) == 0 && len(unassigned) > 0 && unassigned.Len() < all.Len() {
 		errs = append(errs, field.Required(cellsPath,
-			fmt.Sprintf("no cell (shard) owns the key slots %s. Add them to one cell's initialSlots, or omit that field in every cell", unassigned)))
+			fmt.Sprintf("no cell (shard) owns the slots (key buckets) %s. Add them to one cell's initialSlots, or omit that field in every cell", unassigned)))
 	}
 	return errs
 }

@@ -70,7 +70,7 @@ func whyRequired(k *v1alpha1.KeySpace, cell string) string {
 func validateCellUpdates(before, after *v1alpha1.KeySpace) (errs field.ErrorList) {
 	for _, cell := range before.Spec.Cells {
 		if why := whyRequired(before, cell.Name); why != "" && mayOwnSlots(&cell) && !mayOwnSlots(after.Cell(cell.Name)) {
-			errs = append(errs, field.Forbidden(cellsPath.Key(cell.Name), "the cell cannot be removed or become Global, because "+why))
+			errs = append(errs, field.Forbidden(cellsPath.Key(cell.Name), "this change is not allowed while "+why))
 		}
 	}
 	return errs

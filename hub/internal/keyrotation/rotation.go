@@ -68,8 +68,7 @@ func (r *Rotation) ownKeys() error {
 		return nil
 	}
 	return status.Errorf(codes.FailedPrecondition,
-		"the hub cannot rotate the key, because hub member %s uses your own encryption configuration, %s. Rotate the key in that file on all hub members, "+
-			"as for a Kubernetes API server",
+		"hub member %s uses your own encryption configuration, %s. Rotate the key in that file on all hub members, as for a Kubernetes API server",
 		r.Member, r.ConfigFile)
 }
 
@@ -126,7 +125,7 @@ func (r *Rotation) everywhere(ctx context.Context, ring encryption.Ring, give fu
 		}
 		if err != nil {
 			return status.Errorf(codes.FailedPrecondition,
-				"the key rotation stopped, because hub member %s did not receive the encryption keys (%s). Fix that member and run the command again",
+				"hub member %s did not receive the encryption keys (%s). Fix that member and run the command again",
 				info.Name, status.Convert(err).Message())
 		}
 	}

@@ -86,8 +86,8 @@ func objectDifferences(cluster string, wanted *agentv1.DesiredState, applied *ag
 		delete(kept, id)
 		switch {
 		case has == nil:
-			out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id, Hub: "placed here", InCluster: "not applied by this agent",
-				Consequence: "the object will be applied; if the cluster already has an object of that name that Tripod does not manage, that object is left unchanged"})
+			out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id, Hub: "assigned to this cluster", InCluster: "not applied yet",
+				Consequence: "the object will be applied, unless the cluster already has an unmanaged object of that name"})
 		case has.GetRevision() != o.GetRevision() || has.GetContent() != o.GetContent():
 			out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id,
 				Hub: fmt.Sprintf("revision %d", max(o.GetRevision(), o.GetVersion())), InCluster: fmt.Sprintf("revision %d", max(has.GetRevision(), has.GetVersion())),
@@ -97,13 +97,14 @@ func objectDifferences(cluster string, wanted *agentv1.DesiredState, applied *ag
 	for _, b := range wanted.GetBurials() {
 		if id := name(b.GetKey()); kept[id] != nil {
 			delete(kept, id)
-			out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id, Hub: "deleted by tombstone " + b.GetTombstone(), InCluster: "applied",
-				Consequence: "the object will be DELETED; to keep it, first delete the hub's deletion record: kubectl delete tombstones.tripod.dev"})
+			out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id, Hub: "marked for deletion", InCluster: "applied",
+				Consequence: "the object will be DELETED; to keep it, first delete the hub's deletion record " + b.GetTombstone() +
+					" with kubectl delete tombstones.tripod.dev"})
 		}
 	}
 	for id := range kept {
 		out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id, Hub: "unknown", InCluster: "applied",
-			Consequence: "the object stays in the cluster, and the hub does not manage it until a placement selects it again"})
+			Consequence: "the object stays in the cluster, unmanaged. To manage the object again, apply it to the hub and select it in a Placement"})
 	}
 	return out
 }
@@ -137,12 +138,13 @@ func datasetDifferences(datasets []*v1alpha1.Dataset, observed map[fleetstate.Co
 		}
 		found := difference{
 			Subject: "Dataset", Name: key.String(), Cluster: newest.Primary,
-			Hub: fmt.Sprintf("epoch %d, primary %s", d.Status.Epoch, d.Status.Primary), InCluster: fmt.Sprintf("epoch %d, primary %s", newest.Epoch, newest.Primary),
-			Consequence: "the hub will adopt the primary, synchronous standbys and failover epoch that the clusters report",
+			Hub:         fmt.Sprintf("failover epoch %d, primary %s", d.Status.Epoch, d.Status.Primary),
+			InCluster:   fmt.Sprintf("failover epoch %d, primary %s", newest.Epoch, newest.Primary),
+			Consequence: "the backup is out of date, so the hub will adopt the primary and synchronous standbys that the clusters report",
 		}
 		if newest.Primary == "" {
 			found.Cluster, found.Blocks = "-", true
-			found.InCluster = fmt.Sprintf("epoch %d, primary unknown (its cluster is not reporting)", newest.Epoch)
+			found.InCluster = fmt.Sprintf("failover epoch %d, primary unknown (its cluster is not reporting)", newest.Epoch)
 			found.Consequence = "the restore cannot be approved until the cluster that runs the primary reports to the hub. Bring that cluster back"
 		} else {
 			adoptions = append(adoptions, newest)

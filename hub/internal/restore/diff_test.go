@@ -79,11 +79,11 @@ func TestObjectDifferencesNeverDeleteWhatTheHubDoesNotKnow(t *testing.T) {
 		got[d.Name] = d.Consequence
 	}
 	want := map[string]string{
-		"ConfigMap/shop/older": "the object will be reverted to the version in the backup",
-		"ConfigMap/shop/missing": "the object will be applied; " +
-			"if the cluster already has an object of that name that Tripod does not manage, that object is left unchanged",
-		"ConfigMap/shop/buried":  "the object will be DELETED; to keep it, first delete the hub's deletion record: kubectl delete tombstones.tripod.dev",
-		"ConfigMap/shop/unknown": "the object stays in the cluster, and the hub does not manage it until a placement selects it again",
+		"ConfigMap/shop/older":   "the object will be reverted to the version in the backup",
+		"ConfigMap/shop/missing": "the object will be applied, unless the cluster already has an unmanaged object of that name",
+		"ConfigMap/shop/buried": "the object will be DELETED; to keep it, " +
+			"first delete the hub's deletion record shop/x with kubectl delete tombstones.tripod.dev",
+		"ConfigMap/shop/unknown": "the object stays in the cluster, unmanaged. To manage the object again, apply it to the hub and select it in a Placement",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

@@ -30,8 +30,8 @@ type report struct {
 func (f *Feed) accept(s *stream, message *agentv1.RouteReport) error {
 	r := report{uid: types.UID(message.GetUid())}
 	if len(message.GetStatus()) > maxReportBytes || json.Unmarshal(message.GetStatus(), &r.status) != nil {
-		return status.Errorf(codes.InvalidArgument, "the hub rejected the agent's routing status for GlobalService %.320q, "+
-			"because the status is malformed or too large", message.GetService())
+		return status.Errorf(codes.InvalidArgument, "the hub rejected the agent's routing status for GlobalService %.320q. "+
+			"A status must be valid JSON within the size limit. Check that the agent and hub versions are compatible", message.GetService())
 	}
 	r.status.Cluster = s.cluster
 	sanitize(&r.status.ClusterRoute)

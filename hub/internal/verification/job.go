@@ -25,7 +25,7 @@ const (
 )
 
 var (
-	errCancelled = errors.New("the comparison of the replica with the primary was cancelled")
+	errCancelled = errors.New("the comparison of the replica with the primary was cancelled. To repeat it, run `tripodctl verify`")
 	// errUnchanged makes update skip the write.
 	errUnchanged = errors.New("the status needs no update")
 )

@@ -103,7 +103,7 @@ func setResult(status *v1alpha1.VerificationStatus, result v1alpha1.ReplicaVerif
 	case old == nil:
 		status.Replicas = append(status.Replicas, result)
 	case old.Result == v1alpha1.VerificationDifferent && result.Result == v1alpha1.VerificationIncomplete:
-		old.Message = truncate("a later verification was incomplete: "+result.Summary(), maxText)
+		old.Message = truncate("the replica differed from the primary, and a later verification was incomplete: "+result.Summary(), maxText)
 	default:
 		if result.Result == v1alpha1.VerificationDifferent && result.CopyID == old.CopyID {
 			result.RecloneApprovedAt = old.RecloneApprovedAt

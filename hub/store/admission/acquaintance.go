@@ -45,19 +45,18 @@ func (a Record) Contradiction(k Known) string {
 	oldest, newest := a.Starts[0].Number, a.Starts[len(a.Starts)-1].Number
 	switch {
 	case k.Disk > a.Index:
-		return "the member's data was restored from a copy of an earlier disk and is stale"
+		return "the member's data was restored from a copy of an earlier disk"
 	case k.Start < oldest:
 		return ""
 	case k.Start > newest, a.Starts[k.Start-oldest].Mark != k.Mark:
-		return "the member's disk was restored from a copy that predates one of its restarts"
+		return "the member's disk was restored from a copy that is out of date"
 	case k.Start == newest:
 		return "" // it is the present one
 	}
 	found := a.Starts[k.Start+1-oldest]
 	if found.Term < k.Term || found.Term == k.Term && found.Last < k.Index {
 		return fmt.Sprintf(
-			"the member's disk was restored from a copy or lost recent writes (it started at Raft term %d, entry %d, "+
-				"but had already reached term %d, entry %d)",
+			"the member's disk has lost recent writes, as if restored from a copy (it went back to Raft term %d, entry %d, from term %d, entry %d)",
 			found.Term, found.Last, k.Term, k.Index)
 	}
 	return ""

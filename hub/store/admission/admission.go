@@ -58,8 +58,7 @@ type Record struct {
 }
 
 // ErrUnadmitted is what a member answers that takes no part in majorities.
-var ErrUnadmitted = errors.New("this hub member is new or has lost its data, so it does not vote in leader elections until it has resynchronized from " +
-	"the other members")
+var ErrUnadmitted = errors.New("a hub member without complete data does not vote until it has resynchronized from the other members")
 
 // Refusal is why a member does not do what another asks by Raft; nil if it may. It is a
 // pure function.

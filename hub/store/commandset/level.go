@@ -51,9 +51,9 @@ type TooOldError struct {
 func (e *TooOldError) Error() string {
 	ran := ""
 	if versions := versionsOf(e.Members, e.Level); len(versions) > 0 {
-		ran = fmt.Sprintf(" (the members ran %s then)", strings.Join(versions, " and "))
+		ran = fmt.Sprintf(" (supported by %s)", strings.Join(versions, " and "))
 	}
-	return fmt.Sprintf("hub member %q is too old. It supports the replication format up to level %d, but %s requires level %d%s. Keep its data, "+
+	return fmt.Sprintf("hub member %q is too old. It supports feature level %d, but %s requires level %d%s. Keep the data directory, "+
 		"and install the tripod-hub that the other members run (see tripodctl hub members)",
 		e.Member, e.Understands, e.Met, e.Level, ran)
 }
@@ -74,6 +74,6 @@ func versionsOf(members []*raftlogv1.Announcement, level uint32) []string {
 }
 
 func AboveLevel(wanted, level uint32) error {
-	return fmt.Errorf("this operation requires level %d of the hub's replication format, but the hub is at level %d. "+
+	return fmt.Errorf("this operation requires feature level %d, but the hub is at level %d. "+
 		"First upgrade every member of the hub (`tripodctl hub members` shows their versions)", wanted, level)
 }

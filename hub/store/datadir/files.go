@@ -172,8 +172,7 @@ func (d *Dir) Reconcile(m *fsm.Machine) error {
 		}
 	}
 	if applied > last {
-		return fmt.Errorf("the database in %s has applied entry %d but the Raft log ends at %d, so %w. %s",
-			d.dir, applied, last, ErrLostLog, storeerr.StartAfresh)
+		return fmt.Errorf("the database in %s has applied entry %d but the Raft log ends at %d, so %w", d.dir, applied, last, ErrLostLog)
 	}
 	return nil
 }

@@ -88,8 +88,8 @@ func (f Founding) Carry(text []byte, signatures []statement.Signature) error {
 		return err
 	}
 	if string(expected) != string(text) {
-		return fmt.Errorf("the signed recovery statement does not match this data. The statement says:\n%sThe data says:\n%sPrint the statement again and have "+
-			"it signed again", text, expected)
+		return fmt.Errorf("the signed recovery statement does not match this data. Print the statement again and have it signed again. "+
+			"The statement says:\n%sThe data says:\n%s", text, expected)
 	}
 	if err := f.authorize(b, text, signatures); err != nil {
 		return err
@@ -109,7 +109,7 @@ func (f Founding) authorize(b *base, text []byte, signatures []statement.Signatu
 			return nil // it comes up sealed, and a person approves
 		}
 		return fmt.Errorf(
-			"the hub cannot be recovered this way, because only %d operators have registered a signing key and %d must sign. Instead, "+
+			"too few operators have registered a signing key to authorize a recovery (%d registered, %d required). Instead, "+
 				"run `tripod-hub backup` and then `tripod-hub restore`. The restored hub is read-only until you approve it",
 			len(keys), statement.Required)
 	}
@@ -128,7 +128,7 @@ func (f Founding) statement(b *base) (statement.Statement, error) {
 		s.Incarnation = present + 1
 	}
 	if s.Incarnation <= present {
-		return s, fmt.Errorf("the new hub generation %d is not above %d, the generation of the existing data. Pass a higher number with --incarnation",
+		return s, fmt.Errorf("--incarnation %d is too low. Pass a number above %d, the current hub generation (a counter that every recovery increases)",
 			s.Incarnation, present)
 	}
 	if f.restores() {
@@ -139,7 +139,7 @@ func (f Founding) statement(b *base) (statement.Statement, error) {
 	slices.Sort(lost)
 	if f.Lost != nil && !slices.Equal(lost, b.others) {
 		return s, fmt.Errorf(
-			"the other members of this hub are %v, but --lost names %v. You must list all of them. Stop any that are still running, "+
+			"--lost must list all other members of this hub, %v, but it lists %v. Stop any of those members that are still running, "+
 				"and add them as new members after the recovery",
 			b.others, lost)
 	}
@@ -215,7 +215,7 @@ func (b *base) fromSurvivor(config settings.Config) (err error) {
 	}
 	if now, err := admission.Read(config.DataDir); err != nil || now != nil && now.Stage == admission.Discarded {
 		return errors.Join(err,
-			fmt.Errorf("the data in %s is obsolete because the hub continued without this member. Recover on another member that survived", config.DataDir))
+			fmt.Errorf("the data in %s is obsolete because the hub continued without this member. Run `tripod-hub recover` on another member", config.DataDir))
 	}
 	old, err := Open(config)
 	if err != nil {
@@ -343,8 +343,7 @@ func (b *base) begin(sealed bool, s statement.Statement, text []byte, signatures
 		b.last++
 		result, ok := b.machine.Apply(&raft.Log{Index: b.last, Term: b.term, Type: raft.LogCommand, Data: data}).(*fsm.Result)
 		if !ok || result == nil {
-			return fmt.Errorf("the hub's recovery (generation %d) failed, because the database has stopped applying Raft entries. See the log for the cause",
-				s.Incarnation)
+			return errors.New("the hub's recovery failed, because the database has stopped applying Raft entries. See the log for the cause")
 		}
 		if result.Err != nil {
 			return fmt.Errorf("cannot record the new hub generation %d: %w", s.Incarnation, result.Err)

@@ -111,6 +111,20 @@ func (a *Auditor) begin(ctx context.Context) {
 	}
 }
 
+// describeChecksums lists the members by the checksum of their data.
+func describeChecksums(members map[held][]string) string {
+	var parts []string
+	for data, names := range members {
+		part := fmt.Sprintf("checksum %08x on %s", data.Hash, strings.Join(names, " and "))
+		if data.levelsDiffer {
+			part += " with a different feature level history"
+		}
+		parts = append(parts, part)
+	}
+	slices.Sort(parts)
+	return strings.Join(parts, ", ")
+}
+
 // audit is true when it was decided whether this member holds what a majority does.
 func (a *Auditor) audit(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, auditPatience)
@@ -139,9 +153,9 @@ func (a *Auditor) audit(ctx context.Context) bool {
 		return true
 	}
 	if len(members) > 1 {
-		text := fmt.Sprintf("the hub members' data differs at revision %d, and no majority agrees on which is correct (%v). "+
+		text := fmt.Sprintf("the hub members' data differs at revision %d, and no majority agrees on which is correct (%s). "+
 			"Compare each member's data with a backup",
-			own.Revision, members)
+			own.Revision, describeChecksums(members))
 		if a.alarm.Swap(&text) == nil {
 			a.log.Error("the hub members' data differs, so at least one member's database may be corrupt", "error", text)
 		}
@@ -227,11 +241,11 @@ func (a *Auditor) stop(own, theirs held, members []string) {
 	slices.Sort(members)
 	levels := ""
 	if theirs.levelsDiffer {
-		levels = fmt.Sprintf(", and the members disagree about when the replication format was upgraded to level %d", a.machine.Level())
+		levels = fmt.Sprintf(". Their records of the upgrade to feature level %d differ", a.machine.Level())
 	}
 	a.machine.Forget(fmt.Sprintf(
-		"the data of hub member %q in %s is treated as corrupt, because it differs from that of members %s (checksum %08x at revision %d instead of %08x)%s",
-		a.self, a.dir, strings.Join(members, " and "), own.Hash, own.Revision, theirs.Hash, levels))
+		"the data of hub member %q in %s is treated as corrupt, because it differs from that of members %s (checksum %08x instead of %08x at revision %d)%s",
+		a.self, a.dir, strings.Join(members, " and "), own.Hash, theirs.Hash, own.Revision, levels))
 }
 
 // differ says whether two members disagree on what raised the level. applied is

@@ -78,7 +78,7 @@ func (c *comparer) compare(ctx context.Context) {
 			c.log.Info("a majority of the hub members has identical data again, so the inconsistency alarm is cleared", "index", own.Index)
 		}
 	case len(holders) > 1:
-		text := fmt.Sprintf("the hub members' data differs, and no majority of them agrees (%s). %s", describe(holders), noMajorityAgrees)
+		text := fmt.Sprintf("the hub members' data differs, and no majority of them agrees. %s. Details: %s", noMajorityAgrees, describe(holders))
 		if c.alarm.Swap(&text) == nil {
 			c.log.Error("the hub members' data differs, so at least one member's database may be corrupt", "error", text)
 		}
@@ -105,7 +105,7 @@ func describe(holders map[fsm.Trace][]string) string {
 	var parts []string
 	for held, members := range holders {
 		slices.Sort(members)
-		parts = append(parts, fmt.Sprintf("%s reached revision %d (%016x)", strings.Join(members, " and "), held.Revision, held.Sum))
+		parts = append(parts, fmt.Sprintf("%s had checksum %016x at revision %d", strings.Join(members, " and "), held.Sum, held.Revision))
 	}
 	slices.Sort(parts)
 	var index uint64

@@ -116,8 +116,7 @@ func (b *ballots) refused(call raft.RPC) bool {
 }
 
 // errNotIntroduced is what a member answers that has just started.
-var errNotIntroduced = errors.New("this hub member has just started, and does not take part in leader elections until the other members confirm that its " +
-	"data is not stale")
+var errNotIntroduced = errors.New("a hub member that has just started does not vote until it has checked its data with the other members")
 
 // mayVote holds a whole member's votes back, its own too, until it is introduced.
 func (b *ballots) mayVote() error {

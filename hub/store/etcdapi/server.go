@@ -106,7 +106,7 @@ type Server struct {
 func New(s *store.Store, cfg Config) (*Server, error) {
 	cfg = cfg.withDefaults()
 	if len(cfg.Listen) == 0 {
-		return nil, fmt.Errorf("the hub's etcd API has no listen address. Configure at least one address")
+		return nil, fmt.Errorf("no listen address is configured")
 	}
 	a := &Server{cfg: cfg, store: s, leaders: newLeaderStreams(s, cfg.LeaderLoss), http: newHandedOver()}
 	for _, address := range cfg.Listen {

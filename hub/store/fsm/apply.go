@@ -213,8 +213,7 @@ func (s *Machine) header() *pb.ResponseHeader { return &pb.ResponseHeader{Revisi
 
 func (s *Machine) renew(r *raftlogv1.LeaseRenewal, result *Result) {
 	if current := s.Incarnation.Load(); r.GetIncarnation() != current {
-		result.Err = fmt.Errorf("the clusters' leases (permission to run primaries) were not renewed, "+
-			"because the request is from hub generation %d and the hub's latest recovery or restore started generation %d",
+		result.Err = fmt.Errorf("the lease renewal was requested before the hub's latest recovery or restore (hub generation %d, now %d)",
 			r.GetIncarnation(), current)
 		return
 	}
@@ -231,7 +230,7 @@ func (s *Machine) renew(r *raftlogv1.LeaseRenewal, result *Result) {
 
 func (s *Machine) startIncarnation(r *raftlogv1.StartIncarnation) error {
 	if current := s.Incarnation.Load(); r.GetIncarnation() <= current {
-		return fmt.Errorf("the hub generation cannot be set to %d, because each recovery must increase it and the hub is at generation %d already",
+		return fmt.Errorf("each recovery must increase the hub generation, but %d is not above the current value %d",
 			r.GetIncarnation(), current)
 	}
 	clusterID := s.ClusterID.Load()

@@ -121,8 +121,8 @@ func TestUnknownCommandsAreRefused(t *testing.T) {
 		want        []string // in the refusal; none: taken
 	}{
 		"a newer version is refused with member, level and remedy": {&raftlogv1.Command{Version: 3, Op: put}, 2, []string{
-			`member "m1"`, "up to level 2", "it requires level 3", "install the tripod-hub that the other members run"}},
-		"an older build meets the present version": {&raftlogv1.Command{Version: 2, Op: put}, 1, []string{"up to level 1", "it requires level 2"}},
+			`member "m1"`, "supports feature level 2", "it requires level 3", "install the tripod-hub that the other members run"}},
+		"an older build meets the present version": {&raftlogv1.Command{Version: 2, Op: put}, 1, []string{"supports feature level 1", "it requires level 2"}},
 		"a raise names what the members ran": {&raftlogv1.Command{Version: 2, Op: &raftlogv1.Command_RaiseLevel{
 			RaiseLevel: &raftlogv1.RaiseLevel{Level: 2, Members: []*raftlogv1.Announcement{{Member: "m0", Level: 2, Version: "v2.1"}}}}}, 1, []string{"v2.1"}},
 		"an operation without a known number is refused":    {&raftlogv1.Command{Version: 1}, 2, []string{"install the tripod-hub"}},

@@ -73,12 +73,12 @@ func readLevels(tx backend.UnsafeReader) (levels, error) {
 func decodeLevels(data []byte) (levels, error) {
 	record := &raftlogv1.RaisedLevels{}
 	if err := proto.Unmarshal(data, record); err != nil {
-		return nil, fmt.Errorf("cannot decode the version of the replication format: %w", err)
+		return nil, fmt.Errorf("cannot decode the hub's feature level: %w", err)
 	}
 	for i, raised := range record.GetLevels() {
 		if raised.GetLevel() != commandset.FirstLevel+1+uint32(i) {
-			return nil, fmt.Errorf("internal error: the history of replication format upgrades in the hub's database is inconsistent (level %d where "+
-				"level %d is expected). Report this as a bug",
+			return nil, fmt.Errorf("internal error: the history of feature level upgrades in the hub's database is inconsistent (level %d where level %d is "+
+				"expected). Report this as a bug",
 				raised.GetLevel(), commandset.FirstLevel+1+i)
 		}
 	}
@@ -108,14 +108,13 @@ func (s *Machine) understood(l levels, where string) error {
 func (s *Machine) raiseLevel(index uint64, r *raftlogv1.RaiseLevel) error {
 	now := s.Raised()
 	if r.GetLevel() != now.top()+1 {
-		return fmt.Errorf("the request to upgrade the hub's replication format to level %d was ignored, because the hub is at level %d and can only go to "+
-			"level %d next",
+		return fmt.Errorf("the request for feature level %d was ignored, because the hub is at level %d and the next level is %d",
 			r.GetLevel(), now.top(), now.top()+1)
 	}
 	next := append(slices.Clone(now), &raftlogv1.RaisedLevel{Level: r.GetLevel(), Index: index, Members: r.GetMembers()})
 	data, err := proto.Marshal(&raftlogv1.RaisedLevels{Levels: next})
 	if err != nil {
-		return fmt.Errorf("cannot encode the version of the replication format: %w", err)
+		return fmt.Errorf("cannot encode the hub's feature level: %w", err)
 	}
 	tx := s.be.BatchTx()
 	tx.LockInsideApply()

@@ -173,8 +173,9 @@ func stopsBefore(t *testing.T, entries []*raft.Log, level uint32) {
 	first := slices.IndexFunc(entries, func(e *raft.Log) bool { return commandset.VersionOf(e.Data) >= level })
 	m.ApplyBatch(entries)
 	stopped := <-m.HaltErr
-	for _, text := range []string{`member "m1"`, fmt.Sprintf("up to level %d", level-1), fmt.Sprintf("requires level %d", level), fmt.Sprintf("entry %d", first+1),
-		fmt.Sprintf("the members ran v0.%d then", level), "install the tripod-hub"} {
+	for _, text := range []string{`member "m1"`, fmt.Sprintf("supports feature level %d", level-1),
+		fmt.Sprintf("requires level %d", level), fmt.Sprintf("entry %d", first+1),
+		fmt.Sprintf("(supported by v0.%d)", level), "install the tripod-hub"} {
 		if !strings.Contains(stopped.Error(), text) {
 			t.Errorf("it stops with %q, want %q in it", stopped, text)
 		}
@@ -197,8 +198,8 @@ func TestADowngradeIsRefusedAtTheStart(t *testing.T) {
 	if !errors.Is(err, commandset.ErrTooOld) {
 		t.Fatalf("an older program opens the data: %v", err)
 	}
-	for _, text := range []string{"refusing to start", `member "m1" is too old. It supports the replication format up to level 1`,
-		"requires level 2", "the members ran v0.2 then", dir, "install the tripod-hub"} {
+	for _, text := range []string{"refusing to start", `member "m1" is too old. It supports feature level 1`,
+		"requires level 2", "(supported by v0.2)", dir, "install the tripod-hub"} {
 		if !strings.Contains(err.Error(), text) {
 			t.Errorf("refused with %q, want %q in it", err, text)
 		}

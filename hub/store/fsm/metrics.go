@@ -40,8 +40,8 @@ func NewMetrics() *Metrics {
 		Reads: histogram("read_batch_size", "Number of consistent (linearizable) reads of the hub's database that shared one check of the Raft leader.",
 			prometheus.ExponentialBuckets(1, 2, 11)),
 		Confirmations: prometheus.NewCounterVec(prometheus.CounterOpts(opts("read_confirmations_total",
-			"Number of times that the Raft leader was confirmed before consistent (linearizable) reads. "+
-				"The label says whether the followers or the requesting hub member confirmed it.")), []string{"by"}),
+			"Number of Raft leadership checks made for consistent (linearizable) reads, "+
+				"by who confirmed the leader (the followers or the requesting member).")), []string{"by"}),
 		applies: counter("entries_applied_total", "Number of Raft log entries applied to this hub member's database."),
 		skipped: counter("entries_skipped_total", "Number of Raft log entries skipped after a restart, "+
 			"because this hub member's database already contained them."),

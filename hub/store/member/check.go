@@ -75,12 +75,11 @@ func checkPromote(peers []Peer, name string, policy Policy) error {
 	case p.Voter:
 		return fmt.Errorf("hub member %q is already a voter and needs no promotion", name)
 	case p.Unable != "":
-		return fmt.Errorf("hub member %q cannot vote: %s", name, p.Unable)
+		return fmt.Errorf("hub member %q is not ready: %s", name, p.Unable)
 	case !p.Alive:
-		return fmt.Errorf("hub member %q cannot become a voter, because it does not answer. Start the member, and check `tripodctl hub status`", name)
+		return fmt.Errorf("hub member %q does not answer. Start the member, and check `tripodctl hub status`", name)
 	case p.Behind > policy.WithDefaults().MaxBehind:
-		return fmt.Errorf("hub member %q cannot become a voter yet, because its Raft log is %d entries behind the leader. "+
-			"Wait until `tripodctl hub status` shows that it has caught up", name, p.Behind)
+		return fmt.Errorf("hub member %q is %d entries behind the leader. Wait until `tripodctl hub status` shows that it has caught up", name, p.Behind)
 	}
 	voters := votersOf(peers)
 	promoted := *p
@@ -111,11 +110,11 @@ func checkRemove(peers []Peer, name string, force bool) error {
 	after := without(voters, name)
 	switch {
 	case len(after) == 0:
-		return fmt.Errorf("hub member %q cannot be removed, because it is the last voter. To shut the hub down, take a backup and stop tripod-hub", name)
+		return fmt.Errorf("hub member %q is the last voter. To shut the hub down, take a backup and stop tripod-hub", name)
 	case !Quorate(after):
-		return fmt.Errorf("removing member %q would break quorum. The hub would have %d voters, of which %d are reachable and %d are required. "+
+		return fmt.Errorf("removing member %q would break quorum. Only %d of the %d remaining voters would be reachable, and %d are required. "+
 			"First bring %s back, or add a member and wait until it becomes a voter",
-			name, len(after), alive(after, ""), quorum(len(after)), silentOnes(after))
+			name, alive(after, ""), len(after), quorum(len(after)), silentOnes(after))
 	}
 	if force {
 		return nil
@@ -134,8 +133,7 @@ func checkRemove(peers []Peer, name string, force bool) error {
 
 func twoCenters(name, center string, other Peer) error {
 	return fmt.Errorf(
-		"hub member %q in data center %s is unreachable. Changing member %q in data center %s now would reduce the hub's redundancy in two data centers "+
-			"at once. First bring %q back, or remove it",
+		"hub member %q in data center %s is unreachable, so it is not safe to also change member %q in data center %s. First bring %q back, or remove it",
 		other.Name, other.Center, name, center, other.Name)
 }
 

@@ -72,11 +72,11 @@ func complete(files []File) error {
 	for _, f := range files {
 		switch {
 		case !f.Answers:
-			return refused(fmt.Errorf("the hub's database cannot be defragmented while hub member %s does not answer. Bring that member back, or remove it",
+			return refused(fmt.Errorf("all members must be healthy first, but hub member %s does not answer. Bring that member back, or remove it",
 				f.Name))
 		case f.Behind > lag:
-			return refused(fmt.Errorf("the hub's database cannot be defragmented while hub member %s is catching up (%d entries behind the leader). "+
-				"Try again later", f.Name, f.Behind))
+			return refused(fmt.Errorf("all members must be healthy first, but hub member %s is catching up (%d entries behind the leader). Try again later",
+				f.Name, f.Behind))
 		}
 	}
 	return nil

@@ -271,7 +271,7 @@ func TestOneMemberIsDefragmentedOnOrder(t *testing.T) {
 	same(t, c)
 
 	_, write, release := follower.Store.Maintenance().Copy()
-	if err := order(leader, follower.Name); err == nil || !strings.Contains(err.Error(), "a backup or a snapshot") {
+	if err := order(leader, follower.Name); err == nil || !strings.Contains(err.Error(), "busy with another maintenance task") {
 		t.Errorf("while a backup is taken: %v", err)
 	}
 	if n, err := write(&strings.Builder{}); err != nil || n == 0 {

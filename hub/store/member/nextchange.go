@@ -76,12 +76,12 @@ func Next(peers []Peer, policy Policy) (step Step, waiting map[string]string) {
 	leaving := dead(peers, policy)
 	for _, p := range ready {
 		if p.Replaces != "" {
-			leaving[p.Replaces] = fmt.Sprintf("hub member %s has replaced this member", p.Name)
+			leaving[p.Replaces] = fmt.Sprintf("the member was replaced by %s", p.Name)
 		}
 	}
 	for _, v := range voters {
 		if v.Replaces != "" && v.Alive {
-			leaving[v.Replaces] = fmt.Sprintf("hub member %s has replaced this member", v.Name)
+			leaving[v.Replaces] = fmt.Sprintf("the member was replaced by %s", v.Name)
 		}
 	}
 	best, found := bestGrowth(voters, ready, leaving)
@@ -192,8 +192,8 @@ func refusal(voters []Peer, p Peer, leaving map[string]string) string {
 		return fmt.Sprintf("this member stays a non-voter, because the hub would have %d voters and fewer than the required %d are reachable. "+
 			"Bring the unreachable members back first", len(after), quorum(len(after)))
 	case len(after)%2 == 0:
-		return fmt.Sprintf("this member stays a non-voter, because %d voters tolerate no more failures than %d. Add one more hub member, "+
-			"or let this member replace a voter (tripodctl hub replace)",
+		return fmt.Sprintf("this member stays a non-voter to keep the number of voters odd (%d voters tolerate no more failures than %d). "+
+			"Add one more hub member, or let this member replace a voter (tripodctl hub replace)",
 			len(after), len(after)-1)
 	default:
 		return fmt.Sprintf(

@@ -25,16 +25,16 @@ func (i *Introduction) compareLevels(conn net.Conn, peer string, extended bool) 
 		hello := binary.BigEndian.AppendUint32(nil, mine.Level)
 		hello = binary.BigEndian.AppendUint32(hello, mine.Understands)
 		if _, err := conn.Write(hello); err != nil {
-			return fmt.Errorf("cannot send the replication format version to hub member %q: %w", peer, err)
+			return fmt.Errorf("cannot send the feature level to hub member %q: %w", peer, err)
 		}
 		var answer [8]byte
 		if _, err := io.ReadFull(conn, answer[:]); err != nil {
-			return fmt.Errorf("cannot read the replication format version of hub member %q: %w", peer, err)
+			return fmt.Errorf("cannot read the feature level of hub member %q: %w", peer, err)
 		}
 		theirs.Level, theirs.Understands = binary.BigEndian.Uint32(answer[:]), binary.BigEndian.Uint32(answer[4:])
 	}
 	if mine.Understands < theirs.Level {
-		err := &commandset.TooOldError{Member: mine.Member, Understands: mine.Understands, Level: theirs.Level, Met: "the hub, according to member " + peer + ","}
+		err := &commandset.TooOldError{Member: mine.Member, Understands: mine.Understands, Level: theirs.Level, Met: "hub member " + peer}
 		mine.Stop(fmt.Errorf("this hub member must stop: %w", err))
 		return err
 	}

@@ -50,7 +50,7 @@ func (i *Introduction) compareLives(conn net.Conn, peer string, deadline time.Ti
 		return fmt.Errorf("cannot read the result of the stale-disk check from hub member %q: %w", peer, err)
 	}
 	if verdict[0] == 0 {
-		return fmt.Errorf("hub member %q has lost writes that it had acknowledged, so it starts again without its data and resynchronizes from the other members",
+		return fmt.Errorf("hub member %q has lost writes that it had acknowledged, so it will restart and resynchronize from the other members automatically",
 			peer)
 	}
 	if n(2) != 0 {

@@ -32,8 +32,8 @@ func (e *lineageError) Error() string {
 				"Stop whichever member is in the wrong hub and empty its data directory",
 			e.peer, e.theirs.ClusterID, e.mine.ClusterID)
 	case e.theirs.Incarnation > e.mine.Incarnation:
-		return fmt.Sprintf("the hub was recovered or restored without this member, which has hub generation %d while member %q has %d. Stop this member, "+
-			"empty its data directory, and add it again with tripodctl hub add",
+		return fmt.Sprintf("the hub was recovered or restored without this member, so its data is obsolete (hub generation %d; member %q has %d). "+
+			"Stop this member, empty its data directory, and add it again with tripodctl hub add",
 			e.mine.Incarnation, e.peer, e.theirs.Incarnation)
 	default:
 		return fmt.Sprintf("the hub was recovered or restored without member %q, whose data is obsolete (hub generation %d instead of %d). "+

@@ -243,7 +243,7 @@ func (p *Peers) AdmitOlder(ctx context.Context, name string, r *raftlogv1.AdmitR
 		}
 		if !m.IsLearner {
 			return &raftlogv1.AdmitResponse{Waits: fmt.Sprintf(
-				"this member cannot rejoin, because the hub leader %s runs an older tripod-hub. Upgrade the leader, "+
+				"the hub leader %s runs an older tripod-hub that cannot readmit members. Upgrade the leader, "+
 					"or transfer the leadership to an upgraded member (tripodctl hub transfer)", name)}, nil
 		}
 		now, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})

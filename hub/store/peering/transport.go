@@ -172,7 +172,7 @@ func (l *StreamLayer) introduce(conn *tls.Conn, peer string, deadline time.Time)
 	l.intro.note(peer)
 	var differ *lineageError
 	if errors.As(err, &differ) && l.refused.say("lineage of "+peer) {
-		l.log.Error("Raft connection refused, because the two members belong to different hubs or one of them missed a hub recovery",
+		l.log.Error("Raft connection refused, because the two members have incompatible data",
 			"peer", peer, "error", err)
 	}
 	if errors.Is(err, commandset.ErrTooOld) && l.refused.say("level of "+peer) {
@@ -243,8 +243,8 @@ func (l *StreamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 		if !isCertificateError(err) {
 			return nil, fmt.Errorf("the handshake with hub member %q at %s failed: %w", name, address, err)
 		}
-		err = fmt.Errorf("member %q at %s could not be authenticated as a member of this hub (%w). Either give it a certificate from this hub's CA, "+
-			"or fix the address",
+		err = fmt.Errorf("member %q at %s could not be authenticated as a member of this hub (%w). Check the address. If that server is the right one, "+
+			"give it a certificate from this hub's CA",
 			name, address, err)
 		if l.refused.say(name) {
 			l.log.Error("cannot replicate with another hub member, because TLS authentication failed", "member", name, "error", err)
@@ -303,7 +303,7 @@ func clientTLS(base *tls.Config, roots func() *x509.CertPool, name string) *tls.
 type memberNameError struct{ reason string }
 
 func (e *memberNameError) Error() string {
-	return "the peer has no valid hub member certificate: " + e.reason
+	return e.reason
 }
 
 // verifyMember admits certificates of the members' organization. The chain has

@@ -34,7 +34,7 @@ type Early struct {
 	written chan struct{}
 }
 
-var errNotWaited = errors.New("this hub member stopped waiting for a write to the Raft log before the write finished")
+var errNotWaited = errors.New("the request was cancelled while this hub member was still writing its Raft log to disk")
 
 // RaftState tells whether this member leads, and how many vote. Only raft's main goroutine, which
 // also stores entries, changes whether it leads.

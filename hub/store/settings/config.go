@@ -231,7 +231,7 @@ func (c Config) Validate() error {
 		bad("this hub member has no data directory. Set dataDir to a directory that nothing else uses")
 	}
 	if c.Understands > commandset.CommandVersion {
-		bad("the configured replication format level %d is above %d, the highest that this binary supports. Lower it, or omit it",
+		bad("the configured feature level %d is above %d, the highest that this binary supports. Lower it, or omit it",
 			c.Understands, commandset.CommandVersion)
 	}
 	if c.TLS == nil {
@@ -239,8 +239,10 @@ func (c Config) Validate() error {
 	}
 	seen := map[string]bool{}
 	for _, m := range c.Members {
-		if m.Name == "" || seen[m.Name] {
-			bad("hub member name %q is empty or used twice: every member needs a name of its own", m.Name)
+		if m.Name == "" {
+			bad("a hub member has no name: every member needs a name of its own")
+		} else if seen[m.Name] {
+			bad("hub member name %q is used twice: every member needs a name of its own", m.Name)
 		}
 		seen[m.Name] = true
 		for _, address := range []string{m.RaftAddress, m.PeerAddress} {
@@ -265,7 +267,8 @@ func (c Config) Validate() error {
 
 func (t Timing) validate() error {
 	if t.Commit <= 0 || t.LeaderLease < 5*time.Millisecond || t.LeaderLease > t.Heartbeat || t.Heartbeat > t.Election {
-		return fmt.Errorf("the Raft timing %+v is invalid: the timeouts must satisfy 0 < commit and 5ms <= leader lease <= heartbeat <= election", t)
+		return fmt.Errorf("the Raft timeouts must satisfy 5ms <= leader lease (%s) <= heartbeat (%s) <= election (%s), and commit (%s) must be positive",
+			t.LeaderLease, t.Heartbeat, t.Election, t.Commit)
 	}
 	return nil
 }

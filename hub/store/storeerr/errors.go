@@ -33,7 +33,7 @@ var (
 	ErrHalted = errors.New("this hub member's database has stopped applying writes after an error. See the member's log for the cause")
 	// ErrLeftBehind is matched by the error of a member whose hub was recovered or
 	// restored without it (docs/safety.md#loss-of-quorum): it is read-only for good.
-	ErrLeftBehind = errors.New("the hub was recovered or restored without this member, so this member's data is obsolete")
+	ErrLeftBehind = errors.New("the hub was recovered or restored without this member, whose data is obsolete")
 	// ErrNoSpace: the database is over its quota, or an alarm says so. The error
 	// that names a full disk matches it too.
 	ErrNoSpace = etcderrors.ErrNoSpace
@@ -91,7 +91,7 @@ func Status(err error) error {
 
 // ErrBusy says that the database file of this member is being copied or rewritten.
 var ErrBusy = errors.New(
-	"this hub member's database is busy with a backup or a snapshot, or is being defragmented. Try again when that has finished")
+	"this hub member's database is busy with another maintenance task (backup, snapshot or defragmentation). Try again later")
 
 type NoSpaceError struct {
 	Path          string
@@ -99,7 +99,7 @@ type NoSpaceError struct {
 }
 
 func (e *NoSpaceError) Error() string {
-	return fmt.Sprintf("the hub member has no space left under %s (%d MiB free, %d MiB must stay free). No data is lost. To allow writes again, "+
+	return fmt.Sprintf("the hub member is low on disk space under %s (%d MiB free, %d MiB must stay free). No data is lost. To allow writes again, "+
 		"free some space or expand the volume",
 		e.Path, e.Free>>20, e.Reserve>>20)
 }
@@ -120,4 +120,4 @@ func OfContext(ctx context.Context) error {
 // ErrStartAgain is matched by the error of Run when a new Store is to be made at once on
 // the same Config: this member's data are not to be used any more, and the other members
 // fill it again.
-var ErrStartAgain = errors.New("this hub member starts again without its data, and will resynchronize from the other members automatically")
+var ErrStartAgain = errors.New("this hub member will restart with an empty database and resynchronize from the other members automatically")

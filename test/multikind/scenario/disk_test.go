@@ -62,7 +62,7 @@ func TestFullDiskUnderTheHubsLeader(t *testing.T) {
 		if err != nil {
 			return "", err
 		}
-		for _, want := range []string{"no space left under /var/lib/tripod-hub/data", "free some space or expand the volume"} {
+		for _, want := range []string{"low on disk space under /var/lib/tripod-hub/data", "free some space or expand the volume"} {
 			if !strings.Contains(text, want) {
 				return "hub status says\n" + text, nil
 			}
@@ -75,7 +75,7 @@ func TestFullDiskUnderTheHubsLeader(t *testing.T) {
 	t.Cleanup(func() { dropGuest(t, f, "hub") })
 	// Either the full member refuses and says why, or another one leads by now.
 	if out, err := f.Kubectl(t.Context(), nil, "--context", "hub", "create", "namespace", guest); err != nil {
-		says(t, out+err.Error(), "no space left under /var/lib/tripod-hub/data", "free some space or expand the volume")
+		says(t, out+err.Error(), "low on disk space under /var/lib/tripod-hub/data", "free some space or expand the volume")
 	}
 	// A lease ends in 5 s: that nobody renewed it would show.
 	if err := f.Throughout(t.Context(), 10*time.Second, "the primary keeps its role", unmoved(f, before)); err != nil {

@@ -170,7 +170,7 @@ func (f *Fleet) leftBehind(t *testing.T) {
 	for _, center := range city {
 		err := f.await(t.Context(), time.Minute, "hub-"+center+" knows that it was left behind", func(ctx context.Context) (string, error) {
 			text, err := f.Tripodctl(ctx, "hub", "status", "--hub", f.address(center))
-			if err != nil || strings.Contains(text, "so this member's data is obsolete") {
+			if err != nil || strings.Contains(text, "without this member, whose data is obsolete") {
 				return "", err
 			}
 			return text, nil

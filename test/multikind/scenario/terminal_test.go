@@ -56,7 +56,7 @@ func TestS61ATerminalUnderAPolicy(t *testing.T) {
 	fmt.Fprintln(typed, "echo last $((6*7))")
 	s.reads(screen, "last 42")
 	s.inject(t, fault.Fault{Kind: fault.Kill, Process: "hub", Center: servingCenter})
-	s.bobSees("terminal play "+name, "is on hub member hub-"+servingCenter+", which does not answer")
+	s.bobSees("terminal play "+name, "is on hub member hub-"+servingCenter+", which is unavailable")
 	s.inject(t, fault.Fault{Kind: fault.PowerOn, Center: servingCenter})
 	s.bobSees("terminal list --all", name+" +Ended .* was interrupted")
 	must(t)(s.Tripodctl(t.Context(), "hub", "encryption", "rotate"))

@@ -145,7 +145,7 @@ func differ(ctx context.Context, f *Fleet, random *rand.Rand) error {
 }
 
 // again is what a member says that starts without the data that it had.
-const again = "starts again without its data"
+const again = "will restart with an empty database"
 
 // awaitDoubt does something to members and waits until each knows that its data are not
 // what they should be: it says so, or begins anew.
