@@ -78,6 +78,10 @@ func TestWrongUseNamesTheRemedy(t *testing.T) {
 	}{
 		"a missing argument":             {"run", "use `tripodctl run RUN"},
 		"an argument too many":           {"clusters all", "use `tripodctl clusters"},
+		"preflight without a target":     {"preflight", "specify exactly one thing to check"},
+		"preflight with two targets":     {"preflight pay/ledger --plan city", "specify exactly one thing to check"},
+		"defragment without a member":    {"hub defragment", "specify one hub member to defragment, or use --all"},
+		"a member together with --all":   {"hub defragment hub-b --all", "specify one hub member to defragment, or use --all"},
 		"an unknown command of a group":  {"hub bogus", "`tripodctl hub --help` to list the commands"},
 		"an unknown flag":                {"clusters --bogus", "`tripodctl clusters --help`"},
 		"no kubeconfig":                  {"clusters", "admin.kubeconfig"},

@@ -2,12 +2,13 @@ package cli
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
 
-// addUsageToErrors adds the usage line to errors about arguments and flags, and makes an unknown subcommand an
-// error.
+// addUsageToErrors replaces Cobra's errors about the number of arguments with the usage line, and makes an
+// unknown subcommand an error. A command's own validation errors are returned unchanged.
 func addUsageToErrors(c *cobra.Command) {
 	for _, sub := range c.Commands() {
 		addUsageToErrors(sub)
@@ -29,9 +30,16 @@ func addUsageToErrors(c *cobra.Command) {
 		if check == nil {
 			return nil
 		}
-		if err := check(cmd, args); err != nil {
+		err := check(cmd, args)
+		if err != nil && isArgumentCountError(err) {
 			return fmt.Errorf("wrong number of arguments (%d): use `%s`", len(args), cmd.UseLine())
 		}
-		return nil
+		return err
 	}
+}
+
+// isArgumentCountError distinguishes the errors of Cobra's generic validators from a command's own errors.
+// Cobra has no error type for them, and cobra.NoArgs reports an extra argument as an unknown command.
+func isArgumentCountError(err error) bool {
+	return strings.Contains(err.Error(), " arg(s), ") || strings.HasPrefix(err.Error(), "unknown command ")
 }
