@@ -40,8 +40,8 @@ func (c Config) probeable() ([]reach.Probeable, error) {
 		prefixes, err := networks(fmt.Sprintf("probes[%d].networks", i), p.Networks)
 		wrong = append(wrong, err)
 		if !memberName.MatchString(p.Cluster) || len(p.Networks) == 0 {
-			wrong = append(wrong, fmt.Errorf("probes[%d] needs the name of a cluster and the networks in which the hub may send health probes to it. "+
-				"Set \"cluster\" and \"networks\"", i))
+			wrong = append(wrong, fmt.Errorf("probes[%d] must set \"cluster\" to a valid cluster name, "+
+				"and \"networks\" to the CIDR ranges to which the hub may send health probes", i))
 		}
 		ports, err := utilnet.ParsePortRange(p.Ports)
 		if err != nil || ports.Size == 0 {

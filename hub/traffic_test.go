@@ -17,7 +17,7 @@ func TestProbesInTheConfiguration(t *testing.T) {
 	for want, probe := range map[string]ProbeConfig{
 		"<nil>":                          {"north-1", []string{"192.0.2.0/24"}, "30000-32767"},
 		"not a network in CIDR notation": {"north-1", []string{"192.0.2.1"}, "443"},
-		"the name of a cluster":          {"", []string{"192.0.2.0/24"}, "443"},
+		"to a valid cluster name":        {"", []string{"192.0.2.0/24"}, "443"},
 		`probes[0].ports is ""`:          {"north-1", []string{"192.0.2.0/24"}, ""},
 		`probes[0].ports is "70000"`:     {"north-1", []string{"192.0.2.0/24"}, "70000"},
 	} {
@@ -72,7 +72,8 @@ func TestANameThatDNSCannotServeIsRefusedAndAStoredOneCanBeEdited(t *testing.T) 
 		t.Fatal(err)
 	}
 	begin()
-	applied("new", "host: new.old.test"+endpoint, `is forbidden: the hub's DNS server cannot serve spec.host \"new.old.test\", which is in none of the hub's zones`)
+	applied("new", "host: new.old.test"+endpoint,
+		`is forbidden: the hub's DNS server cannot serve spec.host \"new.old.test\", which is in none of the hub's zones`)
 	applied("old", "host: shop.old.test, ttlSeconds: 7"+endpoint, `"ttlSeconds":7`)
 	applied("old", "host: shop.old.test, ttlSeconds: 7"+endpoint, `"reason":"Unservable"`)
 }

@@ -79,7 +79,7 @@ func (l *loading) read(ctx context.Context, path string) error {
 	defer func() { _ = file.Close() }() // it was read only
 	start := make([]byte, len(cacheMagic)+2)
 	if _, err := io.ReadFull(file, start); err != nil || !strings.HasPrefix(string(start), cacheMagic) {
-		return errors.New("the cache file is damaged, or another version of Tripod wrote it")
+		return errors.New("the cache file has no header that this version of Tripod can read")
 	}
 	wrapped := make([]byte, binary.BigEndian.Uint16(start[len(cacheMagic):]))
 	if _, err := io.ReadFull(file, wrapped); err != nil {

@@ -39,11 +39,12 @@ type parameters struct {
 // parametersOf refuses unknown names, because a misspelt filter would find too much.
 func parametersOf(query string, known ...string) *parameters {
 	if len(query) > mostQueryBytes {
-		return &parameters{err: apierrors.NewBadRequest(fmt.Sprintf("the query has %d bytes, but the limit is %d", len(query), mostQueryBytes))}
+		return &parameters{err: apierrors.NewBadRequest(fmt.Sprintf("the query has %d bytes, but the limit is %d. Use fewer or shorter filters",
+			len(query), mostQueryBytes))}
 	}
 	values, err := url.ParseQuery(query)
 	if err != nil {
-		return &parameters{err: apierrors.NewBadRequest("the query cannot be read: " + err.Error())}
+		return &parameters{err: apierrors.NewBadRequest("the URL's query string is invalid: " + err.Error())}
 	}
 	p := &parameters{values: values}
 	for name := range values {

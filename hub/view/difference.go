@@ -67,7 +67,8 @@ func (v *View) span(p *parameters) (from, to time.Time, err error) {
 		return from, to, err
 	}
 	if from.IsZero() || from.After(v.orNow(to)) {
-		err = badParameter("from", p.values.Get("from"), "the comparison needs a start time that precedes its end, such as from=10m for ten minutes ago")
+		err = badParameter("from", p.values.Get("from"),
+			"the comparison needs a start time (--changed-since) that is earlier than its end time (--as-of), such as from=10m for ten minutes ago")
 	}
 	return from, to, err
 }

@@ -32,7 +32,7 @@ func (h *Handler) get(w http.ResponseWriter, r *http.Request, q *query) error {
 	default:
 		err := apierrors.NewConflict(name, q.info.Name, nil)
 		err.ErrStatus.Message = fmt.Sprintf(
-			"%s %q exists in the clusters %s. Select one with the path /clusters/NAME, with ?cluster=NAME, or in a list with the label selector %s=NAME",
+			"%s %q exists in the clusters %s. Select one with its kubeconfig context, or list with the label selector %s=NAME",
 			name, q.info.Name, strings.Join(where, ", "), ClusterName)
 		return err
 	}

@@ -322,7 +322,8 @@ func (h *Handler) explain(header http.Header, q *query) {
 	const most = 8
 	for i, reason := range notes.reasons {
 		if i == most {
-			reason = fmt.Sprintf("the data of %d more clusters is incomplete or stale: see the response header %s", len(notes.reasons)-most, AgesHeader)
+			reason = fmt.Sprintf("the data of %d more clusters is incomplete or stale. For details, see the response header %s, which `kubectl -v=8` prints",
+				len(notes.reasons)-most, AgesHeader)
 		}
 		if warning, err := utilnet.NewWarningHeader(299, "tripod", reason); err == nil {
 			header.Add("Warning", warning)

@@ -60,7 +60,10 @@ func parseDuration(text string) (time.Duration, bool) {
 }
 
 func badParameter(name, value, remedy string) error {
-	return apierrors.NewBadRequest(fmt.Sprintf("%s=%.80q: %s", name, value, remedy))
+	if shown := fmt.Sprintf("%.80s", value); shown != value {
+		value = fmt.Sprintf("%.30s...", value)
+	}
+	return apierrors.NewBadRequest(fmt.Sprintf("%s=%q: %s", name, value, remedy))
 }
 
 // historyFrom is the earliest moment that can be asked for: a whole second, or a whole grain.
@@ -122,7 +125,7 @@ func (c *cluster) freshnessAt(name string, gvr schema.GroupVersionResource, mome
 	}
 	age := max(moment.Sub(from), time.Millisecond)
 	return Freshness{Cluster: name, Whole: true, Age: age,
-		Reason: fmt.Sprintf("this hub member was not connected to the cluster at the requested time, so the data shown is from %s before that time",
+		Reason: fmt.Sprintf("the data shown is %s older than requested, because this hub member was not connected to the cluster at the requested time",
 			short(age))}
 }
 

@@ -75,15 +75,16 @@ func (c Config) withDefaults() Config {
 // Validate reports what cannot work, after defaults were filled in.
 func (c Config) Validate() error {
 	if c.Start < leastVersion || c.Start > mostVersion {
-		return errors.New("internal error: the first resourceVersion (Start) of the hub's multi-cluster view must be 0, " +
-			"or have 19 digits (10^18 to 9*10^18). Report this bug")
+		return errors.New("internal error: the initial resourceVersion is not between 10^18 and 9*10^18. Report this bug")
 	}
 	if c.History < 0 {
-		return errors.New("internal error: the hub's multi-cluster view was started with a negative watch history size (History). Report this bug")
+		return errors.New("internal error: the size of the watch history is negative. Report this bug")
 	}
-	if c.Past < 0 || c.PastBytes < 0 || c.Folder != "" && c.Keys == nil {
-		return errors.New("internal error: the hub's multi-cluster view was started with a negative history limit (Past, PastBytes), " +
-			"or with a cache directory but no encryption keys. Report this bug")
+	if c.Past < 0 || c.PastBytes < 0 {
+		return errors.New("internal error: a limit of the object history is negative. Report this bug")
+	}
+	if c.Folder != "" && c.Keys == nil {
+		return errors.New("internal error: the cache directory has no encryption keys. Report this bug")
 	}
 	return nil
 }

@@ -119,6 +119,6 @@ func (h *Handler) leftOut(q *query) string {
 	}
 	return fmt.Sprintf(
 		"the results omit %d of the clusters, because you lack the \"get\" permission on their Cluster objects. "+
-			"Ask for that permission, or limit the query to one namespace that the hub manages in those clusters",
+			"Ask for that permission, or query a single hub-managed namespace",
 		hidden)
 }

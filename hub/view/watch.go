@@ -154,7 +154,8 @@ func (w *watching) run(ctx context.Context) {
 // recheck ends a watch whose person may see less, or more, than at its start.
 func (w *watching) recheck() *apierrors.StatusError {
 	if !w.query.audience.stillAllowed() {
-		return apierrors.NewForbidden(w.query.resource.GroupVersionResource.GroupResource(), "", fmt.Errorf("the permission to watch was revoked"))
+		return apierrors.NewForbidden(w.query.resource.GroupVersionResource.GroupResource(), "", fmt.Errorf("the watch has ended, "+
+			"because your permission to watch was revoked"))
 	}
 	if w.query.audience.refresh(nil) {
 		return apierrors.NewResourceExpired("the watch has expired, because the clusters that you may see have changed. List again")

@@ -65,8 +65,8 @@ func (c *controller) newApplier(ctx context.Context, k *v1alpha1.KeySpace) (*app
 		a.authors = append(a.authors, author{user.UserName, api})
 	}
 	if len(a.authors) == 0 {
-		return nil, &templateError{reasonForbidden, "the objects in spec.template are not applied, because the hub cannot verify who wrote the template, " +
-			"and needs that user's permissions. " + a.takeOverHint()}
+		return nil, &templateError{reasonForbidden, "spec.template is not applied. The hub applies a template with its author's permissions, " +
+			"and cannot verify who wrote this template. " + a.takeOverHint()}
 	}
 	return a, nil
 }
@@ -91,7 +91,8 @@ func (a *applier) applyCell(ctx context.Context, cell render.Cell) (changed bool
 			object.SetResourceVersion(absentVersion)
 		case stored.Labels[v1alpha1.LabelKeySpace] != a.keySpace.Name || stored.Labels[v1alpha1.LabelCell] != cell.Name:
 			return false, &templateError{reasonNameConflict, fmt.Sprintf("the template is not applied to cell (shard) %s, "+
-				"because %s already exists and was not created for that cell. Rename the object in the template, or set the cell's origin to Existing",
+				"because %s already exists and was not created for that cell. Rename the object in the template, "+
+				"or set `origin: Existing` in spec.cells to manage the cell's objects yourself",
 				cell.Name, render.IDOf(object))}
 		case stored.Annotations[annotationHash] == hash:
 			continue
@@ -144,7 +145,7 @@ func (a *applier) apply(ctx context.Context, object *unstructured.Unstructured) 
 		}
 		switch err := author.client.Apply(ctx, client.ApplyConfigurationFromUnstructured(object.DeepCopy()), options...); {
 		case apierrors.IsForbidden(err):
-			return &templateError{reasonForbidden, fmt.Sprintf("the hub rejected %s, which it applied with the permissions of the template's "+
+			return &templateError{reasonForbidden, fmt.Sprintf("%s cannot be applied with the permissions of the template's "+
 				"author %q (%v). %s",
 				render.IDOf(object), author.name, err, a.takeOverHint())}
 		case err != nil:

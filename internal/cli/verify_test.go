@@ -46,11 +46,11 @@ func TestVerifyReportsEachResultWithItsExitCode(t *testing.T) {
 		"equal": {&v1alpha1.ReplicaVerification{Result: v1alpha1.VerificationEqual}, false, 0, "Equal"},
 		"different": {&v1alpha1.ReplicaVerification{Result: v1alpha1.VerificationDifferent, Differences: finding}, false, exit.CodeNotReady,
 			"id = 42: the reason\nthe replica of ledger in north-2 is not a failover target, because its data differs from the primary's. " +
-				"To re-clone the replica and keep its old data: tripodctl approve discard.pay.ledger.north-2.3"},
+				"To move that data aside and re-clone the replica, run: tripodctl approve discard.pay.ledger.north-2.3"},
 		"incomplete": {&v1alpha1.ReplicaVerification{Result: v1alpha1.VerificationIncomplete, Skipped: finding},
-			false, exit.CodeUnknown, "was not compared: table ledger.transfer"},
+			false, exit.CodeUnknown, "skipped part of the replica of ledger in north-2: table ledger.transfer"},
 		"equal in an older run": {&v1alpha1.ReplicaVerification{Result: v1alpha1.VerificationEqual}, true, exit.CodeUnknown, "has not been verified"},
-		"a hub that is too old": {nil, false, exit.CodeFailed, "not supported until every hub member is upgraded"},
+		"a hub that is too old": {nil, false, exit.CodeFailed, "check for an unfinished hub upgrade"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			if r := tc.result; r != nil {

@@ -78,14 +78,14 @@ func (f *fleet) keySpaceCannotEscalate(t *testing.T) {
 	refused(t, team.create(ctx, manifest(name, keySpace("cells: [{name: far}]"))), "cluster west-1")
 
 	team.creates(t, with(manifest("Placement ${cell}", placing("Deployment", "'${cell}'")), manifest("Deployment ${cell}", workload(hostPath))))
-	contains(t, team.awaits(t, name, "the hub rejected Placement a"), "violates PodSecurity")
+	contains(t, team.awaits(t, name, "Placement a cannot be applied with the permissions"), "violates PodSecurity")
 	team.lacks(t, "Placement authors/a")
 
 	must(t, team.patch(ctx, name, `{metadata: {annotations: {tripod.dev/authors: '{"users":[{"name":"root","groups":["system:masters"]}]}'}}, spec: {`+
 		cellTemplate(manifest("RoleBinding ${cell}", binds("ClusterRole", "cluster-admin", "authors")))+"}}"))
-	team.awaits(t, name, "the hub rejected RoleBinding a")
+	team.awaits(t, name, "RoleBinding a cannot be applied with the permissions")
 	must(t, f.root.patch(ctx, name, "spec: {cells: [{name: c}]}"))
-	team.awaits(t, name, "the hub rejected RoleBinding c")
+	team.awaits(t, name, "RoleBinding c cannot be applied with the permissions")
 	team.lacks(t, "RoleBinding authors/c")
 	must(t, f.root.patch(ctx, name, "metadata: {annotations: {tripod.dev/authors: me}}"))
 	team.awaits(t, name, templateApplied)

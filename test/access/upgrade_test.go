@@ -56,7 +56,7 @@ func (f *fleet) upgradeStopsNobody(t *testing.T) {
 		`Placement old/app user system:serviceaccount:old:pipeline use on clusters.tripod.dev "south-1" in namespace old`,
 		`BackupPolicy old/nightly user tom use on clusters.tripod.dev "north-1" in namespace old`,
 		"Deployment app violates PodSecurity", "in cluster south-1, namespace old is not opted in to management by the hub",
-		"user oscar create,delete,patch,update on placements.tripod.dev in the whole hub", "as tripod:serviceaccount:old:pipeline", "only produce warnings")
+		"user oscar create,delete,patch,update on placements.tripod.dev in the whole hub", "as tripod:serviceaccount:old:pipeline", "only warns about")
 	grants := f.root.tripodctl(t, 2, "access review -n old -o yaml")
 
 	f.enforce(t, true)

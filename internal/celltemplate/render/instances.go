@@ -100,7 +100,7 @@ func chooseHome(k *v1alpha1.KeySpace, fleet Fleet, instance v1alpha1.CellInstanc
 		return "", err
 	case len(cell.Dataset.Spec.Members) == 0 || cell.Dataset.Member("") != nil:
 		return "", fmt.Errorf("the hub cannot choose a cluster for the primary of cell (shard) %s. "+
-			"Name a cluster in every entry of spec.members of the template's Dataset", cell.Name)
+			"In the template's Dataset, list the replicas in spec.members, each with a cluster name", cell.Name)
 	case cell.Dataset.Member(instance.Home) != nil:
 		return instance.Home, nil
 	case spec.Home != "":

@@ -80,8 +80,8 @@ func Cells(k *v1alpha1.KeySpace, fleet Fleet) (cells []Cell, instances []v1alpha
 		}
 		for i, object := range cell.Objects {
 			if owner, taken := owners[IDOf(object)]; taken {
-				return nil, nil, fmt.Errorf("spec.template.objects[%d] renders %s for cell (shard) %s, but cell %s already has an object of that name. "+
-					"Make the name unique with ${cell}, or create a shared object outside the template", i, IDOf(object), cell.Name, owner)
+				return nil, nil, fmt.Errorf("spec.template.objects[%d] would create %s twice, for the cells (shards) %s and %s. "+
+					"Add ${cell} to the object's name, or create a shared object outside the template", i, IDOf(object), owner, cell.Name)
 			}
 			owners[IDOf(object)] = cell.Name
 		}
@@ -102,7 +102,7 @@ func expandCell(k *v1alpha1.KeySpace, instance v1alpha1.CellInstance) (Cell, err
 			err = validateObject(object, k.Namespace)
 		}
 		if err != nil {
-			return cell, fmt.Errorf("the objects of cell (shard) %s cannot be generated, because spec.template.objects[%d] %w", cell.Name, i, err)
+			return cell, fmt.Errorf("for cell (shard) %s, spec.template.objects[%d] %w", cell.Name, i, err)
 		}
 		object.SetNamespace(k.Namespace)
 		object.SetLabels(labels.Merge(object.GetLabels(), labels.Set{v1alpha1.LabelKeySpace: k.Name, v1alpha1.LabelCell: cell.Name}))
@@ -147,7 +147,7 @@ func (c Cell) findDataset() (*v1alpha1.Dataset, error) {
 	object := c.Find(ObjectID{tripodKind("Application"), c.Name})
 	if object == nil {
 		return nil, fmt.Errorf("spec.template.objects has no Application for cell (shard) %s. Add one with the name ${cell}, "+
-			"or set the cell's origin to Existing", c.Name)
+			"or set `origin: Existing` in spec.cells to manage the cell's objects yourself", c.Name)
 	}
 	names, _, _ := unstructured.NestedStringSlice(object.Object, "spec", "datasets")
 	var found []*v1alpha1.Dataset
@@ -157,7 +157,7 @@ func (c Cell) findDataset() (*v1alpha1.Dataset, error) {
 		}
 		dataset, err := decode[v1alpha1.Dataset](object)
 		if err != nil {
-			return nil, fmt.Errorf("the objects of cell (shard) %s cannot be generated, because spec.template.objects[%d] is not a valid Dataset: %w",
+			return nil, fmt.Errorf("for cell (shard) %s, spec.template.objects[%d] is not a valid Dataset: %w",
 				c.Name, i, err)
 		}
 		if dataset.Spec.Driver == driverPostgreSQL && slices.Contains(names, dataset.Name) {

@@ -34,9 +34,15 @@ func variablesOf(k *v1alpha1.KeySpace, instance v1alpha1.CellInstance) (variable
 	maps.Copy(values, k.Cell(instance.Name).Values)
 	builtIn := map[string]string{"cell": instance.Name, "index": strconv.Itoa(int(instance.Index)), "home": instance.Home}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if _, reserved := builtIn[name]; reserved || !variableName.MatchString(name) {
-			return variables{}, fmt.Errorf("%q is not a valid variable name in spec.template.counters or in the values of cell %s. Begin with a letter, "+
-				"use only letters, digits, - and _, and avoid the built-in names cell, index and home", name, instance.Name)
+		source := "spec.template.counters"
+		if _, set := k.Cell(instance.Name).Values[name]; set {
+			source = "the values of cell (shard) " + instance.Name
+		}
+		if _, reserved := builtIn[name]; reserved {
+			return variables{}, fmt.Errorf("%q is not a valid variable name in %s, because a built-in variable has that name. Choose another name", name, source)
+		}
+		if !variableName.MatchString(name) {
+			return variables{}, fmt.Errorf("%q is not a valid variable name in %s. Begin with a letter, and use only letters, digits, - and _", name, source)
 		}
 	}
 	maps.Copy(values, builtIn)

@@ -239,6 +239,6 @@ func writeWhoCan(out io.Writer, stages []stage) {
 		}
 	}
 	if len(stages) > 1 {
-		fmt.Fprintln(out, "To perform this action, a user must appear in each list above, either directly or through a group.")
+		fmt.Fprintln(out, "A user needs all of the permissions above for this action. Each permission can be granted directly or through a group.")
 	}
 }

@@ -188,7 +188,7 @@ func TestAccessSaysWhereARequestIsStopped(t *testing.T) {
 	var out bytes.Buffer
 	writeWhoCan(&out, []stage{{policy: hub, action: pass}, {policy: north, action: action{verb: "get", resource: "secrets", namespace: "pay"}}})
 	for _, text := range []string{"in the hub: get clusters/proxy.tripod.dev north-1\n  group sre: ",
-		"  group system:serviceaccounts:pay: RoleBinding pay/t-secrets grants Role pay/t-secrets", "must appear in each list"} {
+		"  group system:serviceaccounts:pay: RoleBinding pay/t-secrets grants Role pay/t-secrets", "needs all of the permissions above"} {
 		if !strings.Contains(out.String(), text) {
 			t.Errorf("%q is not in\n%s", text, out.String())
 		}

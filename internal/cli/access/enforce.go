@@ -28,7 +28,7 @@ names. Running workloads are not affected. A new hub enforces the rules from its
   tripodctl access enforce --undo`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			value, done := "Warn", "the hub's stricter access rules are not enforced. Requests that violate them only produce warnings, "+
+			value, done := "Warn", "the hub now only warns about requests that violate its access rules (see docs/permissions.md), "+
 				"and Tripod's built-in roles have their broader permissions again"
 			if !undo {
 				review, err := readReview(cmd.Context(), conn)
@@ -36,8 +36,8 @@ names. Running workloads are not affected. A new hub enforces the rules from its
 					return err
 				}
 				value = v1alpha1.AccessEnforced
-				done = fmt.Sprintf("the hub's stricter access rules are enforced from now on. Existing violations: %d (listed by `tripodctl access review`). "+
-					"To undo, run: tripodctl access enforce --undo",
+				done = fmt.Sprintf("the hub now rejects changes that violate its access rules (see docs/permissions.md). "+
+					"Existing violations: %d (listed by `tripodctl access review`). To undo, run: tripodctl access enforce --undo",
 					len(review.Findings))
 			}
 			api, err := conn.Client()

@@ -102,8 +102,8 @@ func printReview(table, notes io.Writer, review accessreview.Review) error {
 		return err
 	}
 	if !review.Enforced {
-		fmt.Fprintln(notes, "the hub does not enforce its stricter access rules yet, "+
-			"so violations only produce warnings until you run `tripodctl access enforce`")
+		fmt.Fprintln(notes, "the hub only warns about changes that violate its access rules (see docs/permissions.md). To reject such changes, "+
+			"run `tripodctl access enforce`")
 	}
 	return nil
 }

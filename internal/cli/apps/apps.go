@@ -136,7 +136,7 @@ func noteWaits(notes io.Writer, a *v1alpha1.Application) {
 		}
 	}
 	if c := meta.FindStatusCondition(a.Status.Conditions, v1alpha1.ConditionObjectivesMet); c != nil && c.Status == metav1.ConditionFalse {
-		fmt.Fprintf(notes, "application %s/%s misses its recovery objectives: %s\n", a.Namespace, a.Name, c.Message)
+		fmt.Fprintf(notes, "application %s/%s has the condition ObjectivesMet=False: %s\n", a.Namespace, a.Name, c.Message)
 	}
 }
 

@@ -71,7 +71,7 @@ func policiesOf(ctx context.Context, api client.Client, args []string) ([]v1alph
 	}
 	policies := slices.DeleteFunc(list.Items, func(p v1alpha1.BackupPolicy) bool { return one && p.Spec.Application != name })
 	if one && len(policies) == 0 {
-		return nil, fmt.Errorf("application %s has no BackupPolicy. Run `tripodctl backups` to list the policies", args[0])
+		return nil, fmt.Errorf("application %s has no BackupPolicy. Create one, or run `tripodctl backups` to list the existing policies", args[0])
 	}
 	return policies, nil
 }
@@ -89,7 +89,8 @@ func printBackups(w io.Writer, policies []v1alpha1.BackupPolicy, each bool, now 
 			strings.Join(p.Spec.Stores, ","))
 		for _, c := range p.Status.Conditions {
 			if c.Status != metav1.ConditionTrue {
-				faults = append(faults, fmt.Sprintf("backup policy %s/%s is not %s: %s", p.Namespace, p.Name, c.Type, output.OneLine(c.Message)))
+				faults = append(faults, fmt.Sprintf("backup policy %s/%s has the condition %s=%s: %s",
+					p.Namespace, p.Name, c.Type, c.Status, output.OneLine(c.Message)))
 			}
 		}
 	}

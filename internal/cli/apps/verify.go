@@ -152,9 +152,8 @@ func (v verifier) follow(ctx context.Context, d *v1alpha1.Dataset) error {
 		case time.Since(active) > verifyTimeout && err != nil:
 			return fmt.Errorf("%w whether the verification has ended (%w). Repeat the command with --last to see the latest result", exit.ErrUnknown, err)
 		case time.Since(active) > verifyTimeout:
-			return fmt.Errorf("the hub has not started to verify dataset %s/%s. If a hub upgrade is unfinished, "+
-				"verification is not supported until every hub member is upgraded. "+
-				"See `tripodctl hub status`", d.Namespace, d.Name)
+			return fmt.Errorf("the hub has not started to verify dataset %s/%s. Run `tripodctl hub status` to check for an unfinished hub upgrade, "+
+				"which can block verification", d.Namespace, d.Name)
 		}
 		select {
 		case <-tick.C:
@@ -167,7 +166,7 @@ func (v verifier) follow(ctx context.Context, d *v1alpha1.Dataset) error {
 
 func verifyProgress(status *v1alpha1.VerificationStatus) string {
 	if status.Phase == v1alpha1.VerificationPending {
-		return "waiting for other verifications to finish"
+		return "the comparison with the primary is queued, waiting for other verifications to finish"
 	}
 	if p := status.Progress; p != nil {
 		return fmt.Sprintf("comparing the replica in cluster %s with the primary: %d%% done, at table %s", p.Cluster, p.Percent, p.Table)
@@ -237,7 +236,7 @@ func (r replicaReport) explain(notes io.Writer) {
 		fmt.Fprintf(notes, "the replica of %s differs from the primary: %s\n", replica, f)
 	}
 	for _, f := range r.Skipped {
-		fmt.Fprintf(notes, "part of the replica of %s was not compared: %s\n", replica, f)
+		fmt.Fprintf(notes, "the verification skipped part of the replica of %s: %s\n", replica, f)
 	}
 	if r.Message != "" {
 		fmt.Fprintf(notes, "%s: %s\n", replica, r.Message)
@@ -246,6 +245,6 @@ func (r replicaReport) explain(notes io.Writer) {
 		fmt.Fprintf(notes, "the replica of %s is being re-cloned; `tripodctl apps` shows the progress\n", replica)
 	} else if r.Reclone != "" {
 		fmt.Fprintf(notes, "the replica of %s is not a failover target, because its data differs from the primary's. "+
-			"To re-clone the replica and keep its old data: %s\n", replica, r.Reclone)
+			"To move that data aside and re-clone the replica, run: %s\n", replica, r.Reclone)
 	}
 }

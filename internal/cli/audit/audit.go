@@ -37,7 +37,7 @@ type Heads struct {
 func (h Heads) Public() (ed25519.PublicKey, error) {
 	block, _ := pem.Decode([]byte(h.Key))
 	if block == nil {
-		return nil, errors.New("the hub's public key is not in PEM format")
+		return nil, errors.New("the audit log's signatures cannot be checked, because the hub's public key is not in PEM format")
 	}
 	key, err := x509.ParsePKIXPublicKey(block.Bytes)
 	if err != nil {
@@ -45,7 +45,7 @@ func (h Heads) Public() (ed25519.PublicKey, error) {
 	}
 	public, ok := key.(ed25519.PublicKey)
 	if !ok {
-		return nil, fmt.Errorf("the audit log's signatures cannot be checked, because the hub's public key has the type %T instead of Ed25519", key)
+		return nil, errors.New("the audit log's signatures cannot be checked, because the hub's public key is not an Ed25519 key")
 	}
 	return public, nil
 }

@@ -64,14 +64,14 @@ func printReport(w io.Writer, run *v1alpha1.RecoveryRun, e report.Evidence) erro
 	if err := runs.PrintRun(w, run); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "\nevidence  %d records, head %s\n", e.Records, e.Head)
+	fmt.Fprintf(w, "\nevidence  %d records, hash of the last record %s\n", e.Records, e.Head)
 	switch {
 	case e.Problem != "":
 		fmt.Fprintf(w, "          NOT VERIFIED: %s\n", e.Problem)
 	case run.Spec.Slots != nil:
 		fmt.Fprintln(w, "          verified; this run moved rows between shards and changed no primary, so it has no RTO or RPO")
 	case e.Measured != nil:
-		fmt.Fprintf(w, "          verified; recomputed: detect %.3fs, fence %.3fs, promote %.3fs, route %.3fs, RTO %.3fs, RPO %s\n",
+		fmt.Fprintf(w, "          verified; the records show: failure detection %.3fs, fencing %.3fs, promotion %.3fs, traffic switch %.3fs, RTO %.3fs, RPO %s\n",
 			e.Measured.Detect, e.Measured.Fence, e.Measured.Promote, e.Measured.Route, e.Measured.RTO, e.Measured.RPO)
 	default:
 		fmt.Fprintln(w, "          verified; this run did not move a primary itself, so it has no RTO or RPO")

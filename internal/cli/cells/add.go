@@ -60,7 +60,7 @@ func (o *operation) add(cell v1alpha1.Cell, rebalance bool) error {
 		}
 		return o.printPlan(nil)
 	}
-	o.printf("cell %s is part of KeySpace %s/%s, as one of its shards", cell.Name, o.keySpace.Namespace, o.keySpace.Name)
+	o.printf("cell (shard) %s is now part of KeySpace %s/%s", cell.Name, o.keySpace.Namespace, o.keySpace.Name)
 	if err := o.await("cell "+cell.Name+" is ready", func(k *v1alpha1.KeySpace) (string, error) { return o.whyCannotReceive(k, cell.Name) }); err != nil {
 		return err
 	}

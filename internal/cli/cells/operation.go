@@ -1,6 +1,7 @@
 package cells
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -24,10 +25,11 @@ import (
 
 const repeatHelp = `
 
-You can safely repeat the command. It continues where it stopped, follows its run if that is
-still in progress, and succeeds if no slot has to move.`
+You can safely repeat the command. It continues where it stopped. If data is still being moved,
+the command shows the progress. If all data is already in place, the command succeeds.`
 
-var errCellRemoved = errors.New("someone removed the cell (shard) from the KeySpace while this command was waiting for it")
+var errCellRemoved = errors.New("someone removed the cell (shard) from the KeySpace while this command was running. " +
+	"Run `tripodctl cells` to see the current state")
 
 // operation is one invocation of a command that moves slots.
 type operation struct {
@@ -106,8 +108,11 @@ func (o *operation) await(goal string, obstacle func(*v1alpha1.KeySpace) (string
 		return waiting == "", nil
 	})
 	if err != nil {
-		return fmt.Errorf("%w the outcome, because the command timed out or was interrupted while waiting until %s. No data was moved. "+
-			"Repeat the command to continue", exit.ErrUnknown, goal)
+		ended := "timed out"
+		if errors.Is(ctx.Err(), context.Canceled) {
+			ended = "was interrupted"
+		}
+		return fmt.Errorf("%w whether %s, because the command %s. No data was moved. Repeat the command to continue", exit.ErrUnknown, goal, ended)
 	}
 	return fatal
 }
@@ -124,7 +129,7 @@ func (o *operation) whyCannotReceive(k *v1alpha1.KeySpace, cell string) (string,
 	case status.Message != "":
 		return status.Message, nil
 	case status.Epoch == 0:
-		return "the database of cell (shard) " + cell + " has not confirmed which keys it owns yet", nil
+		return "the database of cell (shard) " + cell + " has not acknowledged its assignment of keys yet", nil
 	}
 	var app v1alpha1.Application
 	if err := o.objects.Get(o.cmd.Context(), client.ObjectKey{Namespace: k.Namespace, Name: cell}, &app); err != nil {
@@ -142,7 +147,7 @@ func (o *operation) whyCannotReceive(k *v1alpha1.KeySpace, cell string) (string,
 		}
 	}
 	if available := meta.FindStatusCondition(app.Status.Conditions, v1alpha1.ConditionAvailable); available != nil && available.Status != metav1.ConditionTrue {
-		return fmt.Sprintf("application %s/%s is not available (%s)", k.Namespace, cell, available.Message), nil
+		return fmt.Sprintf("application %s/%s is not available yet: %s", k.Namespace, cell, available.Message), nil
 	}
 	return "", nil
 }

@@ -91,7 +91,7 @@ func printList(w io.Writer, all []v1alpha1.KeySpace, wide bool) error {
 }
 
 func printDetails(w io.Writer, k *v1alpha1.KeySpace, wide bool) error {
-	fmt.Fprintf(w, "%s/%s: %d slots, %s keys, slot map version %d\n",
+	fmt.Fprintf(w, "%s/%s: %d slots (buckets) of %s keys; their assignment to shards is at version %d\n",
 		k.Namespace, k.Name, k.Spec.Slots, strings.ToLower(string(k.Spec.KeyType)), k.Status.Epoch)
 	printLines(w, "problem", problems(k)...)
 	printLines(w, "warning", checks(k, v1alpha1.PreflightWarning)...)

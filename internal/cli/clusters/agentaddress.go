@@ -12,7 +12,8 @@ import (
 
 // askForAgentAddress asks the user for an address that could not be discovered.
 func askForAgentAddress(cluster string) string {
-	return fmt.Sprintf("warning: other clusters have no address for the agent of cluster %s, so databases with a replica there stop if the hub goes down. "+
+	return fmt.Sprintf("warning: other clusters have no address for the agent of cluster %s. During a hub outage, "+
+		"databases with a replica there stop unless the agents can reach each other. "+
 		"To set an address, run: tripodctl agent-manifest %[1]s --upgrade --agent-address HOST:PORT | kubectl apply -f -", cluster)
 }
 
@@ -30,7 +31,7 @@ func noteAgentNetwork(notes io.Writer, clusters []v1alpha1.Cluster) {
 		}
 		for _, peer := range c.Status.Agent.Peers {
 			if peer.Error != "" {
-				fmt.Fprintf(notes, "warning: the agent of %s cannot reach the agent of %s at %s: %q. Allow that traffic, or set another address: "+
+				fmt.Fprintf(notes, "warning: the agent of %s cannot reach the agent of %s at %s: %q. Check that agent and the network path, or set another address: "+
 					"tripodctl agent-manifest %[2]s --upgrade --agent-address HOST:PORT | kubectl apply -f -\n",
 					c.Name, peer.Cluster, strings.Join(addresses[peer.Cluster], ", "), peer.Error)
 			}

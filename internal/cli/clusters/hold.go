@@ -87,7 +87,7 @@ func holdOf(until, reason string, clearIt bool, now time.Time) (*v1alpha1.Cluste
 func holdText(cluster string, hold *v1alpha1.ClusterHold) string {
 	switch {
 	case hold == nil:
-		return fmt.Sprintf("cluster %s is not manually excluded as a target of automatic failover (no manual hold)", cluster)
+		return fmt.Sprintf("cluster %s now has no manual hold, so automatic failover may choose this cluster if it is otherwise eligible", cluster)
 	case hold.Until == nil:
 		return fmt.Sprintf("cluster %s is excluded as a target of automatic failover and failback until you run `tripodctl hold %s --clear`", cluster, cluster)
 	}

@@ -22,7 +22,7 @@ func (j *joinRequest) warnAboutRegion(ctx context.Context, conn *hubconn.Connect
 	}
 	if other, found := j.contradictedBy(knownLocations(ctx, conn, api)); found {
 		fmt.Fprintf(os.Stderr, "warning: --region %s may be wrong, because %s is registered with data center %s in region %s. "+
-			"If both are the same data center, delete the new Cluster in the hub and repeat with --region %[4]s\n",
+			"If the new cluster is in that data center, delete its Cluster object in the hub and repeat the command with --region %[4]s\n",
 			j.region, other.title, j.center, other.region)
 	}
 }

@@ -34,7 +34,7 @@ func (j *joinRequest) flags(f *pflag.FlagSet) {
 	f.StringVar(&j.center, "center", "", "data center in which the cluster runs (required for a new cluster)")
 	f.StringVar(&j.address, "agent-address", "",
 		"HOST:PORT where the agents of other clusters reach this cluster's agent; default: discovered from its Service and the nodes")
-	f.DurationVar(&j.ttl, "ttl", time.Hour, "how long the token is valid")
+	f.DurationVar(&j.ttl, "ttl", time.Hour, "how long the agent's token for joining the hub is valid")
 	f.BoolVar(&j.rejoin, "rejoin", false, "allow a cluster that has already joined to join again, for example after its agent lost its key")
 }
 
@@ -129,12 +129,13 @@ func (j *joinRequest) accept(ctx context.Context, api client.Client, name string
 		return fmt.Errorf("cannot get cluster %s: %w", name, err)
 	}
 	if (j.region != "" && j.region != cluster.Spec.Region) || (j.center != "" && j.center != cluster.Spec.Center) {
-		return fmt.Errorf("the name %s is taken by a cluster in region %s, data center %s. Choose another name, or leave --region and --center out",
+		return fmt.Errorf("the name %s is taken by a cluster in region %s, data center %s. If you mean that cluster, omit --region and --center. "+
+			"Otherwise, choose another name",
 			name, cluster.Spec.Region, cluster.Spec.Center)
 	}
 	if cluster.HasJoined() && !j.rejoin {
-		return fmt.Errorf("the name %s is taken by a cluster that has joined the hub. Choose another name, "+
-			"or pass --rejoin if that cluster's agent lost its private key. To upgrade the agent, run: tripodctl agent-manifest %[1]s --upgrade", name)
+		return fmt.Errorf("the name %s is taken by a cluster that has joined the hub. For a new cluster, choose another name. "+
+			"If the existing agent lost its private key, pass --rejoin. To upgrade the agent, run: tripodctl agent-manifest %[1]s --upgrade", name)
 	}
 	if cluster.Spec.Admission == v1alpha1.AdmissionAccepted && (j.address == "" || j.address == cluster.Spec.AgentAddress) {
 		return nil

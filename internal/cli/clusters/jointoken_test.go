@@ -52,7 +52,7 @@ func TestAcceptCluster(t *testing.T) {
 		},
 		"a name that has joined is refused": {
 			present: cluster(true, v1alpha1.AdmissionAccepted),
-			want:    "--rejoin if that cluster's agent lost its private key. To upgrade the agent, run: tripodctl agent-manifest",
+			want:    "agent lost its private key, pass --rejoin. To upgrade the agent, run: tripodctl agent-manifest",
 		},
 		"a name that has joined may join again when asked for": {
 			present: cluster(true, v1alpha1.AdmissionAccepted),

@@ -88,7 +88,7 @@ func NewAgentManifestCommand(conn *hubconn.Connection, version string) *cobra.Co
 func (r *manifestRequest) run(cmd *cobra.Command, conn *hubconn.Connection, name string) error {
 	ctx, notes := cmd.Context(), cmd.ErrOrStderr()
 	if r.upgrade && r.wait {
-		return fmt.Errorf("--wait cannot detect the end of an upgrade, because the cluster stays Ready: omit --wait, and run `%s` in the cluster", rolloutStatus)
+		return fmt.Errorf("--wait cannot be combined with --upgrade. To wait for the upgrade, run `%s` in the cluster", rolloutStatus)
 	}
 	given, err := r.given()
 	if err != nil {
@@ -147,8 +147,8 @@ func (r *manifestRequest) values(ctx context.Context, api client.Client, name st
 		}
 		// The defaults would restore the permissions that --without removed.
 		if r.upgrade && kept == nil {
-			return nil, fmt.Errorf("the hub has no stored values (installation settings) for the agent of cluster %s, which was installed with Helm, "+
-				"kustomize or an older tripodctl. Upgrade the agent with Helm or kustomize, or pass --reset-values and the original installation's flags", name)
+			return nil, fmt.Errorf("the hub has no stored values (installation settings) for the agent of cluster %s. "+
+				"If you installed the agent with Helm or kustomize, upgrade with that tool. Otherwise, pass --reset-values and the original installation's flags", name)
 		}
 	}
 	port, err := peerPort(r.address)

@@ -27,8 +27,9 @@ func valueFlags(f *pflag.FlagSet, version string) func() (agent.Values, error) {
 	registry := f.String("registry", agent.DefaultRegistry, "the registry from which nodes pull REGISTRY/agent:VERSION")
 	image := f.String("image", agent.DefaultRegistry+"/agent:"+version, "the agent's full image reference; --upgrade keeps it")
 	replicas := f.Int("replicas", 2, "number of agent replicas; 2 tolerate the failure of one")
-	without := f.StringSlice("without", nil, "features for which the agent gets no permissions: "+strings.Join(agent.Features, ", "))
-	direct := f.Bool("direct", false, "allow hub members to call the cluster's API server on behalf of users, which spec.access.mode Direct requires")
+	without := f.StringSlice("without", nil, "omit the agent's RBAC permissions for these features: "+strings.Join(agent.Features, ", "))
+	direct := f.Bool("direct", false, "allow hub members to call the cluster's API server on behalf of users; "+
+		"required if the Cluster's spec.access.mode is Direct")
 	level := f.String("log-level", "info", "debug, info, warn or error")
 	return func() (agent.Values, error) {
 		values := agent.Values{}

@@ -30,8 +30,8 @@ func awaitJoin(ctx context.Context, api client.Client, name string, limit time.D
 	})
 	if err != nil {
 		fmt.Fprintf(progress, `%s is not Ready after %s. In that cluster, look at:
-  kubectl -n tripod-system get pods,events               # refused, not scheduled, image not pulled?
-  kubectl -n tripod-system logs deployment/tripod-agent  # hub not reached, token expired?
+  kubectl -n tripod-system get pods,events               # shows admission, scheduling and image pull errors
+  kubectl -n tripod-system logs deployment/tripod-agent  # shows connection errors and an expired join token
 `, name, time.Since(started).Round(time.Second))
 		return exit.ErrNotReady
 	}

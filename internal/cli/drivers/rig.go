@@ -107,8 +107,8 @@ func (s driverUnderTest) builtIn() (driver.Driver, error) {
 		return nil, fmt.Errorf("the command does not know how to reach driver %q. Pass the driver's Unix socket with --socket, or its hooks file with --hooks",
 			s.name)
 	case entry.Guard != nil:
-		return nil, fmt.Errorf("this command cannot test driver %s, which needs a running hub and tripod-guard in the database pod. "+
-			"Test the driver with `tripodctl drill`", s.name)
+		return nil, fmt.Errorf("this command cannot test driver %s, which works only with a running hub and database pod. "+
+			"Test the driver in a failover rehearsal with `tripodctl drill`", s.name)
 	}
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = s.kubeconfig

@@ -64,7 +64,7 @@ func newDriverTestCommand(version string) *cobra.Command {
 	}
 	set := c.Flags()
 	set.StringVar(&subject.socket, "socket", "", "path of the driver's Unix socket")
-	set.StringVar(&subject.hooks, "hooks", "", "file that declares the hook")
+	set.StringVar(&subject.hooks, "hooks", "", "path of the hooks file, for a driver that is implemented as a hook")
 	set.StringVar(&subject.dataset, "dataset", "", "NAMESPACE/NAME of the dataset, passed to the driver (required)")
 	set.StringVar(&subject.cluster, "cluster", "test", "cluster name passed to the driver")
 	set.StringArrayVar(&subject.parameters, "parameter", nil, "NAME=VALUE parameter of the replica; may be repeated")
@@ -129,9 +129,8 @@ func checkUnused(ctx context.Context, rig conformance.Rig) error {
 			`no conformance test was run, because the driver's Observe call returned no state: ` +
 				`for a new replica it must return {"role": "ROLE_NONE", "state": "Stopped"}`)
 	case o.Epoch != 0:
-		return fmt.Errorf("no conformance test was run, because dataset %s is already in use (failover epoch %d). The tests would stop its replica, "+
-			"so use a new dataset",
-			rig.Dataset.Key(), o.Epoch)
+		return fmt.Errorf("no conformance test was run, because dataset %s is already in use. The tests would stop its replica, so use a new dataset",
+			rig.Dataset.Key())
 	}
 	return nil
 }

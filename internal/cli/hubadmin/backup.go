@@ -120,7 +120,7 @@ func receive(path string, next func() (*hubv1.BackupPart, error)) (origin *hubv1
 		part, err := next()
 		if err != nil {
 			if errors.Is(err, io.EOF) {
-				err = errors.New("the hub closed the stream before the backup was complete")
+				err = errors.New("the hub closed the stream before the backup was complete. Run the command again")
 			}
 			return nil, fmt.Errorf("cannot receive the backup: %w", hubconn.PlainError(err))
 		}

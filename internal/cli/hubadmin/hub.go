@@ -61,7 +61,7 @@ func printHubStatus(cmd *cobra.Command, status *hubv1.StatusResponse) error {
 	if leader == "" {
 		leader = "none"
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "leader %s, Raft term %d, hub generation (incarnation) %d, %s, answered by %s\n\n",
+	fmt.Fprintf(cmd.OutOrStdout(), "leader %s, Raft term %d, hub generation %d, %s, answered by %s\n\n",
 		leader, status.GetTerm(), status.GetIncarnation(), describeLevel(status), status.GetMember())
 	if status.GetSealed() {
 		fmt.Fprint(cmd.OutOrStdout(), "the hub was restored from a backup and is read-only until the restore is approved. "+
@@ -100,7 +100,7 @@ func printHubStatus(cmd *cobra.Command, status *hubv1.StatusResponse) error {
 func describeLevel(status *hubv1.StatusResponse) string {
 	text := "feature level " + formatNumber(status.GetLevel())
 	if waits := status.GetLevelWaits(); waits != "" {
-		text += fmt.Sprintf(" (cannot be raised to %d yet: %s)", status.GetLevel()+1, waits)
+		text += fmt.Sprintf(" (level %d is not enabled yet, because %s)", status.GetLevel()+1, waits)
 	}
 	return text
 }

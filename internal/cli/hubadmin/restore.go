@@ -57,11 +57,11 @@ func newRestoreDiffCommand(conn *hubconn.Connection) *cobra.Command {
 
 func printDifference(cmd *cobra.Command, answer *hubv1.RestoreDifferenceResponse) error {
 	out := cmd.OutOrStdout()
-	state := "approved: the hub accepts writes"
+	state := "the hub is approved and accepts writes"
 	if answer.GetSealed() {
-		state = "sealed: the restored hub is read-only until you run `tripodctl hub restore approve`"
+		state = "the restored hub is read-only until you run `tripodctl hub restore approve --incarnation GENERATION`"
 	}
-	fmt.Fprintf(out, "hub incarnation %d, %s\n", answer.GetIncarnation(), state)
+	fmt.Fprintf(out, "%s (hub generation %d)\n", state, answer.GetIncarnation())
 	if len(answer.GetSignedBy()) > 0 {
 		fmt.Fprintf(out, "recovery signed by %s\n", strings.Join(answer.GetSignedBy(), " and "))
 	}
@@ -79,7 +79,7 @@ func printDifference(cmd *cobra.Command, answer *hubv1.RestoreDifferenceResponse
 		rows = append(rows, []string{d.GetCluster(), d.GetSubject(), d.GetName(), d.GetHub(), d.GetInCluster(), d.GetConsequence(), blocks})
 	}
 	if len(rows) == 0 {
-		fmt.Fprintln(out, "there is no difference between the restored hub and the clusters that have reported")
+		fmt.Fprintln(out, "the restored hub matches all clusters that have reported their state")
 	} else if err := output.Table(out, []string{"CLUSTER", "KIND", "NAME", "HUB", "CLUSTER HAS", "APPROVING", "BLOCKS"}, rows); err != nil {
 		return err
 	}
@@ -102,12 +102,12 @@ func newRestoreApproveCommand(conn *hubconn.Connection) *cobra.Command {
 				if err != nil {
 					return fmt.Errorf("cannot approve the restored hub: %w", hubconn.PlainError(err))
 				}
-				fmt.Fprintf(cmd.OutOrStdout(), "the restored hub (generation %d) is now writable, approved by %s\n", incarnation, answer.GetApprovedBy())
+				fmt.Fprintf(cmd.OutOrStdout(), "the restored hub is now writable, approved by %s\n", answer.GetApprovedBy())
 				return nil
 			})
 		},
 	}
-	c.Flags().Uint64Var(&incarnation, "incarnation", 0, "the incarnation that 'tripodctl hub restore diff' showed (required)")
+	c.Flags().Uint64Var(&incarnation, "incarnation", 0, "the hub generation that 'tripodctl hub restore diff' showed (required)")
 	_ = c.MarkFlagRequired("incarnation") // the flag exists
 	return c
 }
@@ -233,7 +233,7 @@ func readKey(path string) (ed25519.PrivateKey, error) {
 	}
 	signer, ok := key.(ed25519.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("key file %s contains a key of type %T instead of Ed25519: create a key with `tripodctl hub operator-key new`", path, key)
+		return nil, fmt.Errorf("key file %s does not contain an Ed25519 key. Create a key with `tripodctl hub operator-key new`", path)
 	}
 	return signer, nil
 }

@@ -74,7 +74,7 @@ func printRotation(w io.Writer, answer *hubv1.RotateAuthorityResponse) error {
 		"issue":   "the new CA issues certificates, and both CAs are trusted. When nothing uses the old CA any more, remove it with --finish",
 		"serve":   "the hub members present certificates of the new CA, and both CAs are trusted; to remove the old CA, run this command with --finish again",
 	}[answer.GetStage()]
-	fmt.Fprintf(w, "stage %s: %s\npresent CA  %s\n", answer.GetStage(), next, answer.GetPresent())
+	fmt.Fprintf(w, "CA rotation stage %q: %s\npresent CA  %s\n", answer.GetStage(), next, answer.GetPresent())
 	if answer.GetNext() != "" {
 		fmt.Fprintf(w, "next CA     %s\n", answer.GetNext())
 	}

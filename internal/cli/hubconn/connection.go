@@ -170,7 +170,7 @@ func (c *Connection) Credentials() (*clientcmdapi.AuthInfo, error) {
 	name = cmp.Or(name, raw.CurrentContext)
 	used := raw.Contexts[name]
 	if used == nil || raw.AuthInfos[used.AuthInfo] == nil {
-		return nil, fmt.Errorf("the kubeconfig's context %q names no user", name)
+		return nil, fmt.Errorf("the kubeconfig's context %q names no user with credentials. Select another context with --context", name)
 	}
 	return raw.AuthInfos[used.AuthInfo].DeepCopy(), nil
 }
@@ -238,7 +238,7 @@ func (c *Connection) GetView(ctx context.Context, route string, query url.Values
 	body, err := answer.Raw()
 	switch {
 	case apierrors.IsNotFound(err), apierrors.IsForbidden(err):
-		return errors.Join(answer.Error(), errors.New("hub members that are older than tripodctl may not support search: upgrade the hub"))
+		return errors.Join(answer.Error(), errors.New("if the hub is older than tripodctl, it may not support search. In that case, upgrade the hub"))
 	case err != nil:
 		return answer.Error()
 	}

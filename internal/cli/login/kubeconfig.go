@@ -105,8 +105,9 @@ func (k kubeconfig) write(ctx context.Context, out, notes io.Writer) error {
 	}
 	if lacking := withoutServerNames(ctx, members, authority); len(lacking) > 0 {
 		made.unnamed = true
-		fmt.Fprintf(notes, "warning: some hub members (%s) are older than this tripodctl. Until all members are upgraded and the kubeconfig is refreshed, "+
-			"kubectl before version 1.36 sends --raw requests to the hub instead of the cluster\n", strings.Join(lacking, ", "))
+		fmt.Fprintf(notes, "warning: some hub members (%s) are older than this tripodctl. With this kubeconfig, "+
+			"kubectl before version 1.36 sends --raw requests to the hub instead of the cluster. Upgrade those members, and then refresh the kubeconfig\n",
+			strings.Join(lacking, ", "))
 	}
 	encoded, err := made.config()
 	if err != nil {
@@ -160,7 +161,7 @@ func (k kubeconfig) members(ctx context.Context, notes io.Writer) ([]hubconn.Mem
 	if configErr != nil {
 		return nil, configErr
 	}
-	fmt.Fprintf(notes, "warning: the hub's current list of members could not be read (%v), so the kubeconfig uses the addresses that tripodctl already knows\n",
+	fmt.Fprintf(notes, "warning: the kubeconfig may have outdated addresses, because the hub's current list of members could not be read: %v\n",
 		hubconn.PlainError(err))
 	if members := k.conn.KnownMembers(); len(members) > 0 {
 		return members, nil

@@ -93,7 +93,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodGet && strings.HasPrefix(path, consoledoor.Root) && path != consoledoor.Path:
 		s.serveFile(w, r)
 	case !s.takeKey(r.Header):
-		http.Error(w, "the console's access key is missing or wrong: open the full address that `tripodctl console` printed", http.StatusUnauthorized)
+		http.Error(w, "the request has no valid access key for the console. Open the full address that `tripodctl console` printed", http.StatusUnauthorized)
 	case path == consoledoor.Path:
 		s.serveDoors(w, r)
 	default:
@@ -147,7 +147,7 @@ func (s *Server) serveVia(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	http.Error(w, "the URL does not refer to a known hub member", http.StatusNotFound)
+	http.Error(w, "the URL does not refer to a known hub member. Reload the console", http.StatusNotFound)
 }
 
 func forward(w http.ResponseWriter, r *http.Request, member string, transport http.RoundTripper) {

@@ -77,7 +77,7 @@ func (m *members) learnFrom(ctx context.Context, member string) error {
 	defer func() { _ = response.Body.Close() }() // it was read only
 	var doors consoledoor.Doors
 	if response.StatusCode != http.StatusOK || json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(&doors) != nil {
-		return fmt.Errorf("hub member %s does not serve the console (HTTP status %s), probably because its version is too old. Upgrade the hub",
+		return fmt.Errorf("hub member %s returned an unexpected response (HTTP status %s), probably because its version is too old. Upgrade the hub",
 			member, response.Status)
 	}
 	m.mu.Lock()

@@ -93,7 +93,7 @@ func (r *changeReader) tryObjects(ctx context.Context) error {
 		}
 	}
 	if r.After.Name == "" {
-		return fmt.Errorf("placement %s exists neither in the hub nor in the file", r.key)
+		return fmt.Errorf("placement %s exists neither in the hub nor in the file. Check the Placement's namespace and name", r.key)
 	}
 	return nil
 }

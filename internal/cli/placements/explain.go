@@ -75,7 +75,7 @@ func getExplanation(ctx context.Context, c *hubconn.Connection, key client.Objec
 		return nil, fmt.Errorf("cannot explain placement %s: %w", key, err)
 	}
 	if answer.Kind != "" {
-		return nil, fmt.Errorf("the hub member has not loaded placement %s yet, or its version cannot explain placements: try again, or upgrade the hub", key)
+		return nil, fmt.Errorf("the hub returned no explanation for placement %s. Try again shortly. If the error persists, upgrade the hub", key)
 	}
 	return &answer.Placement, nil
 }

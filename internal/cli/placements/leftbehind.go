@@ -60,7 +60,7 @@ The list comes from the hub's cache of the clusters, and includes only objects t
 				return output.JSON(cmd.OutOrStdout(), left)
 			}
 			if len(left) == 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "no cluster has leftover objects that a Placement deployed and no longer manages")
+				fmt.Fprintln(cmd.ErrOrStderr(), "no orphaned objects of Placements were found in the clusters")
 				return nil
 			}
 			var rows [][]string

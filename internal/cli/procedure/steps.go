@@ -103,10 +103,30 @@ func Await(ctx context.Context, what string, met func() (bool, error)) error {
 		return done && last == nil, nil
 	})
 	if err != nil {
-		return fmt.Errorf("gave up waiting until %s: %w", what, errors.Join(last, err))
+		return &waitError{goal: what, last: last, cause: err}
 	}
 	return nil
 }
+
+// waitError reports that the context ended before Await reached its goal.
+type waitError struct {
+	goal  string
+	last  error // The last check returned this error, which may be nil.
+	cause error // The context ended with this error.
+}
+
+func (e *waitError) Error() string {
+	text := "the command timed out waiting until " + e.goal
+	if errors.Is(e.cause, context.Canceled) {
+		text = "the command was interrupted while waiting until " + e.goal
+	}
+	if e.last != nil {
+		text += ". Last error: " + e.last.Error()
+	}
+	return text
+}
+
+func (e *waitError) Unwrap() error { return errors.Join(e.last, e.cause) }
 
 // AwaitObject reads an object until met is true.
 func AwaitObject(ctx context.Context, api client.Client, object client.Object, what string, met func() bool) error {
@@ -126,7 +146,7 @@ func DeleteAndAwait[T client.Object](ctx context.Context, api client.Client, obj
 		}
 	}
 	for _, o := range objects {
-		if err := Await(ctx, o.GetName()+" is gone (see its finalizers)", func() (bool, error) {
+		if err := Await(ctx, "object "+o.GetName()+" is deleted (check its finalizers)", func() (bool, error) {
 			err := api.Get(ctx, client.ObjectKeyFromObject(o), o)
 			return err != nil, client.IgnoreNotFound(err)
 		}); err != nil {

@@ -50,8 +50,10 @@ func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 			case r.Set.Namespace == "" || r.Set.Name == "":
 				return fmt.Errorf("the argument %q does not have the form NAMESPACE/STATEFULSET. "+
 					"Run `kubectl --context fleet get statefulsets -A` to list them", args[0])
-			case output != "" && (output != "yaml" || confirmed):
-				return fmt.Errorf("-o %s cannot be used here, because -o accepts only yaml, and cannot be combined with --yes", output)
+			case output != "" && output != "yaml":
+				return fmt.Errorf("-o %s is invalid, because -o accepts only yaml", output)
+			case output != "" && confirmed:
+				return fmt.Errorf("-o %s only prints the manifests, so it cannot be combined with --yes", output)
 			}
 			if cmd.Flags().Changed("timeout") && !cmd.Flags().Changed("restart-timeout") {
 				r.RestartTimeout = limit
@@ -81,8 +83,8 @@ func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 	fs := c.Flags()
 	addTakeoverFlags(fs, &r)
 	fs.BoolVar(&convert, "convert-services", true,
-		"make the database's Services connect to the primary from every cluster; by default, a Service that cannot be converted is skipped, "+
-			"but with this flag it is an error")
+		"make the database's Services connect to the primary from every cluster; "+
+			"pass this flag explicitly to fail instead of skipping a Service that cannot be converted")
 	fs.StringVarP(&output, "output", "o", "", "set to yaml to print the manifests for the hub without applying them")
 	fs.BoolVar(&confirmed, "yes", false, "perform the steps; without this flag they are only printed")
 	fs.DurationVar(&limit, "timeout", 5*time.Minute, "timeout for each step")
@@ -96,16 +98,16 @@ func addTakeoverFlags(fs *pflag.FlagSet, r *takeover.Request) {
 	fs.StringVar((*string)(&r.Protection), "protection", string(v1alpha1.ZeroLoss), "the replication mode: ZeroLoss, MaxAvailability or Asynchronous")
 	fs.StringVar(&r.Host, "host", "", "the DNS name that points clients to the primary, in one of the hub's DNS zones")
 	fs.Int32Var(&r.Port, "port", 30432, "the node port of every replica")
-	fs.StringToStringVar(&r.Addresses, "address", nil, "CLUSTER=IP at which a cluster's node ports are reached (default: one of its nodes)")
+	fs.StringToStringVar(&r.Addresses, "address", nil, "the address of a cluster's node ports, as CLUSTER=IP; if omitted, the IP address of one node is used")
 	fs.StringVar(&r.TLSSecret, "tls-secret", "", `a Secret with the tls.crt and tls.key for clients, or "none" for a self-signed certificate`)
 	fs.StringVar(&r.GuardImage, "guard-image", "", "the image of tripod-guard, which supervises PostgreSQL (default: from the same registry as the agent's image)")
 	fs.StringVar(&r.Data, "pgdata", "", "the data directory, if the container's environment does not set it")
 	fs.StringVar(&r.Image, "image", "", "the database image for every replica (default: the running image, pinned by its digest)")
 	fs.DurationVar(&r.RestartTimeout, "restart-timeout", 2*time.Minute,
-		"how long the database may take to restart before the takeover is rolled back; defaults to --timeout if you set that flag")
+		"roll back if the database takes longer than this to restart; an explicit --timeout replaces the default")
 	fs.DurationVar(&r.RTO, "rto", 30*time.Second, "the application's recovery time objective; 0 declares none")
-	fs.DurationVar(&r.RPO, "rpo", time.Minute, "the application's recovery point objective if no standby is synchronous; otherwise the RPO is 0")
-	fs.StringSliceVar(&r.Workloads, "standby-workloads", nil, "which of the database's client workloads fail over with it: "+
-		"auto (those that need no further setup; the default), all, none, or names such as deployment/api")
-	fs.BoolVar(&r.Rollback, "rollback", false, "abandon an unfinished takeover, and restore the original StatefulSet")
+	fs.DurationVar(&r.RPO, "rpo", time.Minute, "the application's recovery point objective; applies only if all standbys are asynchronous")
+	fs.StringSliceVar(&r.Workloads, "standby-workloads", nil, "the client workloads that fail over with the database: auto, all, none, "+
+		"or names such as deployment/api. The default, auto, selects the workloads that need no extra setup")
+	fs.BoolVar(&r.Rollback, "rollback", false, "undo an unfinished run of this command, and restore the original StatefulSet")
 }

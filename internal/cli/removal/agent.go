@@ -107,8 +107,8 @@ func (a *agent) stopFormerCopies(ctx context.Context, s *Steps) error {
 		err := a.api.Get(ctx, client.ObjectKey{Namespace: set.Namespace, Name: secret}, &corev1.Secret{})
 		if err == nil {
 			err = fmt.Errorf("the agent cannot be removed, because StatefulSet %s/%s runs a database that needs the agent. "+
-				"First run `tripodctl remove protection %[1]s/%[3]s`, or `tripodctl remove cluster`. If the cluster was removed while disconnected, run: "+
-				"kubectl -n %[1]s scale statefulset %[2]s --replicas=0",
+				"First run `tripodctl remove protection %[1]s/%[3]s`, or `tripodctl remove cluster`. If the cluster has already been removed from the hub, "+
+				"stop the database instead: kubectl -n %[1]s scale statefulset %[2]s --replicas=0",
 				set.Namespace, set.Name, strings.TrimPrefix(secret, v1alpha1.GuardSecretPrefix))
 		}
 		if !apierrors.IsNotFound(err) {
@@ -135,8 +135,8 @@ func (a *agent) stop(ctx context.Context, s *Steps) error {
 	}
 	for _, d := range agents.Items {
 		if d.Namespace != a.namespace {
-			return fmt.Errorf("an agent runs in a different namespace, %s. To remove that agent, use --namespace %[1]s. "+
-				"If that agent must keep serving another hub, delete only namespace %s instead, because this command would remove its permissions",
+			return fmt.Errorf("an agent runs in namespace %s, and this command would remove its permissions. To uninstall that agent, use --namespace %[1]s. "+
+				"To keep that agent, delete only namespace %s with kubectl",
 				d.Namespace, a.namespace)
 		}
 		bounded, cancel := context.WithTimeout(ctx, unreadyWithin)

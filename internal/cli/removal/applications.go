@@ -51,8 +51,8 @@ func (db *database) leaveApplications(ctx context.Context, s *Steps) error {
 		deleted := last && takeover.CreatedByProtect(&app)
 		pinned := deleted && app.Spec.Standby != nil || last && takeover.MovesWorkloads(&app)
 		if pinned {
-			s.Note("The workloads of Application %s keep running in cluster %s: deploy them there from now on. "+
-				"In the other clusters they stay stopped until you delete them.", app.Name, db.primary)
+			s.Note("The workloads of Application %s keep running in cluster %s. Deploy future updates to that cluster. "+
+				"You can delete the stopped copies in the other clusters.", app.Name, db.primary)
 		}
 		if deleted {
 			s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, db.hub.api, &app) },

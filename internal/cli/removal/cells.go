@@ -30,8 +30,8 @@ func (h *Hub) refuseCell(ctx context.Context, dataset client.ObjectKey) error {
 			switch name := client.ObjectKeyFromObject(k); {
 			case k.Cell(app.Name) == nil || !slices.Contains(app.DatasetNames(), dataset.Name):
 			case len(keyspaces.Map(k).OwnedBy(app.Name)) > 0:
-				return fmt.Errorf("dataset %s cannot be removed, because it belongs to cell (shard) %s, which still stores data of KeySpace %s. "+
-					"First run `tripodctl cells drain %[3]s %[2]s`, or delete the KeySpace if all its cells are leaving Tripod", dataset, app.Name, name)
+				return fmt.Errorf("dataset %s cannot be removed, because its cell (shard) %s still stores data of KeySpace %s. "+
+					"First move the data with `tripodctl cells drain %[3]s %[2]s`. If you are removing all cells, delete the KeySpace instead", dataset, app.Name, name)
 			default:
 				return fmt.Errorf("dataset %s cannot be removed, because it belongs to cell (shard) %s of KeySpace %s. "+
 					"First remove the cell from the KeySpace's spec.cells", dataset, app.Name, name)

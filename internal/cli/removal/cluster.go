@@ -86,8 +86,8 @@ func needsCopy(d *v1alpha1.Dataset, cluster string) error {
 		return steady(d)
 	case d.Status.Primary == cluster || len(d.Spec.Members) == 1:
 		return fmt.Errorf("cluster %s cannot be removed, because it has the primary of dataset %s/%s. "+
-			"First move the primary with `tripodctl switchover` (`tripodctl failover` if the cluster is lost), "+
-			"or keep it there with `tripodctl remove protection %[2]s/%[3]s`", cluster, d.Namespace, d.Name)
+			"First move the primary with `tripodctl switchover` (`tripodctl failover` if the cluster is lost). "+
+			"To keep the database in that cluster without Tripod, run `tripodctl remove protection %[2]s/%[3]s`", cluster, d.Namespace, d.Name)
 	case d.Spec.Protection == v1alpha1.ZeroLoss && (m.Link != v1alpha1.LinkAsynchronous || slices.Contains(d.Status.SyncSet, cluster)) &&
 		!slices.ContainsFunc(d.Status.LastingSyncSet(), otherStandby):
 		return fmt.Errorf("cluster %s cannot be removed, because it has the last synchronous standby of dataset %s/%s, whose spec.protection is ZeroLoss. "+
@@ -130,15 +130,16 @@ func (h *Hub) dropCopy(ctx context.Context, d *v1alpha1.Dataset, cluster *v1alph
 
 // awaitSyncSet returns when the primary waits for no copy that spec.members has lost.
 func (h *Hub) awaitSyncSet(ctx context.Context, d *v1alpha1.Dataset) error {
-	return procedure.AwaitObject(ctx, h.api, d, "the primary no longer waits for a removed replica (see `tripodctl apps`)", func() bool {
-		awaited := slices.Concat(d.Status.SyncTarget, d.Status.Quorum.Members())
-		for _, m := range d.Status.Members {
-			if m.Cluster == d.Status.Primary {
-				awaited = append(awaited, m.Acknowledges...)
+	return procedure.AwaitObject(ctx, h.api, d, "the removed replicas have left the primary's list of synchronous standbys (see `tripodctl apps`)",
+		func() bool {
+			awaited := slices.Concat(d.Status.SyncTarget, d.Status.Quorum.Members())
+			for _, m := range d.Status.Members {
+				if m.Cluster == d.Status.Primary {
+					awaited = append(awaited, m.Acknowledges...)
+				}
 			}
-		}
-		return d.Status.ObservedGeneration == d.Generation && !slices.ContainsFunc(awaited, func(name string) bool { return d.Member(name) == nil })
-	})
+			return d.Status.ObservedGeneration == d.Generation && !slices.ContainsFunc(awaited, func(name string) bool { return d.Member(name) == nil })
+		})
 }
 
 func (h *Hub) deleteCluster(s *Steps, cluster *v1alpha1.Cluster) {

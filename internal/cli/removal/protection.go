@@ -60,7 +60,8 @@ func (h *Hub) Protection(ctx context.Context, key client.ObjectKey) (*Steps, err
 	if err := db.pinRoutes(ctx, s); err != nil {
 		return nil, err
 	}
-	s.Add(db.restartPlain, "restart pod %s as a plain PostgreSQL, without Tripod's roles, replication slots and files; clients must reconnect", db.pod().Name)
+	s.Add(db.restartPlain, "restart pod %s as a plain PostgreSQL, and remove the roles, replication slots and files that Tripod added; "+
+		"clients must reconnect", db.pod().Name)
 	s.Add(db.dropGuard, "remove tripod-guard, which supervised PostgreSQL, from StatefulSet %s, without another restart", db.set.Name)
 	if err := errors.Join(db.removeBudget(ctx, s), db.leaveApplications(ctx, s)); err != nil {
 		return nil, err
@@ -71,8 +72,8 @@ func (h *Hub) Protection(ctx context.Context, key client.ObjectKey) (*Steps, err
 		s.Note("The database returns to its original directory, command and configuration files. The Dataset's parameters no longer apply, " +
 			"but settings made with ALTER SYSTEM still apply.")
 	}
-	s.Note("If you sync the database's manifests from Git, pause syncing and copy the changes there. " +
-		"A manifest that still runs tripod-guard cannot start the database.")
+	s.Note("If you sync the database's manifests from Git, pause syncing and commit this command's changes to Git. " +
+		"The old manifests can no longer start the database.")
 	return s, nil
 }
 
@@ -85,9 +86,12 @@ func (db *database) read(ctx context.Context, key client.ObjectKey) (err error) 
 		return err
 	}
 	db.primary, db.epoch = d.Status.Primary, d.Status.Epoch
-	if d.Spec.Driver != "postgresql" || d.Member(db.primary) == nil {
-		return fmt.Errorf("this command supports only PostgreSQL datasets with a primary. To stop and delete dataset %s, annotate it with %s=true and delete it",
-			key, v1alpha1.AnnotationRetire)
+	retire := fmt.Sprintf("To stop and delete the dataset, annotate it with %s=true and delete it", v1alpha1.AnnotationRetire)
+	if d.Spec.Driver != "postgresql" {
+		return fmt.Errorf("dataset %s uses driver %s, but this command supports only PostgreSQL datasets. %s", key, d.Spec.Driver, retire)
+	}
+	if d.Member(db.primary) == nil {
+		return fmt.Errorf("dataset %s has no primary in spec.members, so its protection cannot be removed. %s", key, retire)
 	}
 	if db.there, err = db.hub.cluster(db.primary); err != nil {
 		return err
@@ -197,10 +201,11 @@ func (db *database) editTemplate(ctx context.Context, change func(*appsv1.Statef
 	releases := func(s *appsv1.StatefulSet) bool {
 		return guardWith("release", s.Spec.Template.Spec.InitContainers) != nil
 	}
-	return procedure.AwaitObject(ctx, db.there, &db.set, db.primary+" has the changed StatefulSet (see its placement's conditions and overrides)", func() bool {
-		return db.set.Status.ObservedGeneration == db.set.Generation && releases(&db.set) == releases(set) &&
-			guardWith("run", db.set.Spec.Template.Spec.Containers) == nil
-	})
+	return procedure.AwaitObject(ctx, db.there, &db.set, db.primary+" has the changed StatefulSet (see the Placement's conditions and overrides)",
+		func() bool {
+			return db.set.Status.ObservedGeneration == db.set.Generation && releases(&db.set) == releases(set) &&
+				guardWith("run", db.set.Spec.Template.Spec.Containers) == nil
+		})
 }
 
 // unguard gives a database that was taken over its own container back.
@@ -252,8 +257,7 @@ func (db *database) removeBudget(ctx context.Context, s *Steps) error {
 		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, db.hub.api, added...) },
 			"delete PodDisruptionBudget %s, which `tripodctl protect` created", key)
 	} else if db.there.Get(ctx, key, &policyv1.PodDisruptionBudget{}) == nil {
-		s.Note("PodDisruptionBudget %s is kept and may block node drains, because Tripod no longer moves the database pod for a drain. "+
-			"Delete the budget to allow drains.", key)
+		s.Note("PodDisruptionBudget %s is kept and may block node drains from now on. Delete the budget to allow drains.", key)
 	}
 	return err
 }

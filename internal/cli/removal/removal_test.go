@@ -87,7 +87,7 @@ func TestTheGuardStaysUntilNoOtherCopyCounts(t *testing.T) {
 		db := &database{hub: &Hub{api: serving(ledgerDataset())}, dataset: *ledgerDataset(), primary: "b"}
 		refused(t, db.dropStandbys(ctx), "has moved from b to a")
 		db.primary, db.epoch = "a", 1
-		refused(t, db.dropStandbys(ctx), "no longer waits for a removed replica")
+		refused(t, db.dropStandbys(ctx), "the removed replicas have left the primary's list of synchronous standbys")
 	})
 }
 

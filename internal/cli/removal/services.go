@@ -50,9 +50,9 @@ func (db *database) releaseServices(ctx context.Context, s *Steps, g *v1alpha1.G
 			db.hub.tryIn(ctx, cluster, func(ctx context.Context, api client.Client) error { return takeover.RestoreServices(ctx, api, route) })
 		}
 		return takeover.RemoveServiceDriver(ctx, db.hub.api, route)
-	}, "turn %s into ordinary Services with selectors in cluster %s, and stop routing them between clusters", names, db.primary)
+	}, "stop cross-cluster routing for the Services %s, and give them ordinary pod selectors in cluster %s", names, db.primary)
 	if len(others) > 0 {
-		s.Note("In %s, the database's Services will no longer reach the database. Services that you created get their selectors back, "+
+		s.Note("Clients in %s will no longer reach the database through its Services. In those clusters, Services that you created get their selectors back, "+
 			"and Services that Tripod created are deleted.",
 			strings.Join(others, " and "))
 	}

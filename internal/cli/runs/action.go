@@ -27,16 +27,20 @@ func actions() []action {
 		step: v1alpha1.StepPause, call: hubconn.API.PauseRun, short: "Pause a run that is in progress",
 		long: `Pause a run that is in progress.
 
-The run starts no new step until "tripodctl run resume". In a plan's run, applications that are
-already moving finish their move. A switchover that is blocking writes is not paused: it completes
-or rolls back within its pause limit. A failover that has fenced the old primary is paused, and the
-database is unavailable until you resume it. If the source fails before a paused run has changed
-anything, the run ends and does not block a failover.`,
+The run starts no new step until "tripodctl run resume". The effect depends on the run:
+  - If a failover has already stopped the old primary, the database stays unavailable until you
+    resume the run.
+  - If a switchover is already blocking writes, the switchover does not pause. It completes or
+    rolls back within its time limit for blocked writes.
+  - In a recovery plan, the applications that are already moving finish their move.
+
+If the primary fails before a paused run has changed anything, the run ends so that a failover
+can start.`,
 	}, {
 		step: v1alpha1.StepResume, call: hubconn.API.ResumeRun, short: "Resume a paused run",
 		long: `Resume a paused run.
 
-The requester or one approver can resume:
+The user who requested the run, or a single approver, can resume these runs:
   - a run that a user has paused
   - a run of a whole plan
   - a manually requested run that a hook paused before the run changed anything
@@ -158,9 +162,8 @@ func printRecorded(api hubconn.API, w io.Writer, what string, approval *hubv1.Wo
 		return fmt.Errorf("%w whether the hub has recorded the action: %w. Check with `tripodctl run NAME`", exit.ErrUnknown, err)
 	}
 	if err == nil {
-		fmt.Fprintf(w, "%s of run %s recorded as Approval %s by %s. To see the run's state: tripodctl run %[2]s\n",
-			what, hubconn.ObjectName(approval.GetRun().GetName()),
-			approval.GetApproval(), approval.GetPerson())
+		fmt.Fprintf(w, "%s of run %s was requested by %s (recorded as Approval %s). To see the run's state: tripodctl run %[2]s\n",
+			what, hubconn.ObjectName(approval.GetRun().GetName()), approval.GetPerson(), approval.GetApproval())
 	}
 	return err
 }

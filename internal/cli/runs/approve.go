@@ -98,7 +98,7 @@ func decideOnReplica(cmd *cobra.Command, conn *hubconn.Connection, spec v1alpha1
 	if err := objects.Create(cmd.Context(), approval); err != nil {
 		return fmt.Errorf("cannot record the approval of %s: %w", spec.Run, err)
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "the decision %q on request %s was recorded as Approval %s by %s\n",
-		spec.Decision, spec.Run, approval.Name, approval.Spec.Approver)
+	fmt.Fprintf(cmd.OutOrStdout(), "%s answered %q to request %s (recorded as Approval %s)\n",
+		approval.Spec.Approver, spec.Decision, spec.Run, approval.Name)
 	return nil
 }

@@ -55,7 +55,8 @@ statement that you would confirm.`,
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), attestationText, run.Name, cluster)
 			if poweredOff == "" {
-				return fmt.Errorf("no confirmation was recorded. If the statement above is true, repeat the command with --powered-off %s", cluster)
+				return fmt.Errorf("no confirmation was recorded. To confirm the statement above that cluster %s is powered off, "+
+					"repeat the command with --powered-off %[1]s", cluster)
 			}
 			approval, err := sendAnswer(cmd.Context(), api, reject,
 				&hubv1.AnswerRunRequest{Name: shown.GetName(), Uid: shown.GetUid(), Step: v1alpha1.StepAttest, PoweredOff: cluster, Comment: comment})

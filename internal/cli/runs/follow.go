@@ -121,7 +121,7 @@ func (f *follower) wait(cmd *cobra.Command, api hubconn.API, run *hubv1.Run, wan
 		return run, fmt.Errorf("%w the outcome yet, because run %s is still in progress after %v. Follow the run with `tripodctl run %[2]s -w`",
 			exit.ErrUnknown, name, f.timeout)
 	case state == hubv1.Run_WAITING_FOR_PERSON && run.GetReason() != v1alpha1.ReasonSomeFailed:
-		return run, fmt.Errorf("run %s %w. After the operator has acted, follow the run with `tripodctl run %[1]s -w`", name, exit.ErrNeedsUser)
+		return run, fmt.Errorf("run %s %w. To see which manual action is needed and follow the run, use `tripodctl run %[1]s -w`", name, exit.ErrNeedsUser)
 	}
 	return run, exit.ErrNotReady
 }

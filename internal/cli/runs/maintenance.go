@@ -168,7 +168,7 @@ func findMaintenance(ctx context.Context, api hubconn.API, notes io.Writer, site
 	if site == "" {
 		fmt.Fprintln(notes, "no data center or cluster is under maintenance")
 	} else {
-		fmt.Fprintf(notes, "no maintenance was started for %s. Run `tripodctl maintenance status` to see any maintenance that is in progress\n", site)
+		fmt.Fprintf(notes, "no maintenance is in progress under the name %s. Run `tripodctl maintenance status` to see what is under maintenance\n", site)
 	}
 	return nil, exit.ErrNotReady
 }

@@ -40,7 +40,7 @@ func PrintRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 	}
 	printMeasured(w, s.Measured)
 	for _, d := range s.Datasets {
-		fmt.Fprintf(w, "dataset   %s: old primary %s; new primary promoted: %t; traffic switched: %t; failover epoch %d to %d\n",
+		fmt.Fprintf(w, "dataset   %s: old primary %s; new primary promoted: %t; traffic switched: %t; failover counter (epoch) from %d to %d\n",
 			d.Name, describeFence(d.FenceProof), d.Promoted, d.Routed, d.PreviousEpoch, d.Epoch)
 	}
 	if len(s.Steps) == 0 {
@@ -77,8 +77,17 @@ func withMessage(state, message string) string {
 
 // describeFence says whether the old primary is known to have stopped, and how that is known.
 func describeFence(proof v1alpha1.FenceProof) string {
-	if proof == v1alpha1.FenceNone {
+	switch proof {
+	case v1alpha1.FenceNone:
 		return "not confirmed as stopped"
+	case v1alpha1.FenceAcknowledged:
+		return "confirmed as stopped (Acknowledged)"
+	case v1alpha1.FenceElapsed:
+		return "stopped because its lease expired (ElapsedTime)"
+	case v1alpha1.FenceAttested:
+		return "powered off, as two users confirmed (Attested)"
+	case v1alpha1.FenceNotGranted:
+		return "was never allowed to start (NotGranted)"
 	}
 	return "stopped (fence " + string(proof) + ")"
 }
@@ -134,7 +143,7 @@ func printApplications(w io.Writer, s v1alpha1.RecoveryRunStatus) error {
 		return nil
 	}
 	if p := s.Progress; p != nil {
-		fmt.Fprintf(w, "progress  %d of %d applications moved; %d running, %d waiting, %d stuck, %d held, %d failed\n",
+		fmt.Fprintf(w, "progress  %d of %d applications moved; %d in progress, %d not started, %d stuck, %d blocked by a dependency, %d failed\n",
 			p.Completed, p.Applications, p.Running, p.Waiting, p.Stuck, p.Held, p.Failed)
 	}
 	var rows [][]string

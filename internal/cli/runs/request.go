@@ -152,7 +152,7 @@ func (o *request) await(cmd *cobra.Command, api hubconn.API, run *hubv1.Run) (er
 		return o.print(cmd, run)
 	}
 	if run.GetState() == hubv1.Run_ABORTED && (o.detach || run.GetReason() == v1alpha1.ReasonOtherRun) {
-		fmt.Fprintf(cmd.ErrOrStderr(), "tripodctl: run %s is aborted: %s\n", name, output.OneLine(run.GetMessage()))
+		fmt.Fprintf(cmd.ErrOrStderr(), "tripodctl: the requested run %s was aborted: %s\n", name, output.OneLine(run.GetMessage()))
 		err = exit.ErrNotReady
 	}
 	if o.detach && o.output != "json" {

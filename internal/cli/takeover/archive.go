@@ -38,8 +38,8 @@ func (s survey) checkPaths(l layout, f *findings) {
 		switch {
 		case !namesData.MatchString(value) || slices.Contains(parameters.Owned(), name) || name == "log_directory":
 		case name == "archive_command" && strings.Contains(value, "pgbackrest"):
-			f.miss("archive_command would break, because it names the data directory %s, which moves to %s. "+
-				"Remove --pg1-path from the command and set it in pgBackRest's configuration file, so that Tripod can override it",
+			f.miss("archive_command names the data directory %s, which Tripod will move to %s. Remove --pg1-path from archive_command, "+
+				"and set pg1-path in pgBackRest's configuration file instead",
 				l.data, l.guardedData())
 		default:
 			f.miss("%s would break, because it names the data directory %s, which moves to %s. Use a path relative to the data directory, such as %%p, "+
@@ -93,7 +93,8 @@ func (t *Takeover) verifyArchiving(ctx context.Context) error {
 	})
 	if err != nil || !now.Archived {
 		return fmt.Errorf("the database runs under Tripod, but it has not archived WAL segment %s, and WAL will fill its volume. "+
-			"Fix archive_command; `kubectl --context %s -n %s logs %s` shows its error.\nThe data directory is now %s, "+
+			"Fix the archive_command error that `kubectl --context %s -n %s logs %s` shows.\nTripod has changed the environment of archive_command. "+
+			"The data directory is now %s, "+
 			"and the socket directory and HOME are %s. archive_command gets no PG* variables except PGBACKREST_*",
 			start.Segment, t.Cluster, t.Set.Namespace, t.pod().Name, data, t.layout.socketDirectory())
 	}

@@ -61,7 +61,11 @@ func (p Terminal) clusters(home string, fleet []v1alpha1.Cluster) []string {
 			return nil
 		}
 		if wrong := unlistedOrTwice(chosen, others); wrong != "" {
-			fmt.Fprintf(p.Out, "%.63q is not in the list of clusters, or is named twice.\n", wrong)
+			if slices.Contains(others, wrong) {
+				fmt.Fprintf(p.Out, "%q is named twice. Name each cluster once.\n", wrong)
+			} else {
+				fmt.Fprintf(p.Out, "%.63q is not in the list of clusters.\n", wrong)
+			}
 			continue
 		}
 		fmt.Fprintf(p.Out, "To skip this prompt next time, pass --to %s.\n\n", strings.Join(chosen, ","))

@@ -18,7 +18,7 @@ func TestAPersonIsAskedForTheOtherClusters(t *testing.T) {
 		"names are taken in their order":    {"South-1, north-2\r\n", "south-1,north-2", "--to south-1,north-2."},
 		"each link is shown":                {"north-2", "north-2", ":\n  north-2 (region north, synchronous)\n  south-1 (region south, asynchronous)\n"},
 		"the database's own is refused":     {"north-1\nnorth-2\n", "north-2", `"north-1" is not in the list`},
-		"a name twice is refused":           {"south-1 south-1\nsouth-1\n", "south-1", `"south-1" is not in the list of clusters, or is named twice`},
+		"a name twice is refused":           {"south-1 south-1\nsouth-1\n", "south-1", `"south-1" is named twice`},
 		"an empty line chooses none":        {"\nnorth-2\n", "", "press Enter to cancel"},
 		"the end of the input chooses none": {"east-1\n", "", `"east-1" is not in the list`},
 	} {

@@ -27,8 +27,8 @@ func (t *Takeover) budgetManifests(ctx context.Context, set *appsv1.StatefulSet)
 	clusters := slices.DeleteFunc(t.all(), func(cluster string) bool {
 		own := t.ownBudget(ctx, cluster, labels.Merge(set.Spec.Template.Labels, podLabel))
 		if own != "" {
-			t.note("Cluster %s already has the PodDisruptionBudget %s, so a node drain may evict the primary without a switchover. To prevent that, "+
-				"make sure that the budget is named %s and has minAvailable: 1.",
+			t.note("Cluster %s already has the PodDisruptionBudget %s, so Tripod does not add its own. "+
+				"To get a switchover before a node drain evicts the primary, make sure that the budget is named %s and has minAvailable: 1.",
 				cluster, own, t.Set.Name)
 		}
 		return own != ""

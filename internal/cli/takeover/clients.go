@@ -54,7 +54,7 @@ func (t *Takeover) addClientSteps(s *procedure.Steps) {
 				return err
 			}
 			failed = true
-			s.Note("WARNING: The database is protected, but %s: %v. Fix the cause, and run this command again.", consequence, err)
+			s.Note("WARNING: The database is protected, but %s. Fix the following problem, and run this command again:\n  %v", consequence, err)
 			return nil
 		}
 	}
@@ -64,7 +64,7 @@ func (t *Takeover) addClientSteps(s *procedure.Steps) {
 	}
 	if len(t.workloads.objects) > 0 {
 		s.Add(optional(!t.workloads.automatic(), "the workloads that use it would not be started in another cluster after a failover", t.workloads.apply),
-			"keep stopped copies of %s in %s. A failover or switchover starts these workloads in the new primary's cluster and stops them elsewhere",
+			"create stopped copies of %s in %s. A later failover or switchover starts these workloads in the new primary's cluster and stops them elsewhere",
 			t.workloads.describe(), strings.Join(t.To, " and "))
 	}
 }
@@ -117,7 +117,7 @@ func awaitConfirmation(ctx context.Context, check func(context.Context) error) e
 		}
 		return true, err
 	}) != nil {
-		return fmt.Errorf("timed out after %v: %w", timeout.Round(time.Second), last)
+		return fmt.Errorf("%w (timed out after %v)", last, timeout.Round(time.Second))
 	}
 	return nil
 }

@@ -71,7 +71,7 @@ func TestThePlanExplainsWhichClientsFollowThePrimary(t *testing.T) {
 		"workloads are kept on request":      {request: Request{Workloads: []string{"none"}}, want: all + " [] []"},
 		"an old hub is a warning":            {hubOutdated: true, want: "[] [] [] [WARNING"},
 		"an explicit flag makes it an error": {hubOutdated: true, request: Request{RequireServices: true}, want: "[] [] [The database's"},
-		"an old agent is named":              {old: "agent-traffic", replacement: "agent", want: "agent in cluster a is outdated"},
+		"an old agent is named":              {old: "agent-traffic", replacement: "agent", want: "agent in cluster a lacks the permissions"},
 		"a virtual IP needs the annotation":  {old: "192.0.2.0/24", replacement: "192.0.2.9", want: "external-addresses=192.0.2.9,192.0.2.1`"},
 		"a local policy is not converted":    {old: service, replacement: service + "  internalTrafficPolicy: Local\n", want: "[cardsdb-hl cardsdb-read] [] []"},
 		"Argo CD would restore the selector": {old: service, replacement: argo + "}\nspec:\n", want: "Argo CD would restore"},

@@ -135,7 +135,7 @@ func allWritten(api client.Client, objects []client.Object) (all []*unstructured
 // PrintManifests writes the hub's objects as YAML.
 func (t *Takeover) PrintManifests(out io.Writer) error {
 	if len(t.objects) == 0 {
-		return fmt.Errorf("there is nothing to print, because the hub already has the manifests of %s from an earlier `tripodctl protect`. "+
+		return fmt.Errorf("there is nothing to print, because an earlier `tripodctl protect` has already applied the manifests of %s. "+
 			"Use --yes instead of -o to continue", t.Set)
 	}
 	for _, o := range t.printed {

@@ -79,7 +79,7 @@ func (t *Takeover) copyNeeds(ctx context.Context, set *appsv1.StatefulSet) (copi
 		lacks := func(cluster string) bool { _, err := t.get(ctx, cluster, n); return err != nil }
 		switch {
 		case apierrors.IsNotFound(err) && n == need{"Secret", t.TLSSecret}:
-			t.miss("cluster %s has no Secret %s/%s for --tls-secret", t.Cluster, t.Set.Namespace, n.name)
+			t.miss("cluster %s has no Secret %s/%s for --tls-secret. Create the Secret, or correct its name", t.Cluster, t.Set.Namespace, n.name)
 		case apierrors.IsNotFound(err): // an optional one
 		case err != nil:
 			return nil, fmt.Errorf("cannot read %s %s in %s: %w", n.kind, n.name, t.Cluster, err)
@@ -179,7 +179,8 @@ func (t *Takeover) guardImage(ctx context.Context) string {
 // checkStatefulSet reports what keeps the guard from running the StatefulSet's pod.
 func (t *Takeover) checkStatefulSet(set *appsv1.StatefulSet) {
 	if set.Spec.Replicas != nil && *set.Spec.Replicas != 1 || set.Spec.Ordinals != nil && set.Spec.Ordinals.Start != 0 {
-		t.miss("the StatefulSet must have exactly one pod, %s-0, because each cluster runs one replica", set.Name)
+		t.miss("the StatefulSet must have exactly one pod, %s-0, because Tripod runs one replica in each cluster. Set spec.replicas to 1, "+
+			"and leave spec.ordinals unset", set.Name)
 	}
 	if pod := set.Spec.Template.Spec; pod.HostPID || pod.ShareProcessNamespace != nil && *pod.ShareProcessNamespace {
 		t.miss("Tripod's supervisor process (tripod-guard) must be PID 1 of its container. Remove hostPID and shareProcessNamespace from the pod template")

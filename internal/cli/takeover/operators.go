@@ -86,7 +86,7 @@ func (i inspection) operator() (operator, evidence string) {
 		}
 	}
 	if i.has("file", "patroni.dynamic.json") {
-		return "Patroni", "the data directory has patroni.dynamic.json; delete that file if this is a copy that Patroni no longer runs"
+		return "Patroni", "the data directory has patroni.dynamic.json, which you can delete if you no longer use Patroni here"
 	}
 	return "", ""
 }

@@ -80,8 +80,8 @@ func (t *Takeover) recheck(ctx context.Context) error {
 	}
 	db, err := t.preflight(ctx, original)
 	if err == nil && (db.layout.volume != t.layout.volume || db.layout.data != t.layout.data) {
-		t.miss("the database's paths differ from those that an earlier `tripodctl protect` stored in the hub's StatefulSet (stored: "+
-			"--volume=%s --adopt=%s; needed: --volume=%s --adopt=%s). Run this command with --rollback, and start again",
+		t.miss("the database's paths have changed since an earlier `tripodctl protect`, "+
+			"from volume %s with data directory %s to volume %s with data directory %s. Run this command with --rollback, and start again",
 			t.layout.volume, t.layout.data, db.layout.volume, db.layout.data)
 	}
 	return err
@@ -109,7 +109,8 @@ func (t *Takeover) checkAdmission(ctx context.Context, set *appsv1.StatefulSet) 
 	err := t.clusters[t.Cluster].Create(ctx, pod, client.DryRunAll)
 	// A quota counts the running pod, which the new one replaces.
 	if (apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)) && !strings.Contains(err.Error(), "exceeded quota") {
-		t.miss("cluster %s rejects the database's new pod, in which Tripod's supervisor process (tripod-guard) runs as root: %v", t.Cluster, err)
+		t.miss("cluster %s rejects the database's new pod (%v). The cluster must admit this pod, "+
+			"in which Tripod's supervisor process (tripod-guard) runs as root", t.Cluster, err)
 	}
 }
 

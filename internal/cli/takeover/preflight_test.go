@@ -163,12 +163,13 @@ func TestPreflightRefusesWhatTheNextStartWouldRefuse(t *testing.T) {
 	c := startContainer(t, template(t), data, "echo 'archive_mode = on' >>postgresql.conf", "/mnt/claim")
 	set := setWithVolumes(t)
 	for _, tc := range []struct{ change, undo, want string }{
-		{"ALTER SYSTEM SET shared_preload_libraries = 'missing'", "", "pending a restart: shared_preload_libraries in " + data + "/postgresql.auto.conf"},
+		{"ALTER SYSTEM SET shared_preload_libraries = 'missing'", "", "has not applied these changed settings: " +
+			"shared_preload_libraries in " + data + "/postgresql.auto.conf"},
 		{"ALTER SYSTEM SET ssl_ca_file = '/missing'", "", "ssl_ca_file names a file that does not exist"},
 		{"ALTER SYSTEM SET archive_command = 'pgbackrest --pg1-path=" + data + " archive-push %p'", "", "Remove --pg1-path"},
 		{"ALTER SYSTEM SET archive_command = 'cp $PGDATA/%p /archive'", "", "moves to /mnt/claim/data"},
 		{"ALTER SYSTEM SET archive_command = 'cp %p " + data + "-archive/'", "", ""},
-		{"CREATE SCHEMA tripod", "DROP SCHEMA tripod", "one of these names is taken"},
+		{"CREATE SCHEMA tripod", "DROP SCHEMA tripod", "a name that Tripod needs is taken"},
 		{"COPY (VALUES ('host all all all tryst')) TO PROGRAM 'cat >>pg_hba.conf'", "", "its pg_hba.conf has errors"},
 	} {
 		c.sql(tc.change, "SELECT pg_reload_conf()")

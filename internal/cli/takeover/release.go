@@ -75,7 +75,7 @@ func (t *Takeover) releasePod(original *appsv1.StatefulSet) (*corev1.Pod, error)
 	guard := spec.Containers[0]
 	if install < 0 || former == nil || len(guard.Command) < 2 {
 		return nil, fmt.Errorf("cannot roll back, because the containers of StatefulSet %s were edited in the hub. "+
-			"Revert your edits of their names and commands", t.Set)
+			"Restore the containers' previous names and commands", t.Set)
 	}
 	unneeded := func(name string) bool { return name != volumeProgram && !persistent(t.guarded, name) }
 	spec.Volumes = slices.DeleteFunc(spec.Volumes, func(v corev1.Volume) bool { return unneeded(v.Name) })

@@ -45,7 +45,8 @@ func inService(d *v1alpha1.Dataset) bool {
 func (t *Takeover) Run(ctx context.Context, out io.Writer, limit time.Duration) error {
 	err := t.Steps().Run(ctx, out, limit)
 	if err == nil && t.rollingBack && !t.Rollback {
-		return errors.New("an interrupted rollback was completed, and the database is not protected. Run the command again to protect the database")
+		return errors.New("the database is not protected yet, because this command first had to finish an interrupted rollback. " +
+			"Run the command again to protect the database")
 	}
 	if t.restartFailure == nil {
 		return err

@@ -121,7 +121,7 @@ func (c *serviceConversion) checkProven(ctx context.Context) error {
 	}
 	if len(g.Spec.ClusterServices) == 0 {
 		return fmt.Errorf("the database's Services are not routed to the primary, "+
-			"because another client has removed spec.clusterServices from GlobalService %s. If you sync that object from Git, "+
+			"because a user or tool has removed spec.clusterServices from GlobalService %s. If you sync that object from Git, "+
 			"add the field to the manifest in Git", c.Set)
 	}
 	var problems []error

@@ -44,8 +44,8 @@ func (c *serviceConversion) plan(ctx context.Context, hubOutdated bool) {
 	if c.Host != "" {
 		target = fmt.Sprintf("connect to %s, port %d", c.Host, c.Port)
 	}
-	c.note("This command sets up no Service to follow the primary. An ordinary Service reaches only its own cluster's replica, "+
-		"which may be read-only after a failover. Clients should %s.",
+	c.note("After a failover, the database's Services may point to a read-only replica, because this command does not route them to the primary. "+
+		"Clients should %s.",
 		target)
 }
 
@@ -66,8 +66,14 @@ func (c *serviceConversion) checkFleet(ctx context.Context, hubOutdated bool) er
 	if g := new(v1alpha1.GlobalService); c.hub.Get(ctx, c.Set, g) == nil {
 		same := slices.EqualFunc(g.Spec.Endpoints, endpoints, func(a, b v1alpha1.ServiceEndpoint) bool { return a.Target() == b.Target() })
 		if !same || g.Spec.Mode.ServesEverywhere() || g.Spec.HTTP != nil {
-			return fmt.Errorf("GlobalService %s already exists, and its endpoints or mode do not fit this database. "+
-				"Configure the Services as docs/services.md describes", c.Set)
+			field := "http"
+			if !same {
+				field = "endpoints"
+			} else if g.Spec.Mode.ServesEverywhere() {
+				field = "mode"
+			}
+			return fmt.Errorf("GlobalService %s already exists, and its spec.%s does not fit this database. Configure the Services as docs/services.md describes",
+				c.Set, field)
 		}
 	}
 	c.existing = map[string][]corev1.Service{}
@@ -79,7 +85,7 @@ func (c *serviceConversion) checkFleet(ctx context.Context, hubOutdated bool) er
 		}
 		c.existing[e.Cluster] = list.Items
 		if apierrors.IsNotFound(api.Get(ctx, client.ObjectKey{Name: "tripod-agent-traffic"}, &rbacv1.ClusterRole{})) {
-			return fmt.Errorf("the agent in cluster %s is outdated, or was installed without the feature \"traffic\". "+
+			return fmt.Errorf("the agent in cluster %s lacks the permissions of the feature \"traffic\" (ClusterRole tripod-agent-traffic). "+
 				"Apply the output of `tripodctl agent-manifest %[1]s --upgrade` there, and run this command again", e.Cluster)
 		}
 		if err := checkAddress(ctx, api, e); err != nil {
@@ -143,8 +149,12 @@ func (c *serviceConversion) findServices(ctx context.Context) {
 		return
 	}
 	read := c.Set.Name + "-read"
-	if len(validation.IsDNS1035Label(read)) > 0 || slices.ContainsFunc(c.all(), func(cluster string) bool { return c.userService(cluster, read) != nil }) {
-		c.note("No Service for read-only queries is added, because the name %s is in use or invalid. See docs/services.md to add one.", read)
+	if len(validation.IsDNS1035Label(read)) > 0 {
+		c.note("No Service for read-only queries is added, because %s is not a valid Service name. See docs/services.md to add one.", read)
+		return
+	}
+	if slices.ContainsFunc(c.all(), func(cluster string) bool { return c.userService(cluster, read) != nil }) {
+		c.note("No Service for read-only queries is added, because the name %s is in use. See docs/services.md to add one.", read)
 		return
 	}
 	c.entries = append(c.entries, v1alpha1.ClusterService{Name: read, Role: v1alpha1.ServiceRead, Port: portOf(c.set)})
@@ -175,11 +185,11 @@ func (c *serviceConversion) obstacle(ctx context.Context, name string, ports []i
 func (c *serviceConversion) checkSpec(s *corev1.Service, ports []int32) string {
 	switch owner := s.Labels[v1alpha1.LabelGlobalService]; {
 	case owner != "" && owner != c.Set.Name:
-		return "the Service already belongs to GlobalService " + owner
+		return "the Service already belongs to GlobalService " + owner + ". Give the database's clients a separate Service"
 	case !selectsDatabase(s, c.set) || !slices.Equal(databasePorts(s, c.set), ports):
 		return "a different Service has the same name: rename or delete that Service"
 	case len(ports) != 1:
-		return fmt.Sprintf("the Service needs exactly one port with the target port %d", portOf(c.set))
+		return fmt.Sprintf("the Service has %d ports with the target port %d, but needs exactly one", len(ports), portOf(c.set))
 	case s.Spec.ClusterIP == corev1.ClusterIPNone && ports[0] != portOf(c.set):
 		return fmt.Sprintf("the Service is headless, so its port must equal the database's port %d", portOf(c.set))
 	case s.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal,
@@ -199,10 +209,10 @@ func (c *serviceConversion) checkConsent(ctx context.Context, cluster string, s 
 	consent := fmt.Sprintf("label the Service %s=%s, and run this command again", v1alpha1.LabelGlobalService, c.Set.Name)
 	tool := gitOpsTool(s)
 	if len(s.OwnerReferences) > 0 {
-		tool = "the controller of its owner " + s.OwnerReferences[0].Name
+		tool = "the controller of " + s.OwnerReferences[0].Kind + " " + s.OwnerReferences[0].Name
 	}
 	if tool != "" {
-		return fmt.Sprintf("%s would restore the selector that Tripod removes: stop it from syncing spec.selector, %s", tool, consent)
+		return fmt.Sprintf("%s would restore the Service's selector, which Tripod must remove. Exclude spec.selector from syncing, %s", tool, consent)
 	}
 	var pods corev1.PodList
 	_ = c.clusters[cluster].List(ctx, &pods, client.InNamespace(s.Namespace), client.MatchingLabels(selectorOf(s))) // This check is optional.

@@ -98,7 +98,8 @@ func (s *standbyWorkloads) consider(ctx context.Context, w workload, requested b
 	labelled := w.GetLabels()[labelMovesWith] == s.Set.Name
 	if primary != s.Cluster {
 		if !labelled {
-			s.skip(requested, w.String(), fmt.Errorf("the primary is in another cluster. First run `tripodctl switchover %s --to %s`", s.Set, s.Cluster))
+			s.skip(requested, w.String(), fmt.Errorf("the primary must be in the same cluster as the workload. First run `tripodctl switchover %s --to %s`",
+				s.Set, s.Cluster))
 		}
 		return
 	}
@@ -113,8 +114,10 @@ func (s *standbyWorkloads) consider(ctx context.Context, w workload, requested b
 		chosen = s.Terminal.confirmWorkload(ctx, w.String(), risk)
 	}
 	if !chosen {
-		s.note("%s uses the database and stays in cluster %s, so this workload will be down if that cluster is lost. "+
-			"%sTo move the workload with the primary, add --standby-workloads auto,%[1]s.",
+		if risk != "" {
+			risk = " Moving the workload has a risk. " + strings.TrimSpace(risk)
+		}
+		s.note("%s uses the database and stays in cluster %s after a failover. To move the workload with the primary, add --standby-workloads auto,%[1]s.%[3]s",
 			w, s.Cluster, risk)
 		return
 	}
@@ -137,7 +140,8 @@ func (s *standbyWorkloads) checkMovable(w workload) error {
 			return fmt.Errorf("the workload already fails over with Application %s", app.Name)
 		}
 		if app.Name == s.Set.Name {
-			return fmt.Errorf("the workload's labels do not match the existing spec.standby.selector of Application %s", app.Name)
+			return fmt.Errorf("the workload's labels do not match the existing spec.standby.selector of Application %s. Add matching labels to the workload",
+				app.Name)
 		}
 	}
 	if slices.ContainsFunc(w.template.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil }) {
@@ -149,10 +153,10 @@ func (s *standbyWorkloads) checkMovable(w workload) error {
 // risk says what a move of the workload could break, as a sentence with a trailing space, or is empty.
 func (s *standbyWorkloads) risk(w workload) string {
 	if tool := gitOpsTool(w); tool != "" {
-		return tool + " would restart the workload in the old cluster after a failover. "
+		return tool + " would restart the workload in the old cluster after a failover, so it could run in two clusters. "
 	}
 	if slices.ContainsFunc(w.template.Spec.Volumes, func(v corev1.Volume) bool { return v.HostPath != nil }) {
-		return "The files in its hostPath volume are not copied. "
+		return "The files in its hostPath volume are not copied to other clusters. "
 	}
 	for _, service := range s.services {
 		switch {
@@ -190,11 +194,13 @@ func (s *standbyWorkloads) objectsOf(ctx context.Context, w workload) (objects [
 			return nil, err
 		case err != nil, ref != self && len(taken) == len(s.To):
 		case o.GetLabels()[v1alpha1.LabelManagedBy] != "":
-			return nil, fmt.Errorf("a Placement already decides which clusters get %s", ref)
+			return nil, fmt.Errorf("a Placement already decides which clusters get %s. Add the standby clusters to that Placement", ref)
 		case len(taken) > 0:
-			return nil, fmt.Errorf("cluster %s already has its own %s", taken[0], ref)
-		case metav1.GetControllerOf(o) != nil, o.GetLabels()[v1alpha1.LabelLocal] == "true":
-			return nil, fmt.Errorf("%s is owned by a controller or has the label %s, so you must create it in each cluster", ref, v1alpha1.LabelLocal)
+			return nil, fmt.Errorf("cluster %s already has its own %s, which Tripod will not overwrite", taken[0], ref)
+		case metav1.GetControllerOf(o) != nil:
+			return nil, fmt.Errorf("%s is owned by a controller, so you must create it in each cluster", ref)
+		case o.GetLabels()[v1alpha1.LabelLocal] == "true":
+			return nil, fmt.Errorf("%s has the label %s, so you must create it in each cluster", ref, v1alpha1.LabelLocal)
 		case cmp.Or(o.GetLabels()[labelMovesWith], s.Set.Name) != s.Set.Name:
 			return nil, fmt.Errorf("%s already fails over with another database, according to its label %s", ref, labelMovesWith)
 		default:

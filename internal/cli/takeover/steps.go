@@ -110,7 +110,8 @@ func (t *Takeover) awaitMembers(ctx context.Context, clusters []string, what str
 				return false, nil
 			}
 			if m := d.Status.Members[i]; !met(&d, m) {
-				return false, fmt.Errorf("the replica in cluster %s is not ready: %s %s (see tripodctl explain placement %s)", cluster, m.Message, m.Waits, t.Set)
+				return false, fmt.Errorf("the replica in cluster %s is not ready: %s (see tripodctl explain placement %s)",
+					cluster, strings.TrimSpace(fmt.Sprintf("%s %s", m.Message, m.Waits)), t.Set)
 			}
 		}
 		return true, nil
@@ -209,7 +210,7 @@ func (t *Takeover) awaitPrimary(ctx context.Context) error {
 		return false, nil
 	})
 	if err != nil && problem != "" {
-		return fmt.Errorf("%s (%w)", problem, err)
+		return fmt.Errorf("%w. Last status: %s", err, problem)
 	}
 	return err
 }

@@ -111,7 +111,7 @@ func (s survey) parameters(f *findings) map[string]string {
 			f.miss("%v", err)
 		}
 		if line := otherFile.FindString(given[name]); line != "" && parameters.IsFile(name) {
-			f.miss("%s includes another file, which the standbys would not have: copy that file's content into it", name)
+			f.miss("%s includes another file, which the standbys would not have. Replace the include directive with the content of the included file", name)
 		}
 	}
 	for _, rule := range trustsHosts.FindAllString(given[parameters.Rules], -1) {
@@ -135,7 +135,7 @@ func (s survey) check(r Request, f *findings) {
 		f.miss("the database is a standby, and only a primary can be protected. Specify the primary's StatefulSet, or promote this standby")
 	}
 	if s.Awaits != "" {
-		f.miss("the database already has synchronous standbys (%s), and under Tripod commits would no longer wait for them. "+
+		f.miss("the database already has synchronous standbys (%s), which Tripod would make asynchronous. "+
 			"Clear synchronous_standby_names first", s.Awaits)
 	}
 	if len(s.Tablespaces) > 0 {
@@ -158,7 +158,7 @@ func (s survey) check(r Request, f *findings) {
 // depends on that start too.
 func (s survey) checkRestart(f *findings) {
 	if len(s.Unapplied) > 0 {
-		f.miss("these PostgreSQL settings are invalid or pending a restart: %s. Revert them, or restart the database to prove that it starts with them",
+		f.miss("PostgreSQL has not applied these changed settings: %s. Revert them, or restart the database to prove that it starts with them",
 			strings.Join(s.Unapplied, ", "))
 	}
 	if len(s.BadRules) > 0 {
@@ -168,7 +168,7 @@ func (s survey) checkRestart(f *findings) {
 		f.miss("the setting %s names a file that does not exist, so PostgreSQL would not start when Tripod turns TLS on. Reset that setting", name)
 	}
 	if s.NameTaken {
-		f.miss("Tripod needs to create the schema tripod in database postgres and the roles tripod_monitor and tripod_replication, " +
-			"but one of these names is taken. Rename the existing schema or role")
+		f.miss("a name that Tripod needs is taken. Rename whichever of these exists: the schema tripod in database postgres, the role tripod_monitor, " +
+			"the role tripod_replication")
 	}
 }

@@ -144,16 +144,16 @@ func (t *Takeover) resume(ctx context.Context) (bool, error) {
 	case err != nil:
 		return false, err
 	case noDataset == nil && (d.Home() != t.Cluster || d.Member(t.Cluster).Parameters["credentialsSecret"] != t.credentials()):
-		return false, fmt.Errorf("the hub already has a Dataset %s, which `tripodctl protect --cluster %s` did not create: "+
-			"check that --cluster names the cluster in which the database runs", t.Set, t.Cluster)
+		return false, fmt.Errorf("the hub already has a Dataset %s, which does not match a database protected from cluster %s. "+
+			"To continue an earlier `tripodctl protect`, pass the same --cluster as before", t.Set, t.Cluster)
 	case t.Rollback && !canRollBack:
 		return false, fmt.Errorf("there is nothing to roll back, because the hub has no unfinished `tripodctl protect` of %s", t.Set)
 	case noSet != nil, TookOver(&set) && noDataset != nil && !t.rollingBack:
 		return t.rollingBack, nil
 	case !TookOver(&set):
 		return false, fmt.Errorf(
-			"StatefulSet %s cannot be protected while it is deployed from the hub. First set whenRemoved: KeepAll in its Placement, "+
-				"so that the database keeps running. Then delete the Placement and the StatefulSet from the hub", t.Set)
+			"StatefulSet %s cannot be protected while a Placement deploys it from the hub. First set `whenRemoved: KeepAll` in the Placement, "+
+				"so that the database keeps running. Then delete the Placement and the hub's copy of the StatefulSet", t.Set)
 	}
 	t.To, t.container = nil, set.Spec.Template.Spec.Containers[0].Name
 	t.guarded, t.layout, t.replicas = &set, layoutOf(&set), d.Spec.Members
@@ -223,15 +223,17 @@ func (t *Takeover) members(ctx context.Context) (members []v1alpha1.DatasetMembe
 	for _, name := range t.all() {
 		var c v1alpha1.Cluster
 		switch err := t.hub.Get(ctx, client.ObjectKey{Name: name}, &c); {
-		case apierrors.IsNotFound(err), regions[name] != "":
-			return nil, fmt.Errorf("cluster %s has not joined the hub, or is named twice in --cluster and --to. Run `tripodctl clusters` to list the clusters",
-				name)
+		case regions[name] != "":
+			return nil, fmt.Errorf("cluster %s is named twice in --cluster and --to. Name each cluster once", name)
+		case apierrors.IsNotFound(err):
+			return nil, fmt.Errorf("cluster %s has not joined the hub. Run `tripodctl clusters` to list the clusters", name)
 		case err != nil:
 			return nil, err
 		}
 		regions[name] = c.Spec.Region
 		if len(c.AgentAddresses()) == 0 {
-			t.note("WARNING: Other agents have no address for the agent in cluster %s, so the database can stop while the hub is down. To set an address, "+
+			t.note("WARNING: Other agents have no address for the agent in cluster %s. During a hub outage, "+
+				"the database can stop unless the agents can reach each other. To set an address, "+
 				"run: tripodctl agent-manifest %[1]s --upgrade --agent-address HOST:PORT | kubectl apply -f -", name)
 		}
 		members = append(members, v1alpha1.DatasetMember{Cluster: name, Link: link(regions[t.Cluster], c.Spec.Region)})

@@ -35,8 +35,8 @@ func TestS57AStoreIsFullRefusesOrIsSlow(t *testing.T) {
 	says(t, p.stored(t, "StoreUnavailable"), smallStore, "403")
 	p.backup(t, remoteCenter, began, v1alpha1.BackupGood)
 	shown := must(t)(f.Tripodctl(t.Context(), "backups", p.Name()))
-	says(t, shown, "is not Stored")
-	if strings.Contains(shown, "is not Fresh") || regexp.MustCompile(`(?m)^papers-`+smallStore+`\S+ +Good`).MatchString(shown) {
+	says(t, shown, "condition Stored=")
+	if strings.Contains(shown, "condition Fresh=") || regexp.MustCompile(`(?m)^papers-`+smallStore+`\S+ +Good`).MatchString(shown) {
 		t.Errorf("want a fresh backup in %s, and no good one in %s:\n%s", remoteCenter, smallStore, shown)
 	}
 

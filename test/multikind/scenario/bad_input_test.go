@@ -102,7 +102,7 @@ func nameTakenTwice(t *testing.T, f *Fleet) {
 	if err == nil {
 		t.Fatalf("a token for the name of another cluster was made: %s", out)
 	}
-	says(t, err.Error(), "south-1", "is taken by a cluster that has joined", "Choose another name", "--rejoin")
+	says(t, err.Error(), "south-1", "is taken by a cluster that has joined", "choose another name", "--rejoin")
 	// A person with the right to make Secrets can make the token by hand. The
 	// hub refuses the second agent all the same.
 	token := handmadeToken(t, f, "south-1")

@@ -131,7 +131,7 @@ func TestS101ServicesReachTheDatabaseFromEveryCluster(t *testing.T) {
 	says(t, c.tripodctl(t, "switchover debit/cardsdb"), "Completed")
 	c.awaitKubectl(t, "north-1", strings.Fields("logs --tail 2 deployment/issuing"), "read-only transaction")
 
-	says(t, c.tripodctl(t, "protect debit/cardsdb --cluster north-1 --convert-services --yes"), "already protected", "the primary is in another cluster")
+	says(t, c.tripodctl(t, "protect debit/cardsdb --cluster north-1 --convert-services --yes"), "already protected", "the primary must be in the same cluster")
 	everyClusterWrites := func() {
 		t.Helper()
 		c.applicationWrites(t, "north-1")

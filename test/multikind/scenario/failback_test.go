@@ -48,7 +48,7 @@ func TestS18FailbackAndHolds(t *testing.T) {
 	says(t, must(t)(f.Tripodctl(t.Context(), "hold", home, "--until", "1h", "--reason", "power works")), "cluster "+home+" is excluded as a target")
 	t.Cleanup(func() { _, _ = f.Tripodctl(context.WithoutCancel(t.Context()), "hold", home, "--clear") })
 	f.failbackRefused(t, "Held", "from automatic failover (power works", "tripodctl hold "+home+" --clear")
-	says(t, must(t)(f.Tripodctl(t.Context(), "hold", home, "--clear")), "is not manually excluded")
+	says(t, must(t)(f.Tripodctl(t.Context(), "hold", home, "--clear")), "now has no manual hold")
 	if err := b.AwaitTransfers(t.Context(), 100, time.Minute); err != nil {
 		t.Error(err)
 	}

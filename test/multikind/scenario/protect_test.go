@@ -209,7 +209,7 @@ func TestS63AFailedTakeoverIsRolledBack(t *testing.T) {
 	plantFault()
 	s.interruptsTheRestart(t)
 	_, err = s.Tripodctl(t.Context(), s.protection("--yes")...)
-	saysError(t, err, "an interrupted rollback was completed")
+	saysError(t, err, "first had to finish an interrupted rollback")
 	isRolledBack()
 
 	s.sql(t, "ALTER SYSTEM RESET ssl_ca_file")

@@ -150,7 +150,8 @@ func TestReleasedBackupIsRestored(t *testing.T) {
 
 			config := start(t, member(t, dir))
 			admin := []string{"--kubeconfig", filepath.Join(dir, "data", "admin.kubeconfig")}
-			if out, _ := try(t, ctl, append(admin, "hub", "restore", "diff")...); !strings.Contains(out, "incarnation 2, sealed") {
+			if out, _ := try(t, ctl, append(admin, "hub", "restore", "diff")...); !strings.Contains(out, "is read-only") ||
+				!strings.Contains(out, "(hub generation 2)") {
 				t.Errorf("the restored hub is not sealed:\n%s", out)
 			}
 			run(t, ctl, append(admin, "hub", "restore", "approve", "--incarnation", "2")...)
