@@ -321,7 +321,7 @@ func (a *Agent) lacking() string {
 		return ""
 	}
 	var parts []string
-	for what, missing := range map[string][]string{"session with": a.sessions.Missing(), "tunnel to": a.tunnel.Missing()} {
+	for what, missing := range map[string][]string{"control connection to": a.sessions.Missing(), "Kubernetes API tunnel to": a.tunnel.Missing()} {
 		if len(missing) > 0 {
 			parts = append(parts, fmt.Sprintf("the agent has no %s these hub members: %s", what, strings.Join(missing, ", ")))
 		}

@@ -92,7 +92,7 @@ var clusterName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 // Validate reports everything that is wrong with c after WithDefaults.
 func (c Config) Validate() error {
 	var errs []error
-	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf("agent: "+format, args...)) }
+	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if !clusterName.MatchString(c.Cluster) {
 		bad("cluster name %q is not a DNS label: use the name that the join token was created for", c.Cluster)
 	}

@@ -308,7 +308,7 @@ func TestMemoryOnlyGrows(t *testing.T) {
 	if _, err := local.CoreV1().ConfigMaps("tripod-system").Update(t.Context(), stored, metav1.UpdateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := m.load(t.Context()); err == nil || !strings.Contains(err.Error(), "restore the ConfigMap") {
+	if _, _, err := m.load(t.Context()); err == nil || !strings.Contains(err.Error(), "Restore the ConfigMap") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -89,13 +89,13 @@ func (m *memory) load(ctx context.Context) (incarnation uint64, revision int64, 
 func parseMemory(stored *corev1.ConfigMap) (incarnation uint64, revision int64, err error) {
 	if text := stored.Data[entryIncarnation]; text != "" {
 		if incarnation, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return 0, 0, fmt.Errorf("the agent's state in ConfigMap %s/%s is damaged: key %s is %q, expected a number: restore the ConfigMap",
+			return 0, 0, fmt.Errorf("the ConfigMap %s/%s is damaged. Its key %q must be a number, but is %q. Restore the ConfigMap",
 				stored.Namespace, stored.Name, entryIncarnation, text)
 		}
 	}
 	if text := stored.Data[entryRevision]; text != "" {
 		if revision, err = strconv.ParseInt(text, 10, 64); err != nil {
-			return 0, 0, fmt.Errorf("the agent's state in ConfigMap %s/%s is damaged: key %s is %q, expected a number: restore the ConfigMap",
+			return 0, 0, fmt.Errorf("the ConfigMap %s/%s is damaged. Its key %q must be a number, but is %q. Restore the ConfigMap",
 				stored.Namespace, stored.Name, entryRevision, text)
 		}
 	}

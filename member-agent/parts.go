@@ -81,8 +81,8 @@ func (h *hall) Desired(_ string, state *agentv1.DesiredState) { h.applier.Desire
 func (h *hall) Carry(ctx context.Context, directive *agentv1.Directive) *agentv1.DirectiveResult {
 	if !h.active() {
 		return &agentv1.DirectiveResult{
-			Id: directive.GetId(), Outcome: agentv1.Outcome_OUTCOME_FAILED, Message: "the hub's command reached an agent replica that is not the active " +
-				"(leader) replica. Try again",
+			Id: directive.GetId(), Outcome: agentv1.Outcome_OUTCOME_FAILED, Message: "the hub's command reached an agent pod that is not " +
+				"the active (leader) pod. Try again",
 		}
 	}
 	return h.effector.Carry(ctx, directive)

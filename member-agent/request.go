@@ -62,7 +62,8 @@ func newKey() ([]byte, error) {
 func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return nil, errors.New("the private key contains no PEM block")
+		return nil, errors.New("the private key in the agent's identity Secret is not in PEM format. Restore the Secret, " +
+			"or delete it and join again with a new join token")
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
@@ -70,7 +71,8 @@ func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
 	}
 	ec, ok := key.(*ecdsa.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("the private key has type %T, but an ECDSA key is required", key)
+		return nil, errors.New("the private key in the agent's identity Secret is not an ECDSA key. Restore the Secret, " +
+			"or delete it and join again with a new join token")
 	}
 	return ec, nil
 }
@@ -109,7 +111,7 @@ func sign(ctx context.Context, hub kubernetes.Interface, name, signer string, re
 		},
 	}, metav1.CreateOptions{})
 	if err != nil && !apierrors.IsAlreadyExists(err) {
-		return nil, fmt.Errorf("cannot submit certificate signing request %q to the hub: %w", name, err)
+		return nil, fmt.Errorf("cannot request a certificate from the hub: %w", err)
 	}
 	for {
 		posted, err := requests.Get(ctx, name, metav1.GetOptions{})

@@ -45,9 +45,9 @@ func (t Transition) Burials() []Burial {
 		case t.Ends:
 			out = append(out, Burial{ref, before, "the placement was deleted"})
 		case !selected[unversioned(ref)]:
-			out = append(out, Burial{ref, before, fmt.Sprintf("%s was deleted or is no longer selected", TemplateKey(ref))})
+			out = append(out, Burial{ref, before, fmt.Sprintf("%s is no longer among the hub objects that the placement selects", TemplateKey(ref))})
 		default:
-			out = append(out, Burial{ref, dropped, "the placement no longer selects these clusters"})
+			out = append(out, Burial{ref, dropped, "the placement's choice of clusters has changed"})
 		}
 	}
 	out = slices.DeleteFunc(out, func(b Burial) bool { return len(b.Clusters) == 0 })

@@ -42,17 +42,17 @@ func Withheld(p *v1alpha1.Placement, s v1alpha1.ResourceSelector, obj *unstructu
 	const unlabelled = "lacks the label " + v1alpha1.LabelPlace + "=true, which an RBAC object needs to be distributed to clusters"
 	switch labelled := p.PlacesLabelledRights(kind); {
 	case !wide && obj.GetNamespace() != p.Namespace:
-		return "is in another namespace"
+		return "is not in the placement's namespace"
 	case has[v1alpha1.LabelHistory] != "" || wide && hubsOwn(obj) || labelled && v1alpha1.ReservedRights(obj.GetName()):
 		return "belongs to Kubernetes or to Tripod, and is never distributed to clusters"
 	case wide && has[v1alpha1.LabelAggregateToAgent] != "":
-		return "is not distributed, because it would extend the agent's own permissions; apply it directly in the cluster"
+		return "would extend the agent's own permissions; apply it directly in the cluster"
 	case labelled && s.LabelSelector != nil:
 		return "grants cluster-wide permissions, so this placement must select it by name, not by label"
 	case labelled && !meant:
 		return unlabelled
 	case wide && !labelled && !p.MayPlaceClusterWide(kind):
-		return "is not distributed, because it is cluster-scoped and the placement's author did not have the RBAC verb \"place\" for it"
+		return "is cluster-scoped, and the placement's author lacked the permission to distribute that kind (RBAC verb \"place\")"
 	case kind.Group == v1alpha1.GroupRights && (wide || p.Judged()) && !meant && s.LabelSelector != nil &&
 		s.LabelSelector.MatchLabels[v1alpha1.LabelRelease] == "":
 		return unlabelled

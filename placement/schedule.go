@@ -111,8 +111,7 @@ func (w *work) filter() error {
 			continue
 		}
 		if slices.Contains(w.previous.Left, c.Name) {
-			reasons = append(reasons, "the cluster still has the old workloads from before its outage. "+
-				"To delete them, give the Cluster a taint with effect Evacuate")
+			reasons = append(reasons, "workloads from before the outage remain in the cluster. To delete them, give the Cluster a taint with effect Evacuate")
 		}
 		w.rejected = append(w.rejected, v1alpha1.RejectedCluster{Cluster: c.Name, Reasons: reasons})
 	}
@@ -169,8 +168,7 @@ func (w *work) rejectUnchosen(bs []bound, chosen []Cluster) {
 			used[i][b.domain(c)] = true
 		}
 		if b.max > 0 && len(used[i]) >= b.max {
-			full[i] = fmt.Sprintf("the cluster is not used, because the constraint %q allows at most %d failure domains, and %d are already used",
-				b.why, b.max, len(used[i]))
+			full[i] = fmt.Sprintf("%s allows at most %d %s, and the chosen clusters already reach that limit", b.why, b.max, b.domainNoun())
 		}
 	}
 	w.rejected = slices.Grow(w.rejected, len(w.eligible)-len(chosen))
@@ -260,14 +258,14 @@ func (w *work) division(bs []bound, chosen []Cluster, t Template) *division {
 func (w *work) shortage(d *division, t Template) string {
 	var parts []string
 	for i, c := range d.clusters {
-		parts = append(parts, fmt.Sprintf("%s %d", c.Name, d.limit[i]))
+		parts = append(parts, fmt.Sprintf("%d in %s", d.limit[i], c.Name))
 	}
 	spare := ""
 	if d.survive > 0 {
 		spare = fmt.Sprintf(", plus spare replicas to survive the loss of %d of the data centers", d.survive)
 	}
 	return fmt.Sprintf("the clusters of placement %s/%s lack the free capacity for %s with %d replicas%s. "+
-		"The replicas that fit in each cluster are: %s. Add capacity, lower replicas or requests, or select more clusters",
+		"There is room for only %s. Add capacity, lower replicas or requests, or select more clusters",
 		w.placement.Namespace, w.placement.Name, t.Key(), d.declared, spare, strings.Join(parts, ", "))
 }
 

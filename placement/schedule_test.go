@@ -166,7 +166,7 @@ func TestSchedule(t *testing.T) {
 			},
 			result{
 				Shares: map[string]int32{"n2": 2, "s1": 2}, Reason: placement.ReasonScheduled,
-				Rejected: map[string][]string{"n1": {`the constraint "spread over Center" allows at most 2 failure domains, and 2 are already used`}},
+				Rejected: map[string][]string{"n1": {`spec.spread allows at most 2 data centers, and the chosen clusters already reach that limit`}},
 			},
 		},
 		"spread min reaches another region before another center": {
@@ -176,7 +176,7 @@ func TestSchedule(t *testing.T) {
 			},
 			result{
 				Shares: map[string]int32{"n1": 2, "s1": 2}, Reason: placement.ReasonScheduled,
-				Rejected: map[string][]string{"n2": {`the constraint "spread over Center" allows at most 2 failure domains, and 2 are already used`}},
+				Rejected: map[string][]string{"n2": {`spec.spread allows at most 2 data centers, and the chosen clusters already reach that limit`}},
 			},
 		},
 		"spread min gives a light domain a replica": {

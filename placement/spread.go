@@ -39,10 +39,10 @@ func bounds(p *v1alpha1.Placement) []bound {
 	}
 	var out []bound
 	for _, s := range p.Spec.Spread {
-		out = append(out, bound{over: s.Over, min: int(s.Min), max: int(s.Max), why: "spread over " + string(s.Over)})
+		out = append(out, bound{over: s.Over, min: int(s.Min), max: int(s.Max), why: "spec.spread"})
 	}
 	if n := int(p.Spec.Replicas.Survive); n > 0 {
-		out = append(out, bound{over: v1alpha1.SpreadOverCenter, min: n + 1, why: fmt.Sprintf("spec.replicas.survive: %d", n)})
+		out = append(out, bound{over: v1alpha1.SpreadOverCenter, min: n + 1, why: fmt.Sprintf("spec.replicas.survive=%d", n)})
 	}
 	slices.SortStableFunc(out, func(a, b bound) int { return cmp.Compare(rank[a.over], rank[b.over]) })
 	return out
@@ -141,8 +141,15 @@ func (b bound) explain(eligible []Cluster) string {
 		names = append(names, n)
 	}
 	slices.Sort(names)
-	kind := strings.ToLower(string(b.over)) + "s"
-	return fmt.Sprintf("the constraint %q needs at least %d %s, but the eligible clusters cover only %d (%s). "+
+	return fmt.Sprintf("%s needs at least %d %s, but the eligible clusters cover only %d (%s). "+
 		"See status.rejected for the other clusters, or relax the constraint",
-		b.why, b.min, kind, len(names), strings.Join(names, ", "))
+		b.why, b.min, b.domainNoun(), len(names), strings.Join(names, ", "))
+}
+
+// domainNoun returns the plural name of the bound's failure domains, for messages.
+func (b bound) domainNoun() string {
+	if b.over == v1alpha1.SpreadOverCenter {
+		return "data centers"
+	}
+	return strings.ToLower(string(b.over)) + "s"
 }

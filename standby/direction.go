@@ -37,9 +37,9 @@ func Direct(w World) (v1alpha1.StandbyStatus, *Hold) {
 	if newest.epoch >= next.Epoch && newest.active != next.Active {
 		next.Clusters = nil // what was found before must not hold up the remedy
 		return next, &Hold{"Overtaken", fmt.Sprintf(
-			"copying to standby clusters is paused. Object %s shows that the application last ran in cluster %s, "+
-				"so the objects in cluster %s may be outdated. To use the newer objects: tripodctl switchover %s/%s --to %[2]s",
-			where, newest.active, next.Active, w.App.Namespace, w.App.Name)}
+			"copying to standby clusters is paused, because the source cluster %s may have outdated objects. The application last ran in cluster %s, "+
+				"according to %s. To use the newer objects: tripodctl switchover %s/%s --to %[2]s",
+			next.Active, newest.active, where, w.App.Namespace, w.App.Name)}
 	}
 	next.Epoch = max(next.Epoch, newest.epoch)
 	witness(w, &next)

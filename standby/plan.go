@@ -164,6 +164,8 @@ func notRunning(key Key, o *unstructured.Unstructured) string {
 	}
 	counted := o.GroupVersionKind().Group == "apps"
 	switch holders := halt.Holders(o); {
+	case len(holders) > 0 && holders[0] == Holder:
+		return fmt.Sprintf("workload %s was stopped while this cluster was a standby, and the hub has not started it yet", key)
 	case len(holders) > 0:
 		return fmt.Sprintf("workload %s is kept stopped by %s", key, holders[0])
 	case counted && number("status", "observedGeneration") < o.GetGeneration(),
@@ -189,7 +191,7 @@ func (p planner) stop() {
 		if wanted := Content(live); halt.Stop(wanted, Holder) {
 			p.mark.put(wanted)
 			p.write(Stop, key, wanted, live)
-			p.findings.add(checkObjects, fmt.Sprintf("workload %s is not stopped yet, although workloads must not run in a standby cluster", key))
+			p.findings.add(checkObjects, fmt.Sprintf("the hub is stopping workload %s, because this cluster is a standby", key))
 		}
 	}
 }
@@ -212,7 +214,7 @@ func (p planner) follow() {
 		if p.source[key] == nil && p.yielded[key] == "" && !p.busy[key] && p.ours(key, p.all[key]) && !provided(p.Sites[p.status.Active].Objects[key]) {
 			p.findings.add(checkLeftovers,
 				fmt.Sprintf("object %s exists in this standby cluster, but is not part of the application in the active cluster %s. "+
-					"If the application fails over, the object becomes part of it. Delete the object here unless that is intended", key, p.status.Active))
+					"A failover would add the object to the application. If you do not want that, delete the object", key, p.status.Active))
 		}
 	}
 }

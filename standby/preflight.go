@@ -73,9 +73,9 @@ func (p planner) needClass(key, class Key) {
 	}
 	remedy, known := "Create the class", p.Sites[p.status.Active].Objects[class] != nil
 	if class.Resource == Classes["storageClassName"].GroupResource().String() {
-		remedy, known = fmt.Sprintf("Create the class. Alternatively, map it to another class in spec.storageClasses of Cluster %s, "+
-			"and delete the copied object so that it is re-created",
-			p.cluster), true
+		remedy, known = fmt.Sprintf("Create the class, or name a substitute in spec.storageClasses of Cluster %s. To apply a substitute, "+
+			"delete %s in this cluster, and the hub copies it again",
+			p.cluster, key), true
 	}
 	if known {
 		p.findings.add(checkClasses, fmt.Sprintf("%s, which %s refers to, does not exist in this cluster. %s", class, key, remedy))

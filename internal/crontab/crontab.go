@@ -33,7 +33,7 @@ func ParseHourly(text string) (Schedule, error) {
 	// Any start would do; this one has a leap day ahead.
 	first := schedule.Next(time.Date(2023, time.December, 31, 23, 59, 59, 0, time.UTC))
 	if first.IsZero() {
-		return nil, errors.New("the schedule would never run, because it names a date that does not exist")
+		return nil, errors.New("the schedule names a date that does not exist")
 	}
 	if second := schedule.Next(first); !second.IsZero() && second.Sub(first) < time.Hour {
 		return nil, errors.New("the schedule runs more than once an hour, which is not allowed")

@@ -95,20 +95,20 @@ func madeByAnother(live *unstructured.Unstructured) bool {
 func (f *Facts) holder(live *unstructured.Unstructured) string {
 	switch {
 	case f.Written && f.Fleet == FleetOther:
-		return fmt.Sprintf("placement %s of another fleet (%s) manages it",
+		return fmt.Sprintf("managed by placement %s of another hub with the ID %s",
 			live.GetAnnotations()[v1alpha1.AnnotationPlacement], live.GetAnnotations()[v1alpha1.AnnotationFleet])
 	case f.Written && f.ManagedBy == v1alpha1.ManagedByAdopted:
-		return fmt.Sprintf("Tripod stopped managing it when its label %s was removed", v1alpha1.LabelAdopt)
+		return fmt.Sprintf("its label %s was removed", v1alpha1.LabelAdopt)
 	}
 	var parts []string
 	if tool := toolOf(live); tool != "" {
-		parts = append(parts, tool+" manages it")
+		parts = append(parts, "managed by "+tool)
 	}
 	if owner := metav1.GetControllerOfNoCopy(live); owner != nil {
-		parts = append(parts, fmt.Sprintf("it belongs to %s %s", owner.Kind, owner.Name))
+		parts = append(parts, fmt.Sprintf("owned by %s %s", owner.Kind, owner.Name))
 	}
 	if writers := writersOf(live); len(writers) > 0 {
-		parts = append(parts, some(writers)+" wrote it")
+		parts = append(parts, "written by "+some(writers))
 	}
 	return cmp.Or(strings.Join(parts, ", "), "its creator is unknown")
 }

@@ -150,9 +150,9 @@ func Decide(order Order, f *Facts) Decision {
 	case owner == Nobody:
 		return Decision{Done, "is gone"}
 	case owner == SomebodyElse:
-		return Decision{Leave, "is not managed by Tripod: " + f.Holder}
+		return Decision{Leave, "is not managed by Tripod (" + f.Holder + ")"}
 	case f.Retention == v1alpha1.RetentionKeep:
-		return Decision{Leave, "is marked to be kept: " + f.RetentionBy}
+		return Decision{Leave, "is marked to be kept (" + f.RetentionBy + ")"}
 	case order == BuryWithData || f.Retention == v1alpha1.RetentionDelete:
 		return Decision{Delete, "is to be deleted, even if it holds data"}
 	case f.HoldsData:

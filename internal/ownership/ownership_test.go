@@ -51,16 +51,16 @@ func TestHolder(t *testing.T) {
 		thing thing
 		want  string
 	}{
-		"a person's": {person, "kubectl-create wrote it"},
+		"a person's": {person, "written by kubectl-create"},
 		"nobody's":   {thing{}, "its creator is unknown"},
 		"of Helm": {thing{writer: "helm", annotations: map[string]string{"meta.helm.sh/release-name": "db", "meta.helm.sh/release-namespace": "pay"}},
-			"Helm release pay/db manages it, helm wrote it"},
+			"managed by Helm release pay/db, written by helm"},
 		"of Argo CD": {thing{writer: "argocd-controller", annotations: map[string]string{"argocd.argoproj.io/tracking-id": "ledger:apps/Deployment:pay/api"}},
-			"Argo CD application ledger manages it, argocd-controller wrote it"},
-		"a copy": {thing{managedBy: "tripod", writer: "kubectl-replace"}, "kubectl-replace wrote it"},
+			"managed by Argo CD application ledger, written by argocd-controller"},
+		"a copy": {thing{managedBy: "tripod", writer: "kubectl-replace"}, "written by kubectl-replace"},
 		"another fleet's": {thing{managedBy: "tripod", writer: "tripod", annotations: map[string]string{v1alpha1.AnnotationFleet: "b",
-			v1alpha1.AnnotationPlacement: "pay/ledger"}}, "placement pay/ledger of another fleet (b) manages it"},
-		"taken back": {thing{managedBy: "adopted", writer: "tripod"}, "Tripod stopped managing it when its label tripod.dev/adopt was removed"},
+			v1alpha1.AnnotationPlacement: "pay/ledger"}}, "managed by placement pay/ledger of another hub with the ID b"},
+		"taken back": {thing{managedBy: "adopted", writer: "tripod"}, "its label tripod.dev/adopt was removed"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

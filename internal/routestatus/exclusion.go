@@ -27,9 +27,9 @@ const (
 // Text returns a short phrase for a table or a message.
 func (e Exclusion) Text() string {
 	return map[Exclusion]string{
-		clusterLost: "lost", standby: "standby", outOfService: "lost, in maintenance or not joined", noReadyBackend: "no ready backend",
-		noAddress: "no address for other clusters", probeFailed: "TCP probe fails", drained: "drained", zeroWeight: "weight 0",
-		lagging: "lag too high or unknown", farther: "farther away", unreachable: "unreachable from here",
+		clusterLost: "lost", standby: "standby", outOfService: "out of service", noReadyBackend: "no ready backend",
+		noAddress: "no address that other clusters can reach", probeFailed: "TCP probe fails", drained: "drained", zeroWeight: "weight 0",
+		lagging: "replication lag too high or unknown", farther: "farther away", unreachable: "unreachable from here",
 	}[e]
 }
 

@@ -60,7 +60,7 @@ func Proof(g *v1alpha1.GlobalService) (state State, reasons []string) {
 	case len(reasons) > 0:
 		return state, reasons
 	case len(clusters) > 0 && !slices.ContainsFunc(clusters, func(c string) bool { return !g.Site(c).Lost }):
-		return Failed, []string{"traffic cannot be served, because every cluster of the route is lost. See `tripodctl clusters`"}
+		return Failed, []string{"traffic cannot be served, because the hub has lost contact with every cluster of the route. See `tripodctl clusters`"}
 	case g.Status.Epoch == 0:
 		return Pending, []string{"the hub has not chosen a cluster to receive the traffic yet. See `tripodctl clusters` and `tripodctl apps`"}
 	case g.Status.ObservedGeneration != g.Generation || switched == nil || switched.ObservedGeneration != g.Generation:
@@ -76,6 +76,6 @@ func whyUnproven(g *v1alpha1.GlobalService, cluster string) string {
 	if report.State == v1alpha1.RouteFailed {
 		return fmt.Sprintf("cluster %s cannot apply the route: %s", cluster, report.Message)
 	}
-	return fmt.Sprintf("cluster %s has not confirmed the current traffic route: %s",
-		cluster, cmp.Or(report.Message, "its agent has not reported on the route yet"))
+	return fmt.Sprintf("cluster %s has not confirmed the route yet: %s",
+		cluster, cmp.Or(report.Message, "the hub is waiting for a report from the cluster's agent"))
 }

@@ -20,7 +20,7 @@ const writeTimeout = 30 * time.Second
 var ErrEdited = errors.New("someone else changed the GlobalService's weights, endpoints or mode during the shift")
 
 // ErrUnconfirmed marks a write that may have been committed.
-var ErrUnconfirmed = errors.New("the hub has not confirmed the new weights")
+var ErrUnconfirmed = errors.New("it is unknown whether the hub saved the new weights")
 
 // Runner executes shifts.
 type Runner struct {

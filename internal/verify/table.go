@@ -10,7 +10,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-var errSchemaChanged = errors.New("DDL changed the table during every attempt to compare it")
+var errSchemaChanged = errors.New("DDL changed the table during every attempt to compare it. Verify again after the schema changes have finished")
 
 // permanent is the reason why no attempt can compare a table.
 type permanent struct{ error }
@@ -36,7 +36,7 @@ func (c *comparison) compareTable(ctx context.Context, t table) error {
 	s := &tableScan{table: t}
 	for {
 		if err := c.ensureSnapshot(ctx, s); err != nil {
-			return fmt.Errorf("cannot open a database snapshot for the comparison: %w", err)
+			return err
 		}
 		finished, err := c.compareChunk(ctx, s)
 		switch {
@@ -118,8 +118,7 @@ func (c *comparison) compareChunk(ctx context.Context, s *tableScan) (finished b
 func unusable(read chunks) error {
 	switch {
 	case read.either(agentv1.ChunkState_CHUNK_STATE_UNSPECIFIED):
-		return permanent{errors.New("tripod-guard in the database pod returned no checksum for the requested rows. This is a bug or a version mismatch, " +
-			"so check that tripod-guard has the hub's version")}
+		return permanent{errors.New("tripod-guard in the database pod returned no checksum. Check that tripod-guard has the same version as the hub")}
 	case read.either(agentv1.ChunkState_CHUNK_STATE_SCHEMA_CHANGED):
 		return errSchemaChanged
 	case read.primary.GetState() == agentv1.ChunkState_CHUNK_STATE_CORRUPT:
@@ -141,13 +140,13 @@ func (c *comparison) describe(ctx context.Context, s *tableScan, read chunks) Fi
 	case read.replica.GetState() == agentv1.ChunkState_CHUNK_STATE_CORRUPT:
 		f.Message = "the replica cannot read the table: " + read.replica.GetReason()
 	case !read.comparable():
-		f.Message = "the table's definition differs between the primary and the replica"
+		f.Message = "the table's definition differs"
 	case s.sequential && read.primary.GetRows() < read.replica.GetRows():
 		f.KeyRange, f.Message = wholeTable, "the replica has more rows than the primary"
 	case s.sequential && read.primary.GetRows() > read.replica.GetRows():
 		f.KeyRange, f.Message = wholeTable, "the replica has fewer rows than the primary"
 	case s.sequential:
-		f.KeyRange, f.Message = wholeTable, "row contents differ between the primary and the replica"
+		f.KeyRange, f.Message = wholeTable, "row contents differ"
 	default:
 		f.KeyRange, f.Message = c.firstDifferentRow(ctx, s)
 	}
@@ -174,7 +173,7 @@ func (c *comparison) firstDifferentRow(ctx context.Context, s *tableScan) (keyRa
 			return describeRows(read.primary.GetLastKey(), read.replica.GetLastKey())
 		}
 	}
-	return "", "rows differ between the primary and the replica"
+	return "", "some rows differ"
 }
 
 // describeRows takes the keys of the first rows at which the copies disagree. A key is empty if
@@ -182,12 +181,12 @@ func (c *comparison) firstDifferentRow(ctx context.Context, s *tableScan) (keyRa
 func describeRows(primary, replica string) (keyRange, message string) {
 	switch {
 	case primary == replica:
-		return primary, "the row's contents differ between the primary and the replica"
+		return primary, "the row's contents differ"
 	case replica == "":
 		return primary, "the row is missing on the replica"
 	case primary == "":
 		return replica, "the row exists only on the replica"
 	}
 	return fmt.Sprintf("between (%s) and (%s)", primary, replica),
-		"a row is missing or extra on the replica. At the same position in key order, the primary has the first key shown and the replica has the second"
+		"a row in this range exists on only one of the two servers"
 }

@@ -50,7 +50,7 @@ func ResponseOf(cluster string, result *agentv1.DirectiveResult) (*agentv1.Verif
 		if strings.Contains(message, "is newer than this agent") { // the released agents' words for an unknown verb
 			message = "verification is not supported by this version of tripod-agent; upgrade the agent"
 		}
-		return nil, fmt.Errorf("cluster %s: %s: %w", cluster, message, ErrRefused)
+		return nil, fmt.Errorf("cluster %s %w the request: %s", cluster, ErrRefused, message)
 	}
 	return nil, fmt.Errorf("cluster %s: %s", cluster, message)
 }
@@ -150,7 +150,7 @@ func (c *comparison) run(ctx context.Context) error {
 		}
 	}
 	for _, name := range c.vanished {
-		c.addSkipped(name, errors.New("the table was dropped or renamed during the verification"))
+		c.addSkipped(name, errors.New("the table was dropped or renamed during the verification. Run `tripodctl verify` again"))
 	}
 	return nil
 }

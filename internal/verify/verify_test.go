@@ -109,10 +109,10 @@ func TestWhatWasNotComparedIsNeitherEqualNorDifferent(t *testing.T) {
 		}
 	}
 	for want, before := range map[string]func(*agentv1.VerifyRequest) error{
-		"table db.a: cannot open a database snapshot for the comparison: lag": failing(agentv1.VerifyStep_VERIFY_STEP_IMPORT, errors.New("lag")),
-		"{db.a  timeout} {db.b  timeout}":                                     failing(agentv1.VerifyStep_VERIFY_STEP_READ, errors.New("timeout")),
-		"{db.*  denied}":                                                      failing(agentv1.VerifyStep_VERIFY_STEP_LIST_TABLES, errors.New("denied")),
-		"table db.a: refused":                                                 failing(agentv1.VerifyStep_VERIFY_STEP_READ, ErrRefused),
+		"table db.a: lag":                 failing(agentv1.VerifyStep_VERIFY_STEP_IMPORT, errors.New("lag")),
+		"{db.a  timeout} {db.b  timeout}": failing(agentv1.VerifyStep_VERIFY_STEP_READ, errors.New("timeout")),
+		"{db.*  denied}":                  failing(agentv1.VerifyStep_VERIFY_STEP_LIST_TABLES, errors.New("denied")),
+		"table db.a: refused":             failing(agentv1.VerifyStep_VERIFY_STEP_READ, ErrRefused),
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			primary, replica := newCopies()
@@ -145,7 +145,8 @@ func TestATableThatIsRenamedMeanwhileIsComparedUnderItsNewName(t *testing.T) {
 
 func TestAnOldAgentIsReportedAsNotSupported(t *testing.T) {
 	_, err := ResponseOf("north-2", &agentv1.DirectiveResult{Outcome: agentv1.Outcome_OUTCOME_REFUSED, Message: "verb 22 is newer than this agent: refused"})
-	if !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "north-2: verification is not supported by this version of tripod-agent") {
+	if !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "north-2 refused the request: verification is not supported by this "+
+		"version of tripod-agent") {
 		t.Error(err)
 	}
 }

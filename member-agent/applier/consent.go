@@ -175,8 +175,7 @@ func (c *consent) toBind(ctx context.Context, wanted *unstructured.Unstructured,
 		return fmt.Errorf("cannot read %s, which the role binding refers to: %w", identityOf(key), err)
 	case role.GetLabels()[v1alpha1.LabelPlace] != "true" && ownership.Read(role, fleet).Owner() == ownership.SomebodyElse:
 		return fmt.Errorf(
-			"the role binding refers to %s, which Tripod does not manage. To let bindings from the hub refer to that role, "+
-				"a cluster administrator runs `kubectl%s label %s %s %s=true`",
+			"the role binding refers to %s, which Tripod does not manage. To allow the binding, a cluster administrator runs `kubectl%s label %s %s %s=true`",
 			identityOf(key), inNamespace(key.Namespace), strings.ToLower(key.Kind), key.Name, v1alpha1.LabelPlace)
 	}
 	return nil

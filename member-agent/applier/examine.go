@@ -40,7 +40,7 @@ func (p *placing) examine(ctx context.Context, live *unstructured.Unstructured) 
 	cause := cmp.Or(condition(live, "ReplicaFailure", "True"), p.whyPodsWait(ctx, pods), condition(live, "Progressing", "False"),
 		condition(live, "Failed", "True"))
 	if r.Stuck = cause != ""; r.Stuck && cause != r.Message {
-		r.Message += ": " + cause
+		r.Message += "; " + cause
 	}
 	return waits
 }
@@ -84,7 +84,7 @@ func (p *placing) whyPodsWait(ctx context.Context, pods []corev1.Pod) string {
 	for _, pod := range pods {
 		for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 			if w := c.State.Waiting; w != nil && w.Reason != "ContainerCreating" && w.Reason != "PodInitializing" {
-				return fmt.Sprintf("container %s of pod %s is waiting: %s: %s", c.Name, pod.Name, w.Reason, w.Message)
+				return fmt.Sprintf("container %s of pod %s is waiting with %s: %s", c.Name, pod.Name, w.Reason, w.Message)
 			}
 		}
 		for _, c := range pod.Status.Conditions {

@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-const unobserved = "the object's latest change is not observed by its controller yet"
+const unobserved = "its controller has not observed the latest change yet"
 
 // health tells whether an object does what it is for, as far as its status says. A workload is
 // healthy when `kubectl rollout status` ends well. A kind without such a status is healthy once applied.
@@ -28,7 +28,7 @@ func ailment(obj *unstructured.Unstructured) string {
 	case kind == "Job":
 		return condition(obj, "Failed", "True")
 	case kind == "PersistentVolumeClaim" && phase != "Bound":
-		return "the PersistentVolumeClaim is not bound: its phase is " + phase
+		return "the claim is not bound to a volume, and its phase is " + phase
 	case kind == "Pod" && phase == "Succeeded":
 		return ""
 	case kind == "Pod" && phase != "Running":
@@ -47,7 +47,7 @@ func rollout(obj *unstructured.Unstructured) string {
 		}
 		return ""
 	}
-	const renewed = "replicas use the new template"
+	const renewed = "replicas use the new pod template"
 	want := number(obj, 1, "spec", "replicas")
 	if obj.GetKind() == "DaemonSet" {
 		want = number(obj, 0, "status", "desiredNumberScheduled")

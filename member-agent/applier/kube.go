@@ -108,17 +108,17 @@ func (k *kube) resource(apiVersion, kind string) (*meta.RESTMapping, error) {
 func (k *kube) confirmMissing(gvk schema.GroupVersionKind) error {
 	resources, err := k.disco.ServerResourcesForGroupVersion(gvk.GroupVersion().String())
 	if apierrors.IsNotFound(err) {
-		return fmt.Errorf("%s: %w", gvk, errNoKind)
+		return fmt.Errorf("%w (API version %s)", errNoKind, gvk.GroupVersion())
 	}
 	if err != nil {
 		return fmt.Errorf("cannot find %s in the cluster: %w", gvk, err)
 	}
 	for _, r := range resources.APIResources {
 		if r.Kind == gvk.Kind {
-			return fmt.Errorf("the cluster has only just started to serve the kind %s; the agent will retry", gvk)
+			return fmt.Errorf("the kind %s was only just installed in the cluster; the agent will retry", gvk.Kind)
 		}
 	}
-	return fmt.Errorf("%s: %w", gvk, errNoKind)
+	return fmt.Errorf("%w (API version %s)", errNoKind, gvk.GroupVersion())
 }
 
 func (k *kube) mayReset() bool {

@@ -192,7 +192,7 @@ func testWhoseItIs(t *testing.T, m *member) {
 		m.order("a", wanted, m.settings("ours", "1"))
 		m.applied("ours")
 		got := m.refused("theirs")
-		if got.Holder != "kubectl-create wrote it" || got.Permit != "true" || got.Change != "changes data.k" || got.Applied ||
+		if got.Holder != "written by kubectl-create" || got.Permit != "true" || got.Change != "changes data.k" || got.Applied ||
 			!strings.Contains(got.Message, "kubectl -n pay label configmap theirs tripod.dev/adopt=true") {
 			t.Errorf("told as %v", got)
 		}
@@ -268,7 +268,7 @@ func testWhoseItIs(t *testing.T, m *member) {
 		m.order("a", m.settings("shared", "a"))
 		m.applied("shared")
 		m.order("b", m.settings("shared", "b"))
-		if got := m.refused("shared"); got.Permit != "b" || !strings.Contains(got.Holder, "pay/ledger of another fleet") {
+		if got := m.refused("shared"); got.Permit != "b" || !strings.Contains(got.Holder, "pay/ledger of another hub") {
 			t.Errorf("told as %v", got)
 		}
 		m.label("shared", v1alpha1.LabelAdopt, "true")
@@ -362,7 +362,7 @@ func testWhatHoldsDataStays(t *testing.T, m *member) {
 			t.Fatal(err)
 		}
 		m.order("a", burial(m.settings("marked", "1"), true))
-		if reason := m.left("marked"); reason != "is marked to be kept: annotation tripod.dev/when-removed is Keep" || m.configMap("marked").Name == "" {
+		if reason := m.left("marked"); reason != "is marked to be kept (annotation tripod.dev/when-removed is Keep)" || m.configMap("marked").Name == "" {
 			t.Errorf("left because %q", reason)
 		}
 	})

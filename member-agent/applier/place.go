@@ -96,7 +96,7 @@ func (p *placing) makeSo(ctx context.Context) (_ *unstructured.Unstructured, err
 		facts = ownership.Read(live, p.fleet)
 		p.wanted.SetUID(live.GetUID())
 	case !apierrors.IsNotFound(err):
-		return nil, fmt.Errorf("cannot read %s: %w", p.id, err)
+		return nil, fmt.Errorf("cannot read the object: %w", err)
 	}
 	switch ownership.Decide(ownership.Place, facts).Act {
 	case ownership.Create:
@@ -153,9 +153,8 @@ func (p *placing) update(ctx context.Context, live *unstructured.Unstructured, f
 	p.outdated = live
 	at := believedStamp(live, p.key)
 	if p.order.before(at) {
-		return nil, fmt.Errorf("the object was not updated, because a newer revision %d is already applied. "+
-			"The older revision %d came from a hub member that is lagging",
-			at.newest(), p.order.newest())
+		return nil, fmt.Errorf("the agent ignored an outdated manifest (revision %d) from a lagging hub member, and kept the newer revision %d",
+			p.order.newest(), at.newest())
 	}
 	if p.order.replaces && at.version != 0 && templateUID(live) != templateUID(p.wanted) {
 		if err := p.removeEarlier(ctx, live, facts); err != nil {
@@ -183,7 +182,7 @@ func (p *placing) removeEarlier(ctx context.Context, live *unstructured.Unstruct
 			return fmt.Errorf("cannot delete %s, whose manifest was deleted and re-created on the hub: %w", p.id, err)
 		}
 	}
-	return fmt.Errorf("%s is being deleted and will be re-created afterwards, because its manifest was deleted and re-created on the hub", p.id)
+	return fmt.Errorf("the agent is replacing %s, because its manifest was deleted and re-created on the hub", p.id)
 }
 
 func (p *placing) write(ctx context.Context) (*unstructured.Unstructured, error) {

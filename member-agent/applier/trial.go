@@ -41,7 +41,7 @@ func changeOf(before, after *unstructured.Unstructured) string {
 	}
 	switch {
 	case len(paths) == 0:
-		return "changes nothing but its labels and annotations"
+		return "changes only its labels and annotations"
 	case len(paths) > most:
 		return fmt.Sprintf("changes %s and %d more fields", strings.Join(paths[:most], ", "), len(paths)-most)
 	}

@@ -72,8 +72,8 @@ func (c *Center) Start(ctx context.Context, o Order) (string, error) {
 		return "", fmt.Errorf("cannot parse the address of the standby of dataset %s/%s: %w", o.Namespace, o.Dataset, err)
 	}
 	if net.ParseIP(host) == nil {
-		return "", fmt.Errorf("the drill cannot create its NetworkPolicy, because the address %s of the standby of dataset %s/%s is not an IP address. "+
-			"Set tripod-guard's --address to the pod's IP", host, o.Namespace, o.Dataset)
+		return "", fmt.Errorf("the standby's address %s is not an IP address, which the drill's NetworkPolicy requires. "+
+			"Set tripod-guard's --address to the pod's IP", host)
 	}
 	set, err := c.client.AppsV1().StatefulSets(o.Namespace).Get(ctx, o.StatefulSet, metav1.GetOptions{})
 	if err != nil {
@@ -122,8 +122,11 @@ func (c *Center) prepare(ctx context.Context, o Order, secret *corev1.Secret, ho
 	if err != nil {
 		return fmt.Errorf("cannot create namespace %s: %w", o.Place(), err)
 	}
-	if space.DeletionTimestamp != nil || space.Annotations[runAnnotation] != o.Run {
-		return fmt.Errorf("the drill cannot use its temporary namespace %s, which is being deleted or was not created for this drill. Try again later", o.Place())
+	if space.DeletionTimestamp != nil {
+		return fmt.Errorf("the drill's temporary namespace %s is being deleted. Try again later", o.Place())
+	}
+	if space.Annotations[runAnnotation] != o.Run {
+		return fmt.Errorf("the temporary namespace %s already exists, and was not created for this drill. Start a new drill", o.Place())
 	}
 	policy, err := policyOf(o, host, port)
 	if err != nil {
@@ -141,7 +144,7 @@ func (c *Center) prepare(ctx context.Context, o Order, secret *corev1.Secret, ho
 }
 
 // errRemoved ends a Start whose drill was stopped meanwhile.
-var errRemoved = errors.New("the drill was stopped")
+var errRemoved = errors.New("the drill's pod was deleted before it finished")
 
 func (c *Center) await(ctx context.Context, o Order) (string, error) {
 	for {

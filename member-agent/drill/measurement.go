@@ -26,6 +26,6 @@ func (m Measurement) Promotion() time.Duration {
 }
 
 func (m Measurement) String() string {
-	return fmt.Sprintf("the drill's database was copied in %.1f s, promoted and written to in %.1f s; the drill read %d rows from %d tables",
+	return fmt.Sprintf("a test database was copied in %.1f s. Promotion and a test write took %.1f s. The drill read %d rows from %d tables",
 		m.CopySeconds, m.PromoteSeconds, m.Rows, m.Tables)
 }

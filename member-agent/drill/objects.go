@@ -71,8 +71,8 @@ func secretOf(o Order, from *corev1.Secret) *corev1.Secret {
 func podOf(o Order, set *appsv1.StatefulSet) (*corev1.Pod, error) {
 	template := set.Spec.Template.Spec
 	if len(template.InitContainers) == 0 || len(template.Containers) == 0 {
-		return nil, fmt.Errorf("a drill requires StatefulSet %s/%s to have an init container that installs tripod-guard, and a database container: "+
-			"see deploy/ledger for an example",
+		return nil, fmt.Errorf("a drill requires StatefulSet %s/%s to have an init container that installs tripod-guard, and a database container. "+
+			"See deploy/ledger for an example",
 			set.Namespace, set.Name)
 	}
 	install, database := template.InitContainers[0], template.Containers[0]

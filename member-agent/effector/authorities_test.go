@@ -101,7 +101,7 @@ func TestGuardsFollowTheHubsCA(t *testing.T) {
 	}
 	probe("the database pod of dataset pay/db still has a certificate from the old CA")
 	r.broken = errors.New("the API server is away")
-	probe("the agent cannot update the certificate of tripod-guard in the database pod of dataset pay/db: the API server is away")
+	probe("the database pod of dataset pay/db is waiting for a certificate update: the API server is away")
 	r.broken, r.due = nil, true
 	probe()
 	if leaf := leafOf(r.secret); leaf == nil || leaf.CheckSignatureFrom(after.Certificate) != nil {

@@ -56,7 +56,7 @@ func (e certifier) refresh(ctx context.Context, s *replica, now time.Time) (err 
 	behind := ""
 	defer func() {
 		if err != nil {
-			behind = fmt.Sprintf("the agent cannot update the certificate of tripod-guard in the database pod of dataset %s: %v", s.key, err)
+			behind = fmt.Sprintf("the database pod of dataset %s is waiting for a certificate update: %v", s.key, err)
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()

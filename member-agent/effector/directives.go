@@ -55,9 +55,13 @@ func (e *Effector) Carry(ctx context.Context, d *agentv1.Directive) *agentv1.Dir
 	}
 	r.ElapsedMillis = time.Since(started).Milliseconds()
 	e.results.put(r)
-	e.cfg.Log.Info("executed a command from the hub", "run", d.GetRun(), "step", d.GetStep(), "dataset", keyOf(d.GetDataset()).String(),
+	summary, detailKey := "executed a command from the hub", "result"
+	if err != nil {
+		summary, detailKey = "cannot execute a command from the hub", "error"
+	}
+	e.cfg.Log.Info(summary, "run", d.GetRun(), "step", d.GetStep(), "dataset", keyOf(d.GetDataset()).String(),
 		"verb", d.GetVerb().String(), "epoch", d.GetEpoch(), "outcome", r.GetOutcome().String(),
-		"elapsed", time.Since(started), "error", r.GetMessage())
+		"elapsed", time.Since(started), detailKey, r.GetMessage())
 	return r
 }
 
@@ -84,7 +88,8 @@ func (e *Effector) proofInsteadOfWrite(d *agentv1.Directive) string {
 
 func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.Observation, string, error) {
 	if !e.cfg.Active() {
-		return nil, "", fmt.Errorf("agent replica %s in cluster %s is not the active (leader) replica, so it cannot execute commands", e.cfg.Replica, e.cfg.Cluster)
+		return nil, "", fmt.Errorf("the command reached agent pod %s in cluster %s, but only the active (leader) agent pod executes commands",
+			e.cfg.Replica, e.cfg.Cluster)
 	}
 	role := proto.CloneOf(d.GetRole())
 	if role == nil {
@@ -116,7 +121,7 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 		s.preempt()
 		w := e.newStopCheck(ctx, s, drv, role)
 		o, err := drv.Fence(ctx, c)
-		return w.stopped(ctx, o, "the database is stopped, and a connection attempt confirmed that nothing is listening at its address", err)
+		return w.stopped(ctx, o, "the dataset is confirmed to be stopped in this cluster", err)
 	}
 	switch d.GetVerb() {
 	case agentv1.Verb_VERB_PROMOTE, agentv1.Verb_VERB_DETACH:
@@ -126,7 +131,7 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 		}
 	case agentv1.Verb_VERB_WITHHOLD:
 		err := e.cfg.Pledges.Yield(ctx, d.GetIncarnation(), d.GetDataset(), d.GetEpoch())
-		return nil, "this standby no longer lets the former primary keep running while cut off from the hub (failsafe mode)", err
+		return nil, "this standby has stopped renewing the former primary's permission to run without the hub (failsafe mode)", err
 	case agentv1.Verb_VERB_CLOSE, agentv1.Verb_VERB_FETCH:
 		s.preempt()
 	case agentv1.Verb_VERB_DRILL_START:
@@ -214,7 +219,11 @@ func (e *Effector) perform(ctx context.Context, drv driver.Driver, d *agentv1.Di
 		}
 		o := drv.Observe(ctx, c.Dataset)
 		if !p.Writable {
-			return &o, "", fmt.Errorf("dataset %s does not accept writes in cluster %s (port open: %t): %s", c.Dataset.Key(), e.cfg.Cluster, p.Listening, p.Message)
+			port := ""
+			if p.Listening {
+				port = ", although its port is open"
+			}
+			return &o, "", fmt.Errorf("dataset %s does not accept writes in cluster %s%s: %s", c.Dataset.Key(), e.cfg.Cluster, port, p.Message)
 		}
 		return &o, cmp.Or(drv.Identity().Proof, "the primary accepted a test write"), nil
 	}
@@ -262,7 +271,7 @@ func (e *Effector) compare(ctx context.Context, drv driver.Driver, d *agentv1.Di
 	case d.GetVerb() == agentv1.Verb_VERB_DETACH:
 		o, err := replica.Detach(ctx, c)
 		return seen(o, err), "the standby has stopped replicating, " +
-			"and no longer lets the former primary keep running while cut off from the hub (failsafe mode)", err
+			"and has stopped renewing the former primary's permission to run without the hub (failsafe mode)", err
 	}
 	if err := replica.Fetch(ctx, c); err != nil {
 		return nil, "", err
@@ -323,8 +332,8 @@ func resynced(r driver.Resynced, err error) (*driver.Observation, string, error)
 	}
 	message := cmp.Or(resyncMessages[r.Method], "the replica was resynchronized with the primary")
 	if r.Divergence.Bytes > 0 {
-		message += fmt.Sprintf(". The resynchronization discarded %d bytes (%d transactions) after position %s that the primary does not have, "+
-			"and saved a copy of the discarded data",
+		message += fmt.Sprintf(". The replica had %d bytes (%d transactions) after position %s that the primary lacks. That data was saved separately, "+
+			"and then discarded from the replica",
 			r.Divergence.Bytes,
 			r.Divergence.Commits, r.Divergence.Fork)
 	}

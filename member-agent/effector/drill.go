@@ -42,7 +42,7 @@ func (e *Effector) startDrill(ctx context.Context, d *agentv1.Directive, role *a
 }
 
 func (e *Effector) stopDrill(ctx context.Context, d *agentv1.Directive, role *agentv1.RoleGrant) (*driver.Observation, string, error) {
-	const done = "the drill's resources were removed"
+	const done = "its temporary resources were removed"
 	if own, can := e.drivers[role.GetDriver()].(driver.Driller); can {
 		return nil, done, own.StopDrill(ctx, drillOf(d, e.dataset(role)))
 	}

@@ -31,7 +31,7 @@ const guardSilenceTimeout = 5 * time.Second
 // shorter.
 const guardStallTimeout = 2500 * time.Millisecond
 
-var errDetached = errors.New("the connection between the agent and tripod-guard in the database pod was closed")
+var errDetached = errors.New("the agent lost its connection to tripod-guard in the database pod. Check whether the pod has restarted")
 
 // guardSessions holds the sessions of this cluster's guards, one for each dataset.
 type guardSessions struct {

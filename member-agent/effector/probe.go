@@ -186,12 +186,12 @@ func (w *stopCheck) confirm(ctx context.Context) (string, error) {
 }
 
 func (w *stopCheck) unproven(format string, a ...any) error {
-	return fmt.Errorf("dataset %s: driver %s reports that its replica in cluster %s has stopped, but the agent cannot confirm it: "+format,
-		append([]any{w.dataset.Key(), w.drv.Identity().Name, w.dataset.Cluster}, a...)...)
+	return fmt.Errorf("the agent cannot confirm that dataset %s has stopped in cluster %s: "+format,
+		append([]any{w.dataset.Key(), w.dataset.Cluster}, a...)...)
 }
 
 func (w *stopCheck) proof() string {
-	before := "the database was never seen running at that address"
+	before := "the address accepted no connection before the stop either"
 	if w.seen {
 		before = "the address accepted a connection earlier"
 	}

@@ -129,7 +129,7 @@ func (a *asker) due(probe bool) []question {
 		for _, cluster := range h.role.Pledgers {
 			address := a.address(h, cluster)
 			if address == "" {
-				h.missing[cluster] = "the address of that cluster's agent is not known: set spec.agentAddress in its Cluster"
+				h.missing[cluster] = "the address of the standby's agent is not known. Set spec.agentAddress in the standby's Cluster object"
 				continue
 			}
 			q := by[cluster]

@@ -223,11 +223,11 @@ func (p *pledger) refusalLocked(cluster string, role *agentv1.PledgedRole) strin
 	n, ok := p.grant[keyOf(role.GetDataset())]
 	switch {
 	case !ok:
-		return "this cluster has no replica of the dataset"
+		return "the standby cluster has no replica of the dataset"
 	case !slices.Contains(n.peers, cluster):
-		return cluster + " has no replica of the dataset"
+		return "according to the standby, " + cluster + " has no replica of the dataset"
 	case role.GetIncarnation() == n.incarnation && role.GetEpoch() == n.epoch && n.primary != "" && n.primary != cluster:
-		return fmt.Sprintf("cluster %s has the dataset's current primary (failover epoch %d)", n.primary, n.epoch)
+		return fmt.Sprintf("according to the standby, cluster %s has the dataset's current primary", n.primary)
 	}
 	return ""
 }
@@ -240,7 +240,7 @@ func (p *pledger) yield(ctx context.Context, incarnation uint64, dataset string,
 	term, book := p.terms, p.book
 	if book == nil {
 		p.mu.Unlock()
-		return fmt.Errorf("dataset %s: %w, or has only just become active", dataset, errInactive)
+		return fmt.Errorf("dataset %s: %w. Try again after the agent's leader election", dataset, errInactive)
 	}
 	p.incarnation = max(p.incarnation, incarnation)
 	book.Granted(incarnation)

@@ -146,8 +146,8 @@ func (p *Pledges) report(said map[string]string) map[string]string {
 	now := p.asker.reasons()
 	for who, why := range now {
 		if said[who] == "" {
-			p.config.Log.Warn("a standby cluster has not agreed to let the primary run without the hub (failsafe mode); if the hub is unreachable, "+
-				"the primary stops accepting writes", "role", who, "reason", why)
+			p.config.Log.Warn("the primary would stop accepting writes during a hub outage, "+
+				"because a standby cluster has not agreed to let it run without the hub (failsafe mode)", "role", who, "reason", why)
 		}
 	}
 	for who := range said {

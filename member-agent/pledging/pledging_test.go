@@ -106,12 +106,12 @@ func TestWhoIsPledgedTo(t *testing.T) {
 	}{
 		"the primary of the newest epoch":          {func(*replica) {}, "a", 3, ""},
 		"one of a newer epoch than was heard of":   {func(*replica) {}, "c", 4, ""},
-		"one that is not it":                       {func(*replica) {}, "c", 3, "cluster a has the dataset's current primary (failover epoch 3)"},
+		"one that is not it":                       {func(*replica) {}, "c", 3, "according to the standby, cluster a has the dataset's current primary"},
 		"a cluster without a copy":                 {func(*replica) {}, "d", 3, "d has no replica"},
 		"the primary of an older epoch":            {func(r *replica) { r.granted(grant(4)) }, "a", 3, "RefusedEpoch"},
 		"an epoch older than a guard's volume has": {func(r *replica) { r.saw(db, 4) }, "a", 3, "RefusedEpoch"},
 		"a dataset that is not granted here any more": {func(r *replica) { r.granted(grant(3, func(g *agentv1.Grant) { g.Roles = nil })) },
-			"a", 3, "this cluster has no replica"},
+			"a", 3, "the standby cluster has no replica"},
 		"a role of an older hub": {func(r *replica) { r.granted(grant(3, func(g *agentv1.Grant) { g.Incarnation = 2 })) },
 			"a", 3, "RefusedIncarnation"},
 		"nobody, when it is not active any more":   {func(r *replica) { r.setActive(false) }, "a", 3, errInactive.Error()},
@@ -270,7 +270,7 @@ func TestTheRecordOnlyGrows(t *testing.T) {
 	if _, err := maps.Update(t.Context(), stored, metav1.UpdateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.Keep(t.Context(), Promises{}); err == nil || !strings.Contains(err.Error(), "restore the ConfigMap") {
+	if _, err := r.Keep(t.Context(), Promises{}); err == nil || !strings.Contains(err.Error(), "Restore the ConfigMap") {
 		t.Errorf("a record that cannot be read was taken for an empty one: %v", err)
 	}
 }

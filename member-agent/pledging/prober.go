@@ -129,7 +129,7 @@ func (p *prober) results() []*agentv1.PeerProbe {
 // Cluster's status after every probe. gRPC passes on connection errors only as text.
 func probeFailure(err error) string {
 	for _, class := range []struct{ text, failure string }{
-		{errInactive.Error(), "the agent has no active replica"},
+		{errInactive.Error(), "the agent's pods have not elected a leader"},
 		{"connection refused", "the connection is refused"},
 		{"no such host", "the host name does not resolve"},
 		{"not the agent of", "another server answers at the address"},

@@ -41,7 +41,7 @@ func TestAProbeSucceedsOnlyIfTheNamedClustersAgentAnswers(t *testing.T) {
 		"nothing listens":          {[]string{closed}, "the connection is refused"},
 		"packets are dropped":      {[]string{silentAddress(t)}, "the address does not answer"},
 		"another cluster answers":  {[]string{c.address}, "another server answers at the address"},
-		"no replica is active":     {[]string{standby.address}, "the agent has no active replica"},
+		"no replica is active":     {[]string{standby.address}, "the agent's pods have not elected a leader"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

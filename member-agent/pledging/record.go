@@ -48,14 +48,14 @@ func parsePromises(stored *corev1.ConfigMap) (Promises, error) {
 	if text := stored.Data[entryEpochs]; text != "" {
 		if err := json.Unmarshal([]byte(text), &p.Epochs); err != nil {
 			return Promises{},
-				fmt.Errorf("the agent's state in ConfigMap %s/%s is damaged: key %s is not a JSON object of numbers: restore the ConfigMap: %w",
+				fmt.Errorf("the ConfigMap %s/%s is damaged. Its key %q must be a JSON object of numbers (%w). Restore the ConfigMap",
 					stored.Namespace, stored.Name, entryEpochs, err)
 		}
 	}
 	if text := stored.Data[entryTTL]; text != "" {
 		millis, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
-			return Promises{}, fmt.Errorf("the agent's state in ConfigMap %s/%s is damaged: key %s is %q, expected a number: restore the ConfigMap",
+			return Promises{}, fmt.Errorf("the ConfigMap %s/%s is damaged. Its key %q must be a number, but is %q. Restore the ConfigMap",
 				stored.Namespace, stored.Name, entryTTL, text)
 		}
 		p.TTL = time.Duration(millis) * time.Millisecond

@@ -133,7 +133,7 @@ func (l *link) once(ctx context.Context) (redial.Outcome, error) {
 	member := agentv1.NewSessionsClient(conn)
 	stream, err := member.Session(ctx)
 	if err != nil {
-		return failed(fmt.Errorf("cannot connect to hub member %q: %w", l.address, err))
+		return failed(err)
 	}
 	welcome, err := l.greet(stream)
 	if err != nil {
@@ -169,13 +169,12 @@ func (l *link) greet(stream agentv1.Sessions_SessionClient) (*agentv1.Welcome, e
 	}
 	welcome := message.GetWelcome()
 	if welcome == nil {
-		return nil, fmt.Errorf("hub member %q runs a version that is incompatible with this agent. "+
-			"It sent an unexpected message before completing the handshake (%T)",
-			l.address, message.GetKind())
+		return nil, fmt.Errorf("hub member %q sent an unexpected message during the handshake. Check that the hub and the agent run compatible versions",
+			l.address)
 	}
 	if !l.sessions.saw(welcome.GetIncarnation()) {
-		return nil, fmt.Errorf("hub member %q has outdated data, because it missed a recovery of the hub (hub generation %d, now %d). "+
-			"The agent refuses that member until it has rejoined the hub",
+		return nil, fmt.Errorf("hub member %q has outdated data, because it missed a recovery of the hub (the member has hub generation %d "+
+			"instead of %d). The agent refuses that member until it has rejoined the hub",
 			l.address, welcome.GetIncarnation(), incarnation)
 	}
 	return welcome, nil
@@ -256,7 +255,8 @@ func (l *link) direct(directive *agentv1.Directive) {
 		seen, _ := l.sessions.Seen()
 		report(&agentv1.DirectiveResult{
 			Id: directive.GetId(), Outcome: agentv1.Outcome_OUTCOME_REFUSED,
-			Message: fmt.Sprintf("the agent ignored an outdated command that was sent before the hub's latest recovery (hub generation %d, now %d)",
+			Message: fmt.Sprintf("the agent ignored an outdated command from before the hub's latest disaster recovery (the command has "+
+				"hub generation %d instead of %d)",
 				directive.GetIncarnation(), seen),
 		})
 		return

@@ -182,7 +182,7 @@ func (t *Tunnel) dial(ctx context.Context, address string) (net.Conn, redial.Out
 	}
 	if err := t.introduce(conn); err != nil {
 		_ = raw.Close()
-		return nil, redial.Refused, fmt.Errorf("cannot open a tunnel to hub member %q: %w", address, err)
+		return nil, redial.Refused, err
 	}
 	return conn, redial.Lost, nil
 }
@@ -203,7 +203,7 @@ func (t *Tunnel) introduce(conn net.Conn) error {
 			break
 		}
 		if answer = append(answer, one[0]); len(answer) > maxAnswer {
-			return errors.New("the response is too long: check that the port belongs to a hub member")
+			return errors.New("the server's handshake response is too long. Check that the port belongs to a hub member")
 		}
 	}
 	if text := string(answer); text != "OK" {

@@ -101,8 +101,8 @@ func (c *Catalog) Exists(ctx context.Context, ref v1alpha1.TemplateReference) (*
 		return nil, err
 	}
 	if !served {
-		return nil, fmt.Errorf("the hub's API does not currently serve the kind %s %s, so the hub cannot check whether object %s exists",
-			ref.APIVersion, ref.Kind, ref.Name)
+		return nil, fmt.Errorf("cannot look up %s %s, because the hub does not currently serve that kind in %s. Check its CRD on the hub",
+			ref.Kind, ref.Name, ref.APIVersion)
 	}
 	obj, err := c.client.Resource(resource.GroupVersionResource).Namespace(ref.Namespace).Get(ctx, ref.Name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) && !apierrors.IsUnexpectedServerError(err) { // which is that of a kind that has gone

@@ -45,7 +45,7 @@ func (n *namespace) describeAvailability(b *placementState, p *v1alpha1.Placemen
 		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "NoReadyPod",
 			fmt.Sprintf("no reachable cluster has a ready pod of %s", strings.Join(down[:min(len(down), maxFailures)], ", ")))
 	default:
-		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionTrue, "Available", "every workload whose status is known has a ready pod")
+		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionTrue, "Available", "every workload that the clusters have reported on has a ready pod")
 	}
 }
 

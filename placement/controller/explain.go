@@ -54,19 +54,19 @@ func (c *Controller) Explain(namespace, name string) *explanation.Placement {
 
 func placementReason(p *v1alpha1.Placement, share v1alpha1.PlacementDecision) string {
 	if !meta.IsStatusConditionTrue(p.Status.Conditions, v1alpha1.ConditionScheduled) {
-		return "the placement cannot be rescheduled, so an earlier scheduling decision still applies. The condition \"Scheduled\" gives the reason"
+		return "the cluster was chosen earlier, and stays chosen while scheduling fails. The condition \"Scheduled\" gives the reason"
 	}
 	selector, _ := json.Marshal(p.Spec.Clusters) // it was read from JSON
 	reasons := []string{fmt.Sprintf("this cluster matches the Placement's spec.clusters, which is %s", selector)}
 	for _, s := range p.Spec.Spread {
-		reasons = append(reasons, "the cluster satisfies the spec.spread constraint over "+string(s.Over))
+		reasons = append(reasons, "the cluster fits the topology spread in spec.spread (over: "+string(s.Over)+")")
 	}
 	by := string(cmp.Or(p.Spec.Replicas.By, v1alpha1.DivideByWeight))
 	if share.Replicas != nil {
-		reasons = append(reasons, fmt.Sprintf("dividing the replicas by %s gives the cluster %d replicas", by, *share.Replicas))
+		reasons = append(reasons, fmt.Sprintf("its share is %d replicas (divided by %s)", *share.Replicas, by))
 	}
 	for _, key := range slices.Sorted(maps.Keys(share.Templates)) {
-		reasons = append(reasons, fmt.Sprintf("dividing the replicas by %s gives the cluster %d replicas of %s", by, share.Templates[key], key))
+		reasons = append(reasons, fmt.Sprintf("its share of %s is %d replicas (divided by %s)", key, share.Templates[key], by))
 	}
 	return strings.Join(reasons, "; ")
 }
@@ -75,7 +75,7 @@ func (c *Controller) explainObject(p *v1alpha1.Placement, entry v1alpha1.PlacedT
 	e := explanation.Object{TemplateReference: entry.TemplateReference, Cluster: share.Cluster}
 	template, object := c.catalog.Template(entry.TemplateReference), c.catalog.Cluster(share.Cluster)
 	if !matches(p, template) || object == nil {
-		e.Missing = "the Placement no longer selects this object, but leaves it unchanged until scheduling succeeds again. " +
+		e.Missing = "the Placement no longer selects this object. The object stays in the cluster while scheduling fails. " +
 			"See the Placement's condition \"Scheduled\""
 		return e
 	}
@@ -140,10 +140,10 @@ func (c *Controller) unmatched(p *v1alpha1.Placement) (withheld, absent []string
 func (c *Controller) scheduledMessage(p *v1alpha1.Placement, d placement.Decision) string {
 	withheld, absent := c.unmatched(p)
 	switch {
-	case d.Reason != placement.ReasonNothingSelected:
-		return strings.Join(slices.Concat([]string{d.Message}, withheld, absent), "; ")
+	case d.Reason != placement.ReasonNothingSelected && len(withheld)+len(absent) > 0:
+		return d.Message + ". Some objects are skipped: " + strings.Join(append(withheld, absent...), "; ")
 	case len(withheld) > 0:
-		return strings.Join(append(withheld, absent...), "; ")
+		return "all objects are skipped: " + strings.Join(append(withheld, absent...), "; ")
 	}
 	return d.Message
 }

@@ -94,13 +94,13 @@ func leftMessage(left []v1alpha1.LeftObject) string {
 	var parts []string
 	for _, o := range left[:min(len(left), maximum)] {
 		kind := o.Object.GroupVersionKind()
-		parts = append(parts, fmt.Sprintf("%s %s in cluster %s %s (delete it with: %s delete %s)", o.Object.Kind, o.Object.Name, o.Cluster, o.Reason,
+		parts = append(parts, fmt.Sprintf("%s %s in cluster %s %s. To delete the object, run `%s delete %s`", o.Object.Kind, o.Object.Name, o.Cluster, o.Reason,
 			kubectl(o.Cluster, o.Object.Namespace), v1alpha1.KubectlName(kind.Group, kind.Kind, o.Object.Name)))
 	}
 	if more := len(left) - maximum; more > 0 {
-		parts = append(parts, fmt.Sprintf("%d more objects remain: `tripodctl left-behind` lists them", more))
+		parts = append(parts, fmt.Sprintf("Run `tripodctl left-behind` to see %d more", more))
 	}
-	return "the Placement no longer manages these objects, but did not delete them: " + strings.Join(parts, "; ")
+	return "some objects that the Placement no longer manages remain in their clusters. " + strings.Join(parts, ". ")
 }
 
 // kubectl returns the start of a kubectl command for one cluster.

@@ -285,14 +285,14 @@ func TestNamesThatAreTakenAreTold(t *testing.T) {
 	h.state("n1", "settings theirs", "")
 	h.report("n1", func(s *agentv1.AppliedStatus) {
 		s.Objects[1].Applied, s.Objects[1].Healthy = false, false
-		s.Objects[1].Holder, s.Objects[1].Permit, s.Objects[1].Change = "kubectl-create wrote it", "true", "changes data.k"
+		s.Objects[1].Holder, s.Objects[1].Permit, s.Objects[1].Change = "written by kubectl-create", "true", "changes data.k"
 	})
 	h.within("the placement names it", func() (bool, any) {
 		c := meta.FindStatusCondition(h.placement("ledger").Status.Conditions, v1alpha1.ConditionNamesTaken)
 		return c != nil &&
-			c.Message == "some objects were not applied, because objects with the same names already exist and are not managed by Tripod: "+
-				"ConfigMap theirs in cluster n1 (kubectl-create wrote it; adopting it changes data.k). "+
-				"To let this placement adopt them: kubectl --context n1 -n pay label configmap/theirs tripod.dev/adopt=true", c
+			c.Message == "the Placement does not overwrite objects that it does not manage. "+
+				"ConfigMap theirs already exists in cluster n1 (written by kubectl-create). Adopting the object changes data.k. "+
+				"To let the Placement adopt (overwrite) these objects, run: kubectl --context n1 -n pay label configmap/theirs tripod.dev/adopt=true", c
 	})
 	h.report("n1")
 	h.within("it is no longer told", func() (bool, any) {

@@ -47,7 +47,7 @@ func (n *namespace) mirror(ctx context.Context, b *placementState) error {
 			written[id], n.wrote = template, true
 		case apierrors.IsInvalid(err): // the clusters have another schema
 			n.events.Eventf(b.p, corev1.EventTypeWarning, "StatusNotShown",
-				"the hub's copy of an object does not show the status from the clusters, because that status is invalid under the hub's schema: %.850v", err)
+				"cannot copy an object's status from the clusters to the hub. Check that both have the same CRD version. The hub's error is: %.850v", err)
 		case !apierrors.IsNotFound(err) && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause):
 			b.unmirrored.Insert(id)
 			failed = fmt.Errorf("cannot write the status of %s %s: %w", id.Kind, id.Name, err)

@@ -38,23 +38,22 @@ func (c *Controller) describeTaken(b *placementState, p *v1alpha1.Placement) {
 		return
 	}
 	slices.Sort(commands)
-	message := "some objects were not applied, because objects with the same names already exist and are not " +
-		"managed by Tripod: " + strings.Join(objects[:min(len(objects), maximum)], "; ")
+	message := "the Placement does not overwrite objects that it does not manage. " + strings.Join(objects[:min(len(objects), maximum)], ". ")
 	if more := len(objects) - maximum; more > 0 {
-		message += fmt.Sprintf("; and %d more", more)
+		message += fmt.Sprintf(". The same applies to %d more", more)
 	}
 	if len(commands) > 0 {
-		message += ". To let this placement adopt them: " + strings.Join(commands, "; ")
+		message += ". To let the Placement adopt (overwrite) these objects, run: " + strings.Join(commands, "; ")
 	}
 	c.set(p, v1alpha1.ConditionNamesTaken, metav1.ConditionTrue, "NotTripods", message)
 }
 
 func describeTaken(cluster string, o *agentv1.AppliedObject) string {
-	text := fmt.Sprintf("%s %s in cluster %s (%s", o.GetKey().GetKind(), o.GetKey().GetName(), cluster, o.GetHolder())
+	text := fmt.Sprintf("%s %s already exists in cluster %s (%s)", o.GetKey().GetKind(), o.GetKey().GetName(), cluster, o.GetHolder())
 	if o.GetChange() != "" {
-		text += "; adopting it " + o.GetChange()
+		text += ". Adopting the object " + o.GetChange()
 	}
-	return text + ")"
+	return text
 }
 
 // argument formats an object as one of several kubectl arguments.

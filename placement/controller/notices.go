@@ -68,8 +68,8 @@ func (b *placementState) blockedDrains(p *v1alpha1.Placement) (notices []string)
 			if here := b.podsOf(d.budget, share); here > 0 && here <= d.budget.minAvailable && d.budget.minAvailable < all {
 				notices = append(notices,
 					fmt.Sprintf("node drains cannot finish in cluster %s, because PodDisruptionBudget %s has minAvailable %d, "+
-						"and the cluster runs %d of the %d pods. "+
-						"Use maxUnavailable or a percentage, which work per cluster", share.Cluster, id.Name, d.budget.minAvailable, here, all))
+						"but this cluster's share of the pods is only %d. Use maxUnavailable or a percentage",
+						share.Cluster, id.Name, d.budget.minAvailable, here))
 			}
 		}
 	}

@@ -118,7 +118,8 @@ func describeFailure(o *agentv1.AppliedObject) string {
 		return fmt.Sprintf("%s %s already exists and is not managed by Tripod (see condition %s)",
 			o.GetKey().GetKind(), o.GetKey().GetName(), v1alpha1.ConditionNamesTaken)
 	}
-	return fmt.Sprintf("%s %s: %s", o.GetKey().GetKind(), o.GetKey().GetName(), cmp.Or(o.GetMessage(), "the object is not healthy"))
+	return fmt.Sprintf("%s %s: %s", o.GetKey().GetKind(), o.GetKey().GetName(), cmp.Or(o.GetMessage(), "the object is not healthy. "+
+		"Check the object in the cluster"))
 }
 
 // summarize sets conditions Applied and Healthy from the counts.
@@ -134,16 +135,16 @@ func (c *Controller) summarize(p *v1alpha1.Placement, want int32) {
 	for _, s := range p.Status.Clusters {
 		first := ""
 		if len(s.Failures) > 0 {
-			first = ": " + s.Failures[0]
+			first = ". " + s.Failures[0]
 		}
 		if s.UpdatedAt.IsZero() {
 			silent = append(silent, s.Cluster)
 		}
 		if s.Applied < want {
-			unapplied = append(unapplied, fmt.Sprintf("cluster %s: %d of %d objects are applied%s", s.Cluster, s.Applied, want, first))
+			unapplied = append(unapplied, fmt.Sprintf("in cluster %s, %d of %d objects are not applied%s", s.Cluster, want-s.Applied, want, first))
 		}
 		if s.Healthy < want {
-			unhealthy = append(unhealthy, fmt.Sprintf("cluster %s: %d of %d objects are healthy%s", s.Cluster, s.Healthy, want, first))
+			unhealthy = append(unhealthy, fmt.Sprintf("in cluster %s, %d of %d objects are not healthy%s", s.Cluster, want-s.Healthy, want, first))
 		}
 	}
 	c.summary(p, v1alpha1.ConditionApplied, "Applied", silent, unapplied)

@@ -25,8 +25,7 @@ type Config struct {
 // Validate says what is missing.
 func (c Config) Validate() error {
 	if c.Catalog == nil || c.Incarnation == nil {
-		return errors.New("internal error: the component that renders manifests for clusters was started without a required setting (Catalog or " +
-			"Incarnation). Report this bug")
+		return errors.New("internal error: the hub's manifest renderer was started with an incomplete configuration. Report this bug")
 	}
 	return nil
 }

@@ -195,7 +195,7 @@ func (k *keeper) look() (standby.World, map[string]bool) {
 	inHub := config.Catalog.Namespace(namespace)
 	w.Admit = func(o *unstructured.Unstructured) error {
 		if inHub == nil {
-			return fmt.Errorf("the hub has no namespace %s", namespace)
+			return fmt.Errorf("the hub has no namespace %s. Create the namespace on the hub", namespace)
 		}
 		return config.Admit(inHub.Labels, o)
 	}

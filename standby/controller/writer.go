@@ -193,15 +193,15 @@ func reasonOf(err error, secret bool) string {
 	case !errors.As(err, &answer):
 		return "the cluster's API server does not answer"
 	case apierrors.IsForbidden(err) && strings.Contains(answer.Status().Message, " cannot "):
-		return "the agent lacks permission. Enable the agent's \"standby\" feature or, for a custom resource, " +
-			"create a ClusterRole with the label tripod.dev/aggregate-to-agent"
+		return "the agent lacks permission to access the application's objects. Enable the agent's \"standby\" feature. For a custom resource, " +
+			"grant access in a ClusterRole with the label tripod.dev/aggregate-to-agent"
 	case !secret:
 		return answer.Status().Message
 	}
 	reason := fmt.Sprintf("the API server returned %d %s", answer.Status().Code, answer.Status().Reason)
 	if details := answer.Status().Details; details != nil {
 		for _, cause := range details.Causes {
-			reason += ", for the field " + cause.Field
+			reason += fmt.Sprintf(", for the field %q", cause.Field)
 		}
 	}
 	return reason

@@ -77,7 +77,7 @@ func (f *fleet) overridesAreJudged(t *testing.T) {
 	team.awaits(t, "Placement pods/app", applied)
 	refused(t, team.patch(ctx, "Deployment pods/app", workload(hostPath)), "hostPath")
 	must(t, f.root.patch(ctx, "Cluster north-1", "metadata: {labels: {tier: new}}"))
-	team.awaits(t, "Placement pods/app", "0 of 1 objects are applied: Deployment app violates PodSecurity")
+	team.awaits(t, "Placement pods/app", "1 of 1 objects are not applied. Deployment app violates PodSecurity")
 	if strings.Contains(f.north.awaits(t, "Deployment pods/app", there), "privileged") {
 		t.Error("a privileged pod has reached north-1")
 	}

@@ -54,8 +54,8 @@ func (f trafficFleet) testHookResumes(t *testing.T) {
 func (f trafficFleet) testHooksWait(t *testing.T) {
 	const short = 1750 * time.Millisecond
 	f.agents["north-2"].StalePod.Store(true)
-	expectResult(t, f.attempt(t.Context(), "weights: {service: ledger-api, target: 1}", short), false, "has not confirmed the current traffic route")
-	expectResult(t, f.attempt(t.Context(), `wait: {condition: 'routeProven("pay/ledger-api")'}`, short), false, "north-2 has not confirmed the current traffic route")
+	expectResult(t, f.attempt(t.Context(), "weights: {service: ledger-api, target: 1}", short), false, "has not confirmed the route yet")
+	expectResult(t, f.attempt(t.Context(), `wait: {condition: 'routeProven("pay/ledger-api")'}`, short), false, "north-2 has not confirmed the route yet")
 	expectResult(t, f.attempt(t.Context(), `wait: {condition: '!routeProven("typo")'}`, short/3), false, "read GlobalService pay/typo")
 	expectResult(t, f.attempt(t.Context(), "weights: {service: ledger, target: 1, steps: 9, intervalSeconds: 60}", time.Minute), true, "ActiveOnly")
 	f.agents["north-2"].StalePod.Store(false)

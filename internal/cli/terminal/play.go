@@ -95,7 +95,8 @@ func showRecording(cmd *cobra.Command, conn *hubconn.Connection, name string, p 
 		fmt.Fprintln(p.notes, "Warning: part of this terminal session was not recorded:", why)
 	}
 	if noted := session.Status.Recording; noted != nil && noted.Digest != fmt.Sprintf("sha256:%x", hash.Sum(nil)) {
-		fmt.Fprintf(p.notes, "The recording on hub member %s was truncated or damaged: the original had %d bytes and digest %s.\n",
+		fmt.Fprintf(p.notes, "The recording on hub member %s was truncated or damaged. Run `tripodctl terminal verify` to locate the damage. "+
+			"The original had %d bytes and digest %s.\n",
 			session.Status.Member, noted.Bytes, noted.Digest)
 		return exit.ErrNotReady
 	}

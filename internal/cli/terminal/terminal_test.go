@@ -32,7 +32,7 @@ func TestARecordingIsVerifiedOnlyIfAllOfItIsSigned(t *testing.T) {
 	}{
 		{"abcd", whole, "verified"},
 		{"abXd", whole, "between bytes 2 and 4"},
-		{"abc", whole, "changed or truncated"},
+		{"abc", whole, "differs from the signed original"},
 		{"abcde", whole, "1 bytes were appended after the end"},
 		{"abcd", []checkpoint{whole[0], of("abcd", true, false)}, "the first 2 bytes of the recording are signed"},
 		{"abcd", nil, "no signed record"},

@@ -148,7 +148,7 @@ func verifyRecording(recording io.Reader, checkpoints []checkpoint) (verdict str
 			return "", err
 		}
 		if fmt.Sprintf("sha256:%x", hash.Sum(nil)) != v.digest {
-			return fmt.Sprintf("NOT what was recorded: the recording does not match the signed audit log. It was changed or truncated between bytes %d and %d",
+			return fmt.Sprintf("verification FAILED. The recording differs from the signed original between bytes %d and %d",
 				last.bytes, v.bytes), exit.ErrNotReady
 		}
 		last = v
@@ -162,12 +162,12 @@ func verifyRecording(recording io.Reader, checkpoints []checkpoint) (verdict str
 			"Pass the audit log of the hub member that served the session", exit.ErrNotReady
 	case !last.last:
 		return fmt.Sprintf(
-				"only the first %d bytes of the recording are signed, and %d more cannot be verified. The terminal session is running or has just ended, "+
-					"or its hub member was killed",
+				"only the first %d bytes of the recording are signed, and %d more cannot be verified. "+
+					"Try again with an audit log from after the session's end. If the hub member crashed during the session, the rest stays unsigned",
 				last.bytes, more),
 			exit.ErrNotReady
 	case more > 0:
-		return fmt.Sprintf("NOT what was recorded: %d bytes were appended after the end of the recording", more), exit.ErrNotReady
+		return fmt.Sprintf("verification FAILED, because %d bytes were appended after the end of the recording", more), exit.ErrNotReady
 	}
 	return fmt.Sprintf("verified: all %d bytes of the recording are signed, with digest %s", last.bytes, last.digest), nil
 }

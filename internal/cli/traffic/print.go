@@ -17,9 +17,9 @@ var reasonTexts = map[v1alpha1.TargetReason]string{
 	v1alpha1.TargetWeighted:      "by weight",
 	v1alpha1.TargetNearest:       "nearest healthy cluster",
 	v1alpha1.TargetRule:          "routing rule",
-	v1alpha1.TargetWithinLag:     "nearest within the lag limit",
-	v1alpha1.TargetLagUnknown:    "primary, because the replication lag is unknown",
-	v1alpha1.TargetSuspended:     "the primary is moving",
+	v1alpha1.TargetWithinLag:     "nearest cluster within the replication lag limit",
+	v1alpha1.TargetLagUnknown:    "sent to the primary, because the replication lag is unknown",
+	v1alpha1.TargetSuspended:     "paused until the new primary is ready",
 	v1alpha1.TargetNoDestination: "no cluster can serve",
 }
 
@@ -104,7 +104,7 @@ func printProblems(w io.Writer, all ...routestatus.Summary) {
 // describeProof says what the proof of a proven route covers.
 func describeProof(g *v1alpha1.GlobalService) string {
 	if g.ClusterDriver() == "" {
-		return fmt.Sprintf("applied by the hub; resolvers may cache the previous answer for %ds", g.Spec.TTLSeconds)
+		return fmt.Sprintf("applied by the hub; DNS resolvers may return the old addresses for another %ds", g.Spec.TTLSeconds)
 	}
 	clusters := g.RoutedClusters()
 	lost := slices.DeleteFunc(slices.Clone(clusters), func(c string) bool { return !g.Site(c).Lost })

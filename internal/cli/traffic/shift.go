@@ -23,13 +23,14 @@ import (
 
 const shiftHelp = `Move traffic between clusters gradually, by changing the weights of a GlobalService.
 
-Each step moves the same share of the traffic, and waits until every cluster that is not
-lost serves it. The shift stops if a step is not proven in time, if a receiving cluster
+Each step moves the same share of the traffic, and waits until the clusters confirm it.
+The shift stops if a step is not confirmed within --timeout, if a receiving cluster
 becomes unhealthy, or if someone else changes the weights. It then leaves the weights as
 they are, prints the command that restores them, and exits with code 1.
 
-The mode must be AllHealthy or Nearest. An ActiveOnly name moves with a switchover.
-You need permission to patch the GlobalService, which tripod:operator does not have.`
+The shift does not wait for clusters that the hub has declared lost.
+spec.mode must be AllHealthy or Nearest. For ActiveOnly, use "tripodctl switchover".
+You need permission to patch the GlobalService, which the role tripod:operator lacks.`
 
 type shiftOptions struct {
 	to                string
@@ -70,9 +71,10 @@ func newShiftCommand(conn *hubconn.Connection) *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&o.to, "to", "", "the `cluster` that receives --percent of the traffic; the others divide the rest in their present ratio")
+	f.StringVar(&o.to, "to", "", "the `cluster` to shift traffic to; with --percent, the other clusters share the rest in their current ratio")
 	f.IntVar(&o.percent, "percent", 100, "the final share of the cluster in --to, from 0 to 100")
-	f.StringSliceVar(&o.weights, "weights", nil, "the final weights as `CLUSTER=WEIGHT,...`; CLUSTER=3:1 gives each endpoint of a cluster its own weight")
+	f.StringSliceVar(&o.weights, "weights", nil, "the final weights as `CLUSTER=WEIGHT,...`; for a cluster with two endpoints, "+
+		"CLUSTER=3:1 gives them the weights 3 and 1")
 	f.IntVar(&o.steps, "steps", 5, "the number of equal steps, from 1 to 100")
 	f.DurationVar(&o.interval, "interval", 10*time.Second, "the pause after the clusters have confirmed a step")
 	f.DurationVar(&o.timeout, "timeout", defaultTimeout, "how long to wait for the clusters to confirm each step")
@@ -119,9 +121,8 @@ func refuseActiveOnly(ctx context.Context, api client.Reader, g *v1alpha1.Global
 func (o shiftOptions) plan(g *v1alpha1.GlobalService) (*trafficshift.Shift, error) {
 	if o.to != "" {
 		if g.Spec.Mode == v1alpha1.Nearest && !routestatus.UsesDNS(g) {
-			return nil, errors.New("percentages have no effect, because the GlobalService has the mode Nearest, " +
-				"in which each cluster serves the requests that it receives. Set spec.mode to AllHealthy, " +
-				"or drain a cluster with --weights CLUSTER=0 --steps 1")
+			return nil, errors.New("percentages have no effect, because the GlobalService routes each request to the nearest cluster. " +
+				"To split traffic by percentage, set spec.mode to AllHealthy. To drain a cluster, use --weights CLUSTER=0 --steps 1")
 		}
 		return trafficshift.ToPercent(g, o.to, o.percent, o.steps)
 	}
@@ -146,14 +147,14 @@ func (o shiftOptions) plan(g *v1alpha1.GlobalService) (*trafficshift.Shift, erro
 func (o shiftOptions) printLimits(w io.Writer, g *v1alpha1.GlobalService) {
 	if g.ClusterDriver() != "" {
 		if g.Spec.Mode == v1alpha1.Nearest {
-			fmt.Fprintln(w, "warning: the GlobalService has the mode Nearest, so only a weight of 0 has an effect. At any other weight, "+
-				"a cluster serves all the requests that it receives")
+			fmt.Fprintln(w, "warning: traffic will not shift gradually, because the GlobalService routes each request to the nearest "+
+				"cluster (mode Nearest). Only a weight of 0 has an effect, which is to drain the cluster")
 		}
 		return
 	}
 	if g.Spec.MaxAddresses != 1 {
-		fmt.Fprintln(w, "warning: traffic may not follow the weights, because weights only order the addresses in DNS answers, "+
-			"and many resolvers reorder them. Set the GlobalService's spec.maxAddresses to 1")
+		fmt.Fprintln(w, "warning: traffic may not follow the weights, because DNS answers list several addresses and clients may use any of them. "+
+			"Set the GlobalService's spec.maxAddresses to 1")
 	}
 	if ttl := time.Duration(g.Spec.TTLSeconds) * time.Second; o.steps > 1 && o.interval < ttl {
 		fmt.Fprintf(w, "warning: --interval is shorter than the DNS TTL of %v, so clients with cached answers may miss some steps of the traffic shift\n", ttl)

@@ -49,8 +49,8 @@ Exit code 2 means that a digest differs or could not be compared.`,
 			return err
 		}
 		if len(digests.Items) == 0 {
-			return fmt.Errorf("nothing was checked, because the hub caches no cluster objects that you may read. You need permission to get the Cluster, " +
-				"and to list the resource in all namespaces")
+			return fmt.Errorf("nothing was checked, because no cached cluster objects are visible to you. " +
+				"Check that you have the RBAC permissions to get the Cluster and to list the resource in all namespaces")
 		}
 		var rows [][]string
 		for i := range digests.Items {

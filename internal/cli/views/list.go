@@ -92,7 +92,7 @@ func watchKind(ctx context.Context, conn *hubconn.Connection, name, namespace, s
 	}
 	list, ok := kind.List.DeepCopyObject().(client.ObjectList)
 	if !ok {
-		return nil, fmt.Errorf("this kind cannot be listed because of a bug in tripodctl. Report the bug with this detail: type %T is not a list", kind.List)
+		return nil, fmt.Errorf("this kind cannot be watched because of a bug in tripodctl. Report the bug with your command line")
 	}
 	return conn.Watch(ctx, list, &client.ListOptions{Namespace: namespace, LabelSelector: selected})
 }

@@ -31,7 +31,7 @@ var objectFlags = []searchFlag{
 	{"field-selector", "", "fieldSelector", "field selector with any path, such as spec.replicas=0"},
 	{"image", "", "image", "part of an image's reference"},
 	{"node", "", "node", "names of nodes"},
-	{"owner", "", "owner", "NAME or Kind/NAME of an owner"},
+	{"owner", "", "owner", "show objects with this owner reference, given as NAME or Kind/NAME"},
 	{"status", "", "status", "value of the STATUS column to match, such as CrashLoopBackOff or 0/*"},
 	{"condition", "", "condition", "conditions that must all match, such as Ready=False"},
 	{"older-than", "", "olderThan", "minimum age, such as 7d"},
@@ -40,7 +40,7 @@ var objectFlags = []searchFlag{
 	{"group-by", "", "groupBy", "count by cluster, region, center, namespace, kind, node, image, owner, status or label:KEY"},
 	{"limit", "", "limit", "objects to show, at most 1000 (default 100)"},
 	{"offset", "", "offset", "number of objects to skip"},
-	{"as-of", "", "asOf", "a past moment: 2026-11-21T08:30:00+08:00, or how long ago, such as 5m"},
+	{"as-of", "", "asOf", "show objects as they were at this time, such as 2026-11-21T08:30:00+08:00, or 5m for five minutes ago"},
 	{"changed-since", "", "from", "show what has changed from this time until now, or until --as-of"},
 }
 

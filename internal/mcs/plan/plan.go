@@ -130,6 +130,7 @@ func (p *Plan) ImportWrites() (writes []Write, err error) {
 }
 
 func nameTaken(service *corev1.Service) error {
-	return fmt.Errorf("the import needs the name of Service %s, which already exists and was not created by Tripod. Rename or delete that Service",
+	return fmt.Errorf("cannot create Service %s for this import, because an unrelated Service with that name already exists. "+
+		"Rename or delete the existing Service",
 		service.Name)
 }

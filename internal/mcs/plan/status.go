@@ -79,7 +79,7 @@ func (p *Plan) importReadiness(failure error) metav1.Condition {
 		return condition(ready, true, mcsv1.ServiceImportReasonReady, "the imported Service has endpoints behind its virtual IP (ClusterSetIP)")
 	}
 	return condition(ready, false, "NoReadyEndpoints", "the imported Service has no endpoints, "+
-		"because every exporting cluster is lost or has no ready endpoint. Check the ServiceExports in the clusters that status.clusters lists")
+		"because no reachable cluster exports a ready endpoint. Check the ServiceExports in the clusters that status.clusters lists")
 }
 
 func condition[Type, Reason ~string](conditionType Type, holds bool, reason Reason, message string) metav1.Condition {

@@ -22,7 +22,8 @@ func CheckTarget(k *v1alpha1.KeySpace, cell string) error {
 	case c == nil:
 		return UnknownCell(k, cell)
 	case !ReceivesSlots(c):
-		return fmt.Errorf("cell (shard) %s has the role %s, so it cannot receive keys. Choose a cell with the role Keyed", cell, c.Role)
+		return fmt.Errorf("cell (shard) %s cannot receive data, because its role in the KeySpace is %q. Choose an ordinary shard (role \"Keyed\")",
+			cell, c.Role)
 	}
 	return nil
 }

@@ -21,8 +21,7 @@ func To(k *v1alpha1.KeySpace, wanted slots.Set, cell string) ([]v1alpha1.SlotMov
 	}
 	all := slots.Set{{Last: k.Spec.Slots + int32(len(k.Status.PinnedKeys)) - 1}}
 	if unknown := wanted.Without(all); len(unknown) > 0 {
-		return nil, fmt.Errorf("KeySpace %s/%s divides its keys into the slots %s, so slots %s do not exist and cannot be moved",
-			k.Namespace, k.Name, all, unknown)
+		return nil, fmt.Errorf("slots %s do not exist. KeySpace %s/%s has only the slots (key buckets) %s", unknown, k.Namespace, k.Name, all)
 	}
 	var transfers []slots.Transfer
 	owners := keyspaces.Map(k)
@@ -47,7 +46,7 @@ func Drain(k *v1alpha1.KeySpace, cell, target string) ([]v1alpha1.SlotMove, erro
 	case c == nil:
 		return nil, keyspaces.UnknownCell(k, cell)
 	case c.Role == v1alpha1.CellGlobal:
-		return nil, fmt.Errorf("cell %s cannot be drained, because it has the role Global and stores no sharded data", cell)
+		return nil, fmt.Errorf("there is nothing to drain, because cell %s stores only unsharded data (role \"Global\")", cell)
 	case target == cell:
 		return nil, fmt.Errorf("cell (shard) %s cannot be drained into itself. Name another cell as the target, or omit the target", cell)
 	case target != "":

@@ -31,7 +31,7 @@ func TestPlans(t *testing.T) {
 		"slots are grouped by owner":                  {fmt.Sprint(To(k, slots.Set{{First: 60, Last: 89}}, "b")), "[{60-69 a b} {80-89 c b}]"},
 		"slots in their target do not move":           {fmt.Sprint(To(k, slots.Set{{Last: 9}}, "a")), "[] <nil>"},
 		"a slot beyond the pinned keys is refused":    {fmt.Sprint(To(k, slots.Set{{First: 100, Last: 101}}, "a")), "slots 101 do not exist"},
-		"a global cell receives no slots":             {fmt.Sprint(To(k, slots.Set{{Last: 9}}, "global")), "role Global"},
+		"a global cell receives no slots":             {fmt.Sprint(To(k, slots.Set{{Last: 9}}, "global")), `its role in the KeySpace is "Global"`},
 		"a rebalancing skips the global cell":         {fmt.Sprint(Rebalance(k)), "[{34-56 a b} {57-69 a c}]"},
 		"a rebalancing leaves pinned keys":            {fmt.Sprint(Rebalance(lastKeyed)), "[{70-79 b a} {80-99 c a}]"},
 		"a drain takes pins, and no other cell loses": {fmt.Sprint(Drain(k, "c", "")), "[{80-100 c b}]"},

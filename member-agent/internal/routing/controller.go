@@ -150,7 +150,7 @@ func (c *controller) callDriver(ctx context.Context, method func(context.Context
 			c.config.Log.Error("the agent panicked while applying a traffic route; report this bug",
 				"service", pass.Key, "panic", cause, "stack", string(debug.Stack()))
 			err = reconcile.Failed("ApplyFailed",
-				"the route was not applied, because the agent's routing code has panicked: %v. Report this bug with the agent's log", cause)
+				"the agent's routing code has panicked: %v. Report this bug with the agent's log", cause)
 		}
 	}()
 	return method(ctx, pass)
@@ -162,7 +162,7 @@ func (c *controller) driverFor(ctx context.Context, r *route, pass *reconcile.Pa
 	switch err := pass.Get(ctx, "", inHub.Name, namespace); {
 	case apierrors.IsNotFound(err):
 		return nil, reconcile.Failed("NamespaceMissing",
-			"the route cannot be applied, because namespace %s does not exist. Deploy to it with a Placement, or create it with the label %s=%s",
+			"namespace %s does not exist. Deploy to it with a Placement, or create it with the label %s=%s",
 			inHub.Name, v1alpha1.LabelHubNamespace, inHub.UID)
 	case err != nil:
 		return nil, err
@@ -172,8 +172,8 @@ func (c *controller) driverFor(ctx context.Context, r *route, pass *reconcile.Pa
 	if driver := c.drivers[r.service.ClusterDriver()]; driver != nil {
 		return driver, nil
 	}
-	return nil, reconcile.Failed("UnknownDriver", "the agent does not support the traffic drivers %q in the GlobalService's spec.drivers, "+
-		"so the route is not applied. Upgrade the agent", r.service.Spec.Drivers)
+	return nil, reconcile.Failed("UnknownDriver", "the agent does not support the traffic drivers %q in the GlobalService's spec.drivers. "+
+		"Upgrade the agent", r.service.Spec.Drivers)
 }
 
 func statusOf(status v1alpha1.ClusterRoute, err error) v1alpha1.ClusterRoute {

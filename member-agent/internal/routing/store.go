@@ -21,7 +21,7 @@ const routeKey = "route.json"
 var (
 	storeLabels = map[string]string{"app.kubernetes.io/name": "tripod-agent", "app.kubernetes.io/component": "route"}
 
-	errSuperseded = errors.New("another agent pod in this cluster has already stored a newer version of the traffic route")
+	errSuperseded = errors.New("this version of the route is outdated, and another agent pod has already stored a newer version")
 )
 
 // store keeps each route in a ConfigMap, which is written before the route's objects and deleted after them.

@@ -88,8 +88,7 @@ func (l *Listener) Whole(said *agentv1.Heartbeat) (*agentv1.Heartbeat, error) {
 				all, news = append(all, news[0]), news[1:]
 			default:
 				return nil, fmt.Errorf("internal error: an agent's heartbeat is malformed. "+
-					"It refers to status report %d of the previous heartbeat, which had %d, and contains %d new reports. Report this bug",
-					n, len(l.heard), len(said.GetDatasets()))
+					"It refers to a dataset status report that does not exist (index %d). Report this bug", n)
 			}
 		}
 		if len(news) > 0 {

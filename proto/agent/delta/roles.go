@@ -29,16 +29,13 @@ func (r *Roles) Take(g *agentv1.Grant) (*agentv1.Grant, error) {
 	case g.GetSince() == 0:
 		r.roles = g.GetRoles()
 	case !r.of(g) || r.held.GetVersion() < g.GetSince():
-		return nil, fmt.Errorf("the agent missed an update of its datasets' roles (primary or replica) and needs the full list. "+
-			"The hub (Raft term %d) sent the changes since version %d, but the agent has version %d of term %d",
-			g.GetTerm(), g.GetSince(), r.held.GetVersion(), r.held.GetTerm())
+		return nil, fmt.Errorf("the agent missed an update that precedes this one (version %d of the list of roles)", g.GetSince())
 	default:
 		if merged := merge(r.roles, g); len(merged) == int(g.GetTotal()) {
 			r.roles = merged
 		} else {
-			return nil, fmt.Errorf("internal error: the hub sent an inconsistent update of the datasets' roles (Raft term %d). "+
-				"It announces %d roles, but its changes since version %d result in %d. Report this bug",
-				g.GetTerm(), g.GetTotal(), g.GetSince(), len(merged))
+			return nil, fmt.Errorf("internal error: the hub's update should result in %d database roles, but results in %d. Report this bug",
+				g.GetTotal(), len(merged))
 		}
 	}
 	r.held = nil

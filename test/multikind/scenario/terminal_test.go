@@ -185,7 +185,7 @@ func (s terminals) verified(name string) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	says(t, must(t)(verify(strings.Replace(cast, "second 42", "second 43", 1))), "NOT what was recorded")
+	says(t, must(t)(verify(strings.Replace(cast, "second 42", "second 43", 1))), "verification FAILED")
 	plain := s.inside(t.Context(), t, servingCenter, "cd "+hubFolder+"/data; find terminals -perm /077; grep -rl -e unseen-canary -e 'second 42' . || true")
 	if strings.TrimSpace(plain) != "" || strings.Contains(cast, "unseen-canary") {
 		t.Errorf("files that others may read, or with plain text: %s; the recording:\n%s", plain, cast)

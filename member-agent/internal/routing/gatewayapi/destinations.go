@@ -47,10 +47,10 @@ func (u *update) chooseDestinations(peers []peer, current storedRoute) (usable [
 	switch {
 	case !reflect.DeepEqual(u.Status.Targets, u.targets(unreachable)):
 		problem = reconcile.Pending("PeerStarting",
-			"the route is not applied yet, because the gateway is still connecting to and health-checking the gateways of the clusters %q", starting)
+			"the gateway is still connecting to the gateways of the clusters %q", starting)
 	case u.Status.Targets[0].Reason == v1alpha1.TargetNoDestination:
 		problem = reconcile.Pending("NoDestination",
-			"the gateway refuses requests, because none of the route's destination clusters has reported a backend Service to send them to")
+			"the gateway refuses requests, because no destination cluster has reported a backend Service. Check that the Service is deployed")
 	}
 	return usable, problem
 }

@@ -111,7 +111,7 @@ func (u *update) prove(r *route, probes []proof.Probe) (proof.Result, error) {
 	result := u.driver.prover.Check(u.Key+"/"+r.role, probes, u.requeue())
 	if result.Err != nil {
 		return result, reconcile.Pending("NotServed",
-			"the route is not fully in effect yet. %d of %d gateway pods have applied the last change of %s %s/%s (%v)",
+			"%d of %d gateway pods have applied the last change of %s %s/%s so far; %v",
 			result.Proven, result.Pods, r.kind.Kind, u.Service.Namespace, r.name, result.Err)
 	}
 	return result, nil

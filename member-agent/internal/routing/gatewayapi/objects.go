@@ -28,7 +28,7 @@ type reference struct{ Namespace, Name string }
 func explainMissingCRD(kind schema.GroupVersionKind, err error) error {
 	if meta.IsNoMatchError(err) {
 		return reconcile.Failed("CRDMissing",
-			"the route cannot be applied, because the cluster does not serve the kind %s of %s. Install its CRD, as docs/gateway-api.md describes",
+			"the cluster does not serve the kind %s of %s. Install its CRD, as docs/gateway-api.md describes",
 			kind.Kind, kind.GroupVersion())
 	}
 	return err

@@ -60,7 +60,7 @@ func (d *Driver) Apply(ctx context.Context, p *reconcile.Pass) error {
 	}
 	err := d.apply(ctx, p)
 	if meta.IsNoMatchError(err) {
-		return reconcile.Failed("CRDMissing", "the route cannot be applied, because the cluster lacks Istio's CRDs for %s. Install or upgrade Istio (%v)",
+		return reconcile.Failed("CRDMissing", "the cluster lacks Istio's CRDs for %s. Install or upgrade Istio (%v)",
 			apiVersion, err)
 	}
 	return err
@@ -186,11 +186,11 @@ func checkDestinations(p *reconcile.Pass, view targets.View, propagating []strin
 	if len(propagating) > 0 {
 		p.Requeue(propagationRecheck)
 		return reconcile.Pending("PeerStarting",
-			"the route is not applied yet, because Istio's proxies are still loading the gateway addresses of the clusters %q", propagating)
+			"Istio's proxies are still loading the gateway addresses of the clusters %q", propagating)
 	}
 	if view.Default().Reason == v1alpha1.TargetNoDestination && len(p.Service.Status.Active) > 0 {
-		return reconcile.Pending("NoDestination", "the gateway refuses requests, because none of the route's destination clusters has reported its "+
-			"gateway's address")
+		return reconcile.Pending("NoDestination", "the gateway refuses requests, because no destination cluster has reported its gateway's address. "+
+			"Check the Gateways in those clusters")
 	}
 	return nil
 }

@@ -130,7 +130,7 @@ func (g *gateway) selectClientServers(all []server, service *v1alpha1.GlobalServ
 			"Istio Gateway %s has no server for host %s with the port name %q. Correct the GlobalService's spec.http.gateway.listener", g.key, host, listener)
 	case len(g.probed) == 0:
 		return reconcile.Failed("ListenerMissing", "the agent cannot test the route, because every server of Istio Gateway %s for %s redirects or requires "+
-			"a client certificate. Add an HTTP server on another port, and set spec.http.gateway.listener to the server that clients use", g.key, host)
+			"a client certificate. Add a plain HTTP server on another port for the test. Name the existing server in spec.http.gateway.listener", g.key, host)
 	}
 	return nil
 }

@@ -24,5 +24,5 @@ func checkPeer(ctx context.Context, address netip.AddrPort) error {
 		return err
 	}
 	_ = connection.Close()
-	return errors.New("the server does not require mutual TLS")
+	return errors.New("the server must require mutual TLS, but it accepted a client without a certificate")
 }

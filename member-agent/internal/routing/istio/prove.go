@@ -66,7 +66,7 @@ func (d *Driver) prove(ctx context.Context, p *reconcile.Pass, g *gateway, route
 	result := d.prover.Check(p.Key, probes, func() { p.Requeue(0) })
 	if p.Status.GatewayPods, p.Status.ProvenPods = result.Pods, result.Proven; result.Err != nil {
 		return reconcile.Pending("NotServed",
-			"the route is not fully in effect yet. %d of %d gateway pods have applied the last change of VirtualService %s (%v)",
+			"%d of %d gateway pods have applied the last change of VirtualService %s so far; %v",
 			result.Proven, result.Pods, strings.Join(names, " and "), result.Err)
 	}
 	return nil

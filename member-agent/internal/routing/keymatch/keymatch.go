@@ -42,8 +42,8 @@ func Compile(keys *v1alpha1.KeyRoute) Match {
 	pinned, allPinned := pack(before+"(", pinnedAlternatives(keys), ")"+after, limit, maxPatterns)
 	ordinary, allOrdinary := pack(before+"[-+]?(", slotAlternatives(keys), ")"+after, limit, maxPatterns-len(pinned))
 	if !allPinned || !allOrdinary {
-		m.Warning = fmt.Sprintf("some requests for cell (shard) %s will reach another cell, and the application must forward them. "+
-			"The cell has more key ranges and individually assigned keys than fit into a gateway route", keys.Cell)
+		m.Warning = fmt.Sprintf("cell (shard) %s needs more routing rules than fit into a gateway route. Some of its requests will reach another cell, "+
+			"and the application must forward them", keys.Cell)
 	}
 	m.Patterns = slices.Concat(pinned, ordinary)
 	return m

@@ -75,7 +75,7 @@ func (p Probe) send(ctx context.Context, transport *http.Transport) error {
 	defer response.Body.Close()
 	_, _ = io.CopyN(io.Discard, response.Body, maxBody)
 	if strings.Contains(response.Header.Get(p.Header), p.Token) == p.Absent || p.Status != 0 && p.Status != response.StatusCode {
-		return fmt.Errorf("the response to %s%s (status %d) is not from the current route", p.Host, p.Path, response.StatusCode)
+		return fmt.Errorf("%s%s returned status %d, which did not come from the current route", p.Host, p.Path, response.StatusCode)
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ const (
 	maxInFlight = 8
 )
 
-var errNoResponse = errors.New("the pod has not responded yet")
+var errNoResponse = errors.New("no response yet")
 
 // Result is the state of a set of probes.
 type Result struct {
@@ -88,7 +88,7 @@ func (p *Prover) Check(key string, probes []Probe, notify func()) Result {
 		if err := set[probe].err; err != nil {
 			unproven[probe.Pod] = true
 			if first == nil {
-				first = fmt.Errorf("a test request to the gateway pod at %s has not succeeded: %w", probe.Address, err)
+				first = fmt.Errorf("the agent is still testing the pod at %s (%w)", probe.Address, err)
 			}
 		}
 	}

@@ -55,7 +55,7 @@ func (p *Pass) Apply(ctx context.Context, object client.Object) error {
 	case err != nil:
 		return err
 	case !p.Created(live):
-		return Failed("NameTaken", "the route cannot be applied, because %s %s/%s already exists and does not belong to this GlobalService. "+
+		return Failed("NameTaken", "%s %s/%s already exists and does not belong to this GlobalService. "+
 			"Rename or delete that object", kind.Kind, id.namespace, id.name)
 	case last.manifest == digest && last.intact(live):
 		reflect.ValueOf(object).Elem().Set(reflect.ValueOf(live).Elem())

@@ -37,8 +37,8 @@ func checkConvertible(ctx context.Context, p *reconcile.Pass, service *corev1.Se
 			return err
 		}
 		return reconcile.Failed("NameTaken",
-			"Service %s already exists, and Tripod does not take it over without permission. "+
-				"To route it to the application's active cluster, run in the Service's cluster: `kubectl -n %s label service %[1]s %[3]s=%[4]s`",
+			"Service %s already exists. To let Tripod point the Service at the application's active cluster, "+
+				"run in the Service's cluster: `kubectl -n %s label service %[1]s %[3]s=%[4]s`",
 			service.Name, service.Namespace, v1alpha1.LabelGlobalService, p.Service.Name)
 	case service.Spec.Type == corev1.ServiceTypeExternalName:
 		return reconcile.Failed("NameTaken", "Tripod cannot route Service %s to the primary, because a Service of type ExternalName cannot have endpoints. "+

@@ -269,22 +269,22 @@ export const targetReasonText = dictionary({
   Weighted: ["By weight", "按权重"],
   Nearest: ["Nearest healthy cluster", "最近的健康集群"],
   Rule: ["Routing rule", "路由规则"],
-  WithinLag: ["Nearest within the lag limit", "延迟未超限的最近副本"],
+  WithinLag: ["Nearest cluster within the replication lag limit", "延迟未超限的最近副本"],
   LagUnknown: ["Primary, because the lag is unknown", "延迟未知，使用主库"],
-  Suspended: ["The primary is moving", "主库正在切换"],
+  Suspended: ["Paused until the new primary is ready", "主库正在切换"],
   NoDestination: ["No cluster can serve", "没有可用的集群"],
 });
 
 export const exclusionText = dictionary({
   Lost: ["lost", "已失联"],
   Standby: ["standby", "备用"],
-  OutOfService: ["lost, in maintenance or not joined", "已失联、维护中或尚未加入"],
+  OutOfService: ["out of service", "已停止服务"],
   NoReadyBackend: ["no ready backend", "没有就绪的后端"],
-  NoAddress: ["no address for other clusters", "没有供其他集群访问的地址"],
+  NoAddress: ["no address that other clusters can reach", "没有供其他集群访问的地址"],
   ProbeFailed: ["TCP probe fails", "TCP 探测失败"],
   Drained: ["drained", "已排空"],
   ZeroWeight: ["weight 0", "权重为 0"],
-  Lagging: ["lag too high or unknown", "复制延迟过高或未知"],
+  Lagging: ["replication lag too high or unknown", "复制延迟过高或未知"],
   Farther: ["farther away", "距离较远"],
   Unreachable: ["unreachable from here", "从该入口不可达"],
 });
