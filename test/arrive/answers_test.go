@@ -20,8 +20,8 @@ func (f *fleet) viewAnswersReviews(t *testing.T) {
 
 func (f *fleet) contradictingRegionIsWarnedOf(t *testing.T) {
 	for _, c := range []struct{ arguments, warning string }{
-		{"west-a --region west --center c", "hub member hub-a has center c in region r"},
-		{"west-b --region west --center south-1", "cluster south has center south-1 in region south"},
+		{"west-a --region west --center c", "hub member hub-a is registered with data center c in region r"},
+		{"west-b --region west --center south-1", "cluster south is registered with data center south-1 in region south"},
 		{"west-c --region west --center south-1", ""}, // by now both regions have a center of that name
 	} {
 		out, err := f.hub.command(t, "tripodctl join-token "+c.arguments).CombinedOutput()

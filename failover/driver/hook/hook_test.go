@@ -124,7 +124,7 @@ func TestTheDriverAroundAHook(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := d.Fence(t.Context(), call("shop", "array", 4)); err == nil || errors.Is(err, driver.ErrRefused) ||
-			!strings.Contains(err.Error(), "contradicts that. The hook shows role Primary") {
+			!strings.Contains(err.Error(), "contradicts that: role Primary") {
 			t.Errorf("it met %v", err)
 		}
 	})

@@ -112,7 +112,7 @@ func (f *Fleet) attests(t *testing.T, run string, people []string) {
 	_, err := attest(people[0])
 	saysError(t, err, "no confirmation was recorded")
 	_, err = attest(people[0], "--powered-off", remoteCenter)
-	saysError(t, err, "is waiting for the primary to stop in ["+archiveHome+"]", remoteCenter)
+	saysError(t, err, "is waiting for the primary to stop in cluster "+archiveHome+", not in", remoteCenter)
 	for range 2 {
 		says(t, must(t)(attest(people[0], "--powered-off", archiveHome, "--comment", "I stand in front of it")), "WITHOUT POWER", "s16:bob confirms")
 	}

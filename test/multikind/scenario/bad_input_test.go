@@ -107,7 +107,7 @@ func nameTakenTwice(t *testing.T, f *Fleet) {
 	// hub refuses the second agent all the same.
 	token := handmadeToken(t, f, "south-1")
 	refusal := joinAgain(t, f, "south-1", token.String(), "has joined already")
-	says(t, refusal, `cluster "south-1" has joined already`, "give it another name", "tripodctl join-token south-1 --rejoin")
+	says(t, refusal, `a cluster named "south-1" has joined already`, "give it another name", "tripodctl join-token south-1 --rejoin")
 }
 
 // handmadeToken is a good token that tripodctl did not make.

@@ -44,7 +44,7 @@ func TestS20TheTargetIsLostBeforeItHasTakenOver(t *testing.T) {
 	if l := asks.Status.Loss; l == nil || l.Extent == v1alpha1.LossUnknown || l.Seconds > 60 {
 		t.Fatalf("people are shown %+v: the target was lost at once", l)
 	}
-	says(t, must(t)(f.Tripodctl(t.Context(), "run", first)), "run "+next+" was requested to replace this run")
+	says(t, must(t)(f.Tripodctl(t.Context(), "run", first)), "run "+next+" was requested to replace it")
 	must(t)(f.Tripodctl(t.Context(), "approve", next, "--accept-loss", strconv.FormatInt(asks.Status.Loss.Seconds, 10), "--kubeconfig", another))
 	f.comesTo(t, next, v1alpha1.RunCompleted)
 	f.comesTo(t, first, v1alpha1.RunAborted)

@@ -194,7 +194,7 @@ func (u *upgrade) level() string {
 // downgrade starts the released binary on one member of a fully upgraded hub. The binary must
 // refuse to run if the upgrade has raised the level of the command set, and must work otherwise.
 func (u *upgrade) downgrade(at, releasedLevel string) {
-	u.awaitOutput(u.t, "waits:", false, "hub", "members")
+	u.awaitOutput(u.t, "is not enabled yet", false, "hub", "members")
 	if u.level() == releasedLevel {
 		u.member(at, u.old)
 	} else {
