@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"time"
 
 	certificatesv1 "k8s.io/api/certificates/v1"
@@ -111,6 +112,10 @@ func sign(ctx context.Context, hub kubernetes.Interface, name, signer string, re
 		},
 	}, metav1.CreateOptions{})
 	if err != nil && !apierrors.IsAlreadyExists(err) {
+		var failed *url.Error
+		if errors.As(err, &failed) {
+			err = failed.Err // The request's long URL would hide the cause.
+		}
 		return nil, fmt.Errorf("cannot request a certificate from the hub: %w", err)
 	}
 	for {

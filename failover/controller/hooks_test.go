@@ -55,7 +55,7 @@ func TestHooksOfARunAreDoneAndInItsEvidence(t *testing.T) {
 	}
 	all := strings.Join(texts, "\n")
 	for _, want := range []string{"started the http hook at stage BeforePromote", "identifiers: call ID one/hook.tell/1, ",
-		"hook tell failed at stage BeforePromote on attempt 1: ",
+		"hook tell failed at stage BeforePromote on attempt 1: ", "(call ID one/hook.tell/1)", "(call ID one/hook.tell/2)", "(call ID one/hook.there/1)",
 		"identifiers: call ID one/hook.tell/2, ", "hook tell succeeded at stage BeforePromote on attempt 2: 200 OK",
 		"identifiers: call ID one/hook.there/1, ", "hook there succeeded at stage AfterVerify on attempt 1: the condition that the hook waited for is true"} {
 		if !strings.Contains(all, want) {

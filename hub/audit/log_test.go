@@ -238,7 +238,7 @@ func TestAnOlderHubsLogIsMovedAside(t *testing.T) {
 	if result := verify(t, map[string]string{r.path: text[r.path]}); !result.Good() {
 		t.Error(complaints(result))
 	}
-	if got := complaints(verify(t, text)); !strings.Contains(got, "An older hub version may have written it") {
+	if got := complaints(verify(t, text)); !strings.Contains(got, "An older hub version or another program may have written it") {
 		t.Errorf("got %q", got)
 	}
 }

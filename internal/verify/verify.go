@@ -43,6 +43,11 @@ type Copy func(ctx context.Context, request *agentv1.VerifyRequest) (*agentv1.Ve
 // ResponseOf translates the result of a VERIFY directive to a cluster for a Copy.
 func ResponseOf(cluster string, result *agentv1.DirectiveResult) (*agentv1.VerifyResponse, error) {
 	message := strings.TrimSuffix(result.GetMessage(), ": "+ErrRefused.Error())
+	if rest, found := strings.CutPrefix(message, "dataset "); found {
+		if name, cause, _ := strings.Cut(rest, " "); strings.HasSuffix(name, ":") {
+			message = cause // The report already names the dataset.
+		}
+	}
 	switch result.GetOutcome() {
 	case agentv1.Outcome_OUTCOME_DONE:
 		return result.GetVerify(), nil

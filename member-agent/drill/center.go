@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"net"
 	"path"
+	"strings"
 	"sync"
 	"time"
 
@@ -144,7 +145,7 @@ func (c *Center) prepare(ctx context.Context, o Order, secret *corev1.Secret, ho
 }
 
 // errRemoved ends a Start whose drill was stopped meanwhile.
-var errRemoved = errors.New("the drill's pod was deleted before it finished")
+var errRemoved = errors.New("the drill was stopped before it finished")
 
 func (c *Center) await(ctx context.Context, o Order) (string, error) {
 	for {
@@ -155,7 +156,7 @@ func (c *Center) await(ctx context.Context, o Order) (string, error) {
 		case err == nil && pod.Status.Phase == corev1.PodSucceeded:
 			return told(pod), nil
 		case err == nil && pod.Status.Phase == corev1.PodFailed:
-			return "", fmt.Errorf("the drill's pod failed: %s %s", pod.Status.Reason, told(pod))
+			return "", fmt.Errorf("the test pod ended with an error: %s", strings.TrimSpace(pod.Status.Reason+" "+told(pod)))
 		}
 		if ended := wait(ctx); ended != nil {
 			return "", fmt.Errorf("gave up waiting for the drill's pod in namespace %s: %w", o.Place(), errors.Join(ended, err))

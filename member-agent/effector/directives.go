@@ -55,13 +55,13 @@ func (e *Effector) Carry(ctx context.Context, d *agentv1.Directive) *agentv1.Dir
 	}
 	r.ElapsedMillis = time.Since(started).Milliseconds()
 	e.results.put(r)
-	summary, detailKey := "executed a command from the hub", "result"
+	summary := "executed a command from the hub"
 	if err != nil {
-		summary, detailKey = "cannot execute a command from the hub", "error"
+		summary = "cannot execute a command from the hub"
 	}
 	e.cfg.Log.Info(summary, "run", d.GetRun(), "step", d.GetStep(), "dataset", keyOf(d.GetDataset()).String(),
 		"verb", d.GetVerb().String(), "epoch", d.GetEpoch(), "outcome", r.GetOutcome().String(),
-		"elapsed", time.Since(started), detailKey, r.GetMessage())
+		"elapsed", time.Since(started), "error", r.GetMessage())
 	return r
 }
 
@@ -121,7 +121,7 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 		s.preempt()
 		w := e.newStopCheck(ctx, s, drv, role)
 		o, err := drv.Fence(ctx, c)
-		return w.stopped(ctx, o, "the dataset is confirmed to be stopped in this cluster", err)
+		return w.stopped(ctx, o, describeFence(drv.Identity()), err)
 	}
 	switch d.GetVerb() {
 	case agentv1.Verb_VERB_PROMOTE, agentv1.Verb_VERB_DETACH:

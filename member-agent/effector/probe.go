@@ -133,6 +133,14 @@ func (w *stopCheck) runs(ctx context.Context) bool {
 	return o.State == driver.StateRunning || hasFreshPosition(o)
 }
 
+// describeFence returns the evidence for a successful fence. The drivers of guarded databases test the address themselves.
+func describeFence(id driver.Identity) string {
+	if id.Unfenced || id.Proof != "" {
+		return "the dataset is confirmed to be stopped in this cluster"
+	}
+	return "the database is stopped, and a connection attempt confirmed that nothing is listening at its address"
+}
+
 // stopped returns the result of a directive that stops a replica. Without a guard, it returns the driver's
 // result only if a probe confirms it, and discards an unconfirmed observation.
 func (w *stopCheck) stopped(ctx context.Context, o driver.Observation, message string, err error) (*driver.Observation, string, error) {
@@ -186,8 +194,8 @@ func (w *stopCheck) confirm(ctx context.Context) (string, error) {
 }
 
 func (w *stopCheck) unproven(format string, a ...any) error {
-	return fmt.Errorf("the agent cannot confirm that dataset %s has stopped in cluster %s: "+format,
-		append([]any{w.dataset.Key(), w.dataset.Cluster}, a...)...)
+	return fmt.Errorf("driver %s reports that dataset %s has stopped in cluster %s, but the agent cannot confirm it: "+format,
+		append([]any{w.drv.Identity().Name, w.dataset.Key(), w.dataset.Cluster}, a...)...)
 }
 
 func (w *stopCheck) proof() string {

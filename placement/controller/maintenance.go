@@ -21,7 +21,7 @@ func (n *namespace) describeMaintenance(b *placementState, p *v1alpha1.Placement
 		n.unset(p, v1alpha1.ConditionMaintenance)
 	case !b.next.Scheduled():
 		n.set(p, v1alpha1.ConditionMaintenance, metav1.ConditionFalse, string(n.fleet[i].Maintenance),
-			"the pods cannot leave the cluster under maintenance, because scheduling fails. The condition \"Scheduled\" gives the reason")
+			"the pods cannot be moved for the cluster maintenance, because scheduling fails. The condition \"Scheduled\" gives the reason")
 	case b.next.NotDrained != "":
 		n.set(p, v1alpha1.ConditionMaintenance, metav1.ConditionFalse, string(n.fleet[i].Maintenance), b.next.NotDrained)
 	default:

@@ -10,7 +10,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// hookLabel is the hook's name, followed by its wave if it has one. With the attempt, it identifies a call within a run.
+// hookLabel is the hook's name, followed by its wave if it has one.
 func hookLabel(s *v1alpha1.RunStep) string {
 	return strings.TrimPrefix(s.Name, snapshot.StepHook)
 }
@@ -29,7 +29,8 @@ func UpdateJournal(x *runstate.Step) {
 		switch ended := snapshot.Finished(st.Phase); {
 		case result.Outcome == snapshot.Done && (ended || x.InPhase(v1alpha1.RunPaused)):
 			x.Finish(s.Name, "", "", result.Message)
-			x.Note(snapshot.NoteResult, s.HookName(), fmt.Sprintf("hook %s succeeded on attempt %d: %s", hookLabel(s), s.Attempt, result.Message), 0)
+			x.Note(snapshot.NoteResult, s.HookName(), fmt.Sprintf("hook %s succeeded on attempt %d: %s (call ID %s)",
+				hookLabel(s), s.Attempt, result.Message, id), 0)
 		case h == nil || s.Asks != "" && h.Ask == nil:
 			abandon(x, s, "the hook was removed from the plan before it returned a result")
 		case ended:

@@ -141,15 +141,15 @@ func Run(x *runstate.Step, h *v1alpha1.PlanHook, name string) {
 		x.Hooks = append(x.Hooks, call)
 	case result.Outcome == snapshot.Done:
 		x.Finish(name, "", "", result.Message)
-		x.Note(snapshot.NoteResult, h.Name, fmt.Sprintf("hook %s succeeded at stage %s on attempt %d: %s",
-			hookLabel(committed), h.At, committed.Attempt, result.Message), 0)
+		x.Note(snapshot.NoteResult, h.Name, fmt.Sprintf("hook %s succeeded at stage %s on attempt %d: %s (call ID %s)",
+			hookLabel(committed), h.At, committed.Attempt, result.Message, call.ID), 0)
 		x.Wait("", "")
 	default:
 		x.Fail(name, "", result.Message)
 		s := snapshot.FindStep(x.Status(), name, "")
 		s.Key, s.Outcome = call.Key, string(result.Outcome)
-		x.Note(snapshot.NoteResult, h.Name, fmt.Sprintf("hook %s failed at stage %s on attempt %d: %s",
-			hookLabel(committed), h.At, committed.Attempt, result.Message), 0)
+		x.Note(snapshot.NoteResult, h.Name, fmt.Sprintf("hook %s failed at stage %s on attempt %d: %s (call ID %s)",
+			hookLabel(committed), h.At, committed.Attempt, result.Message, call.ID), 0)
 		if s.Attempt >= max(1, h.Attempts) {
 			applyFailurePolicy(x, h, result.Message)
 		}

@@ -97,7 +97,7 @@ func (j *Journal) Abort(reason, message string) {
 // describeDecision returns the note for a run that stops. The message of a user's pause or abort already states the outcome.
 func describeDecision(outcome, reason, message string) string {
 	if reason == snapshot.ReasonPausedByPerson || reason == snapshot.ReasonAborted {
-		return message
+		return message + " (reason " + reason + ")"
 	}
 	return outcome + " (reason " + reason + "): " + message
 }

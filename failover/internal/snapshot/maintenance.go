@@ -46,7 +46,7 @@ func (s *Snapshot) UnderMaintenance(cluster string) bool {
 }
 
 func MaintenanceHold(cluster string) string {
-	return fmt.Sprintf("cluster %s is under maintenance (see tripodctl maintenance status and the Cluster's spec.taints)", cluster)
+	return fmt.Sprintf("cluster %s is under maintenance or is being evacuated (see tripodctl maintenance status and the Cluster's spec.taints)", cluster)
 }
 
 // DrainsNames is true when names are to leave a cluster. A maintenance first starts the replicas

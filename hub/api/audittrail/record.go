@@ -90,7 +90,7 @@ func parse(line []byte) (record, error) {
 	}
 	text, ok := event.Annotations[AnnotationSequence]
 	if !ok {
-		return record{}, errors.New("the event has no sequence number, so it cannot be verified. An older hub version may have written it")
+		return record{}, errors.New("the event has no sequence number, so it cannot be verified. An older hub version or another program may have written it")
 	}
 	sequence, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || sequence == 0 {

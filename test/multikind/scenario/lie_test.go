@@ -25,7 +25,7 @@ func TestS16TheFenceSaysYesAndDoesNothing(t *testing.T) {
 	}
 	run := f.order(t, "failover", shelf+"/"+shelf, "--to", target)
 	address := f.shelfAddress(source)
-	f.saysWhy(t, run, "the agent cannot confirm that dataset ", " has stopped in cluster "+source,
+	f.saysWhy(t, run, "driver register reports that dataset ", " has stopped in cluster "+source+", but the agent cannot confirm it",
 		address+" still accepts connections", "tripodctl attest "+run)
 	wrote := w.count(source)
 	err := f.Throughout(t.Context(), partitionLasts, "nobody is promoted on the word of the API", func(ctx context.Context) (string, error) {
