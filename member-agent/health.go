@@ -57,7 +57,7 @@ func (h *health) run(ctx context.Context) error {
 			return
 		}
 		if lacking := h.lacking(); lacking != "" {
-			_, _ = fmt.Fprintln(w, "ok, but "+lacking)
+			_, _ = fmt.Fprintln(w, "ok, in part: "+lacking)
 			return
 		}
 		_, _ = fmt.Fprintln(w, "ok")

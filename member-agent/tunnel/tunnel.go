@@ -105,7 +105,7 @@ func (t *Tunnel) keep(ctx context.Context, address string) error {
 			return ctx.Err()
 		}
 		pause := pace.After(outcome, t.Connected() > 0)
-		t.config.Logger.Info("the tunnel through which a hub member reaches this cluster's API server is down; reconnecting",
+		t.config.Logger.Info("the API tunnel to a hub member is down; reconnecting",
 			"member", address, "error", err, "pause", pause.Round(time.Millisecond))
 		timer := time.NewTimer(pause)
 		select {
@@ -203,7 +203,7 @@ func (t *Tunnel) introduce(conn net.Conn) error {
 			break
 		}
 		if answer = append(answer, one[0]); len(answer) > maxAnswer {
-			return errors.New("the server's handshake response is too long. Check that the port belongs to a hub member")
+			return errors.New("the handshake response is too long. Check that the port belongs to a hub member")
 		}
 	}
 	if text := string(answer); text != "OK" {

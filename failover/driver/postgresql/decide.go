@@ -121,7 +121,7 @@ func (e evidence) acknowledged() string {
 	known := s.GetKnown()
 	switch {
 	case known.GetEpoch() <= 0 || known.GetEpoch() >= e.promoted:
-		return "the synchronous standbys of the replica's former primary are not known"
+		return "Tripod cannot tell whether those transactions were acknowledged to clients"
 	case e.lossless:
 	case known.GetProtection() != agentv1.Protection_PROTECTION_ZERO_LOSS:
 		return "the replica's former primary may have stopped waiting for its synchronous standbys"

@@ -146,7 +146,7 @@ func TestDecide(t *testing.T) {
 			refusal: "may have stopped waiting"},
 		"nor if the promoted one was not in it": {e: promoted(follower(zeroLoss, "north-1"), past(3)), refusal: "did not wait for standby north-2"},
 		"nor if it is not known": {e: promoted(&agentv1.GuardStatus{Formed: true, Standby: true}, past(3)),
-			refusal: "standbys of the replica's former primary are not known"},
+			refusal: "cannot tell whether those transactions were acknowledged"},
 		"an approved loss is copied and kept aside": {e: approved(promoted(former(), past(3))), want: driver.MethodCopy, aside: true},
 		"an approved copy of another system too": {e: approved(promoted(former(), &agentv1.Divergence{Measured: true, Foreign: true})),
 			want: driver.MethodCopy, aside: true},

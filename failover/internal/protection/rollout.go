@@ -48,14 +48,15 @@ func (p rollout) begin(next string) string {
 		return why
 	}
 	if p.Now.Sub(r.Since.Time).Abs() < replicas.RolloutSettleTime {
-		return "The restart begins when every cluster has received the new configuration"
+		return "Tripod restarts the replica automatically when every cluster has received the new configuration"
 	}
 	if next == p.committed.Status.Primary {
 		_, how := automatic.RolloutTarget(p.Snapshot, p.detection, p.app, next)
 		return how
 	}
 	if p.strict() && snapshot.InSyncSet(p.committed, next) && !p.replicasConfirm(next, true) {
-		return "The restart begins when the other clusters have confirmed which standbys are synchronous. To restart the replica now, delete its pod"
+		return "Tripod restarts the replica automatically when the other clusters have confirmed which standbys are synchronous. " +
+			"To restart the replica now, delete its pod"
 	}
 	substitute := slices.ContainsFunc(p.committed.Spec.Members, func(m v1alpha1.DatasetMember) bool {
 		return m.Cluster != next && (p.mayStandIn(m) || p.awaited(m.Cluster))

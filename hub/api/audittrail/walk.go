@@ -104,7 +104,7 @@ func (w *walk) record(here place, r record, hash string) {
 			"the start of this audit log file is missing or was altered, because the file does not begin with a signed checkpoint")
 	}
 	if w.trail.Ended && (r.head == nil || r.head.Mark != Begin) {
-		w.trail.add(here.file, here.line, "audit record %d was added after the signed checkpoint that closed the file", r.sequence)
+		w.trail.add(here.file, here.line, "audit record %d was appended after the hub had closed and signed the file", r.sequence)
 	}
 	w.trail.Ended = false
 	if r.head != nil {
