@@ -115,7 +115,7 @@ func TestAnApprovedRecloneClearsTheDifferenceAndBlocksNoWrite(t *testing.T) {
 		"an asynchronous replica":              {[]string{"south-1"}, []string{"south-1"}, "RECLONE south-1", ""},
 		"the synchronous replica":              {[]string{"north-2"}, []string{"north-2"}, "RECLONE north-2", ""},
 		"both replicas, one after the other":   {[]string{"north-2", "south-1"}, []string{"north-2", "south-1"}, "RECLONE south-1, RECLONE north-2", ""},
-		"a different replica is no substitute": {[]string{"north-2", "south-1"}, []string{"north-2"}, "", "no third replica can temporarily replace this synchronous standby"},
+		"a different replica is no substitute": {[]string{"north-2", "south-1"}, []string{"north-2"}, "", "writes would block without this synchronous standby"},
 	} {
 		for suffix, single := range map[string]bool{"": false, "/single standby": true} {
 			t.Run(name+suffix, func(t *testing.T) {

@@ -55,10 +55,10 @@ func TestTheChecksOfACopyDecideReadiness(t *testing.T) {
 		result   v1alpha1.PreflightResult
 		notReady string
 	}{
-		"a long replay":  {"north-2", Observed{ReplayMillis: new(int64(61_000))}, v1alpha1.PreflightFailed, "north-2 Replay"},
+		"a long replay":  {"north-2", Observed{ReplayMillis: new(int64(61_000))}, v1alpha1.PreflightFailed, "north-2 does not pass the preflight check Replay"},
 		"a short replay": {"north-2", Observed{ReplayMillis: new(int64(900))}, v1alpha1.PreflightPassed, ""},
 		"a problem of the standby": {"north-2", Observed{Checks: []CopyCheck{{Name: "Room", Problem: "full", Advisory: false}}},
-			v1alpha1.PreflightFailed, "north-2 Room"},
+			v1alpha1.PreflightFailed, "north-2 does not pass the preflight check Room"},
 		"advice":                   {"north-2", Observed{Checks: []CopyCheck{{Name: "Room", Problem: "tight", Advisory: true}}}, v1alpha1.PreflightWarning, ""},
 		"a problem of the primary": {"north-1", Observed{Checks: []CopyCheck{{Name: "Room", Problem: "full", Advisory: false}}}, v1alpha1.PreflightFailed, ""},
 	} {

@@ -22,7 +22,7 @@ func TestProtectionSaysWhoseWritesDoNotWait(t *testing.T) {
 		"nothing can end a wait early": {&Answers{Enforced: true}, metav1.ConditionTrue, metav1.ConditionTrue, ""},
 		"a role does not wait":         {&Answers{Lowered: []string{"role ledger"}}, metav1.ConditionFalse, metav1.ConditionFalse, "role ledger"},
 		"some waits were cancelled":    {&Answers{Early: 7}, metav1.ConditionFalse, metav1.ConditionTrue, "7 writes"},
-		"they could be":                {&Answers{Reason: "planted"}, metav1.ConditionFalse, metav1.ConditionTrue, "because planted"},
+		"they could be":                {&Answers{Reason: "planted"}, metav1.ConditionFalse, metav1.ConditionTrue, "here: planted"},
 		"nobody counts them":           {nil, metav1.ConditionUnknown, metav1.ConditionTrue, "does not report"},
 	} {
 		t.Run(name, func(t *testing.T) {

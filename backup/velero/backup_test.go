@@ -26,7 +26,7 @@ func TestCompletedIsBelievedOnlyWithEveryVolumeAndHook(t *testing.T) {
 		"lacks the data of PersistentVolumeClaim":           func(f facts) { f.upload.Spec.SourcePVC = "another" },
 		"hook flush has found no pod":                       func(f facts) { f.policy.Spec.Hooks = []v1alpha1.BackupHook{{Name: "flush"}} },
 		"unrelated Velero backup already has the same name": func(f facts) { f.taken.Labels[LabelNamespace] = "pay" },
-		"claim data: no space left": func(f facts) {
+		"PersistentVolumeClaim data: no space left": func(f facts) {
 			f.taken.Status.Phase, f.upload.Status.Message = velerov1.BackupPhasePartiallyFailed, "RequestID: 17, HostID: a, no space left"
 		},
 	} {

@@ -323,7 +323,7 @@ func TestRefusals(t *testing.T) {
 			if response.StatusCode != test.code || status.Kind != "Status" || !strings.Contains(status.Message, test.message) {
 				t.Fatalf("got %d %+v", response.StatusCode, status)
 			}
-			if warned := strings.Contains(response.Header.Get("Warning"), test.message); warned != (test.code >= 500) {
+			if warned := strings.Contains(response.Header.Get("Warning"), strings.ReplaceAll(test.message, `"`, `\"`)); warned != (test.code >= 500) {
 				t.Errorf("Warning = %q", response.Header.Get("Warning"))
 			}
 			if told := status.Details != nil && status.Details.RetryAfterSeconds > 0; told != (test.code == 503) || response.Header.Get("Retry-After") != "" {

@@ -73,7 +73,7 @@ func New(cfg Config) (*Store, error) {
 		return s, err
 	}
 	if len(cfg.Members) <= 2 {
-		return s, fmt.Errorf("%w. %s", err, storeerr.StartAfresh)
+		return s, fmt.Errorf("%w. To recover, %s", err, storeerr.StartAfresh)
 	}
 	cfg.WithDefaults().Logger.Error("this hub member's data is unusable and was moved aside. The member will resynchronize from the other members",
 		"member", cfg.Name, "error", err)

@@ -278,7 +278,7 @@ func TestNoOtherWayLeadsIntoAPod(t *testing.T) {
 		{"GET", "/clusters/north/apis/machines.example.test/v1/namespaces/pay/machines/m/console", upgrade},
 	}
 	for _, c := range closed {
-		r.wants(r.ask("ann", c.method, c.path, "", c.header...), http.StatusForbidden, "terminal")
+		r.wants(r.ask("ann", c.method, c.path, "", c.header...), http.StatusForbidden, "erminal") // "terminal" or "TerminalPolicy"
 	}
 	if len(r.arrivals()) > 0 {
 		t.Fatalf("the cluster got %q", r.arrivals())
@@ -307,10 +307,10 @@ func TestTheSweepEndsWhatNobodyServes(t *testing.T) {
 		Approval: &v1alpha1.TerminalApproval{ValidFor: &metav1.Duration{Duration: time.Hour}}}
 	wants := map[string]string{}
 	for reason, status := range map[string]v1alpha1.TerminalSessionStatus{
-		"hub member a was interrupted while it served the session": {Phase: v1alpha1.TerminalRunning, Member: "a", StartedAt: new(metav1.Now())},
-		"hub member b has not reported the end of the session":     {Phase: v1alpha1.TerminalRunning, Member: "b", StartedAt: long},
-		"the session request expired unused":                       {Phase: v1alpha1.TerminalApproved, ApprovedAt: long},
-		"":                                                         {Phase: v1alpha1.TerminalRunning, Member: "b", StartedAt: new(metav1.Now())},
+		"hub member a was interrupted while it served the session":                                     {Phase: v1alpha1.TerminalRunning, Member: "a", StartedAt: new(metav1.Now())},
+		"the session is past its time limit, and hub member b has not reported the end of the session": {Phase: v1alpha1.TerminalRunning, Member: "b", StartedAt: long},
+		"the session request expired unused":                                                           {Phase: v1alpha1.TerminalApproved, ApprovedAt: long},
+		"":                                                                                             {Phase: v1alpha1.TerminalRunning, Member: "b", StartedAt: new(metav1.Now())},
 	} {
 		object := newObject(spec)
 		object.Status, wants[object.Name] = status, reason

@@ -73,8 +73,7 @@ type Terminals struct {
 func New(config Config) (*Terminals, error) {
 	if config.Member == "" || config.Policies == nil || config.API == nil || config.Audit == nil || config.Peer == nil ||
 		config.Folder == "" || config.Keys == nil {
-		return nil, errors.New("internal error: terminal recording was started without a required setting (Member, Policies, API, Audit, Peer, " +
-			"Folder or Keys). Report this bug")
+		return nil, errors.New("internal error: terminal recording was started without a required setting. Report this bug")
 	}
 	config.MaxBytes, config.MaxAge = cmp.Or(config.MaxBytes, 1<<30), cmp.Or(config.MaxAge, 30*24*time.Hour)
 	config.Logger = cmp.Or(config.Logger, slog.Default())

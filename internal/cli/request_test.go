@@ -66,7 +66,7 @@ func TestAnOrderThatLeadsNowhereMakesNoRun(t *testing.T) {
 		"drill pay/ledger --in nroth-2":            "clusters that have a replica: north-1, north-2",
 		"failover pay/ledger --plan nothere":       "get the plan nothere",
 		"drill pay/ledger --plan nothere":          "get the plan nothere",
-		"failover pay/ledger --instead-of nothere": "cannot get run nothere",
+		"failover pay/ledger --instead-of nothere": "cannot get the run nothere",
 		"failover pay/Ledger":                      "lower-case",
 		"failover --from-center nroth-1":           "no cluster is in nroth-1",
 		"switchover --plan city":                   "the data center or region to evacuate",

@@ -72,7 +72,7 @@ func (f trafficFleet) reset(t *testing.T) {
 		a.NoGateway.Store(false)
 		a.BackendDown.Store(false)
 	}
-	expect(t, shift+"--weights north-1=1,north-2=1,south-1=0 --steps 1 --force", 0, "proven")
+	expect(t, shift+"--weights north-1=1,north-2=1,south-1=0 --steps 1 --force", 0, "confirmed in 3 of 3")
 	awaitTraffic(t, `(?s)Route: +Proven(.*north-1 50%, north-2 50% +by weight +south-1 \(weight 0\)){4}`)
 }
 

@@ -118,7 +118,7 @@ func TestAnIdleKeySpaceIsCheckedWithoutWrites(t *testing.T) {
 func TestMovesThatCannotWorkNeverBlockWrites(t *testing.T) {
 	for message, prepare := range map[string]func(*world){
 		"c0 does not own the key slots 4": func(w *world) { w.run.Spec.Slots.Moves[0].Slots = "3-4" },
-		"c1 has the role Draining":        func(w *world) { w.keySpace.Spec.Cells[1].Role = v1alpha1.CellDraining },
+		"c1 cannot receive data":          func(w *world) { w.keySpace.Spec.Cells[1].Role = v1alpha1.CellDraining },
 		"pay/other does not exist":        func(w *world) { w.run.Spec.Slots.KeySpace = "other" },
 		"the replica of cell c1 in cluster south-1 is not streaming": func(w *world) {
 			delete(w.observed, snapshot.Copy{Dataset: snapshot.Key(w.databases[1].dataset), Cluster: "south-1"})

@@ -96,7 +96,8 @@ func TestSettingsAreReadStrictlyByTheirDriver(t *testing.T) {
 		`{"toy": {"poolPrefix": ["a"]}}`: "traffic driver Toy: poolPrefix must be a string",
 		`{"toy": "a"}`:                   "traffic driver Toy: the settings must be a mapping (FIELD: VALUE) of poolPrefix",
 		`{"toy": {}, "Toy": {}}`:         "traffic driver Toy is configured twice: remove one of the two configurations",
-		`{"tyo": {}}`:                    `"traffic" has settings for "tyo", which is not a traffic driver of this hub: use DNS or Service or Gateway or Istio or Toy`,
+		`{"tyo": {}}`: `the section "traffic" has settings for "tyo", which is not a traffic driver of this hub: ` +
+			"use DNS or Service or Gateway or Istio or Toy",
 	} {
 		var settings map[string]json.RawMessage
 		must(t, json.Unmarshal([]byte(text), &settings))

@@ -108,8 +108,8 @@ func TestValidateRun(t *testing.T) {
 		{"5-6", "' '", "moves[1].slots: Required"},
 		{"5-6", "all", "moves[1].slots: Invalid"},
 		{"to: b", "to: a", "already owns"},
-		{"to: b", "to: c", "role Keyed"},
-		{"to: b", "to: unknown", "tripodctl cells add"},
+		{"to: b", "to: c", `role "Keyed"`},
+		{"to: b", "to: unknown", "are a, b, c"},
 	} {
 		if got := fmt.Sprint(n.ValidateRun(parse[v1alpha1.RecoveryRunSpec](t, strings.ReplaceAll(run, test.old, test.next)))); !strings.Contains(got, test.want) {
 			t.Errorf("after replacing %q with %q, got %s, want %s", test.old, test.next, got, test.want)

@@ -164,7 +164,8 @@ func TestAVerificationCanBeCancelled(t *testing.T) {
 		r.request("1")
 		r.after(10*time.Second, "Running")
 		r.request(v1alpha1.VerifyCancelPrefix + "2")
-		if status := r.after(5*time.Second, "Completed Incomplete: table db.b: the comparison of the replica with the primary was cancelled. To repeat it, "+
+		if status := r.after(5*time.Second, "Completed Incomplete: cannot compare table db.b: "+
+			"the comparison of the replica with the primary was cancelled. To repeat it, "+
 			"run `tripodctl verify`"); status.Request != "cancel/2" {
 			t.Errorf("the accepted request is %q", status.Request)
 		}

@@ -134,7 +134,7 @@ func Read(dataDir string) (*Record, error) {
 		err = json.Unmarshal(text, now)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot read file %s, which records whether this hub member may vote: %w. %s", path, err, storeerr.StartAfresh)
+		return nil, fmt.Errorf("cannot read file %s, which records whether this hub member may vote: %w. To recover, %s", path, err, storeerr.StartAfresh)
 	}
 	return now, nil
 }

@@ -105,7 +105,7 @@ func (d *Dir) openLog(cfg settings.Config, dir string) error {
 		return d.Log.Verify()
 	})
 	if err != nil {
-		return fmt.Errorf("cannot open the Raft log in %s: %w. %s", dir, err, storeerr.StartAfresh)
+		return fmt.Errorf("cannot open the Raft log in %s: %w. To recover, %s", dir, err, storeerr.StartAfresh)
 	}
 	return nil
 }
@@ -211,7 +211,8 @@ func (d *Dir) continuous(snapshots []*raft.SnapshotMeta) error {
 		end = snapshots[0].Index
 	}
 	if first > end+1 {
-		return fmt.Errorf("this hub member's data is incomplete, because the Raft log in %s begins at entry %d but the newest snapshot ends at entry %d. %s",
+		return fmt.Errorf("this hub member's data is incomplete, because the Raft log in %s begins at entry %d "+
+			"but the newest snapshot ends at entry %d. To recover, %s",
 			d.dir, first, end, storeerr.StartAfresh)
 	}
 	return nil
@@ -243,7 +244,7 @@ func (d *Dir) restore(m *fsm.Machine, meta *raft.SnapshotMeta) error {
 		return fmt.Errorf("refusing to start: %w", err)
 	}
 	if err != nil {
-		return fmt.Errorf("snapshot %s is newer than the database and cannot be used: %w. %s", path, err, storeerr.StartAfresh)
+		return fmt.Errorf("snapshot %s is newer than the database and cannot be used: %w. To recover, %s", path, err, storeerr.StartAfresh)
 	}
 	return nil
 }

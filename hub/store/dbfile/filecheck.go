@@ -28,7 +28,7 @@ func Check(path string) error {
 		return nil
 	}
 	if err := WithoutPanic(func() error { return inspect(path) }); err != nil {
-		return fmt.Errorf("the database %s cannot be used: %w. %s", path, err, storeerr.StartAfresh)
+		return fmt.Errorf("the database %s cannot be used: %w. To recover, %s", path, err, storeerr.StartAfresh)
 	}
 	return nil
 }

@@ -122,7 +122,7 @@ func Open(cfg settings.Config, m *Metrics) (*Machine, error) {
 		return nil, err
 	}
 	if err := dbfile.WithoutPanic(func() error { return s.open(cfg) }); err != nil {
-		return nil, fmt.Errorf("cannot open the database %s: %w. %s", path, err, storeerr.StartAfresh)
+		return nil, fmt.Errorf("cannot open the database %s: %w. To recover, %s", path, err, storeerr.StartAfresh)
 	}
 	if err := s.loadMeta(); err != nil {
 		return nil, errors.Join(fmt.Errorf("refusing to start: %w", err), s.Close())

@@ -97,7 +97,7 @@ func (g *GuardedLog) GetLog(index uint64, entry *raft.Log) error {
 		return err
 	}
 	if err := unseal(index, entry); err != nil {
-		err = fmt.Errorf("cannot read entry %d of the Raft log under %s: %w. %s", index, g.Space.Path, err, storeerr.StartAfresh)
+		err = fmt.Errorf("cannot read entry %d of the Raft log under %s: %w. To recover, %s", index, g.Space.Path, err, storeerr.StartAfresh)
 		g.Fail(err)
 		return err
 	}
@@ -167,7 +167,7 @@ func (g *GuardedLog) Get(key []byte) ([]byte, error) {
 	}
 	n := len(value) - sealBytes
 	if n < 0 || crc32.Checksum(value[:n], castagnoli) != binary.BigEndian.Uint32(value[n:]) {
-		return nil, fmt.Errorf("cannot read the Raft value %s in directory %s: %w. %s", key, g.Space.Path, dbfile.ErrAltered, storeerr.StartAfresh)
+		return nil, fmt.Errorf("cannot read the Raft value %s in directory %s: %w. To recover, %s", key, g.Space.Path, dbfile.ErrAltered, storeerr.StartAfresh)
 	}
 	return value[:n], nil
 }
@@ -184,7 +184,7 @@ func (g *GuardedLog) GetUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(value) != 8 {
-		return 0, fmt.Errorf("cannot read the Raft value %s in directory %s: %w. %s", key, g.Space.Path, dbfile.ErrAltered, storeerr.StartAfresh)
+		return 0, fmt.Errorf("cannot read the Raft value %s in directory %s: %w. To recover, %s", key, g.Space.Path, dbfile.ErrAltered, storeerr.StartAfresh)
 	}
 	return binary.BigEndian.Uint64(value), nil
 }

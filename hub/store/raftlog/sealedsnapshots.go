@@ -84,7 +84,8 @@ func (s sealedSnapshots) List() ([]*raft.SnapshotMeta, error) {
 			return nil, err
 		}
 		if string(sum) != string(want) {
-			return nil, fmt.Errorf("cannot use file meta.json of snapshot %s: %w. %s", filepath.Join(s.dir, meta.ID), dbfile.ErrAltered, storeerr.StartAfresh)
+			return nil, fmt.Errorf("cannot use file meta.json of snapshot %s: %w. To recover, %s",
+				filepath.Join(s.dir, meta.ID), dbfile.ErrAltered, storeerr.StartAfresh)
 		}
 		out = append(out, meta)
 	}

@@ -107,7 +107,7 @@ func (e *NoSpaceError) Error() string {
 func (e *NoSpaceError) Is(target error) bool { return target == ErrNoSpace }
 
 // StartAfresh is the remedy for a member whose own data cannot be trusted.
-const StartAfresh = "To recover, remove this member's data directory so that it resynchronizes from the other hub members, or restore a backup"
+const StartAfresh = "remove this member's data directory and let it catch up from the others, or restore a backup"
 
 // OfContext tells the caller's own cancellation from the store's time-out.
 func OfContext(ctx context.Context) error {
