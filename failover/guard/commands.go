@@ -110,12 +110,13 @@ func (g worker) do(ctx context.Context, cmd *agentv1.GuardCommand) *agentv1.Guar
 	result.Status, result.Divergence = g.Status(), divergence
 	g.keep(result)
 	g.notify()
-	message := "tripod-guard completed a command"
-	if err != nil {
-		message = "tripod-guard could not complete a command"
-	}
-	g.cfg.Log.Info(message, "dataset", g.cfg.Identity.Key(), "step", name, "run", cmd.GetId(),
+	log := g.cfg.Log.With("dataset", g.cfg.Identity.Key(), "step", name, "run", cmd.GetId(),
 		"epoch", cmd.GetEpoch(), "outcome", result.GetOutcome().String(), "error", result.GetMessage())
+	if err != nil {
+		log.Info("tripod-guard could not complete a command")
+	} else {
+		log.Info("tripod-guard completed a command")
+	}
 	return result
 }
 

@@ -55,13 +55,14 @@ func (e *Effector) Carry(ctx context.Context, d *agentv1.Directive) *agentv1.Dir
 	}
 	r.ElapsedMillis = time.Since(started).Milliseconds()
 	e.results.put(r)
-	summary := "executed a command from the hub"
-	if err != nil {
-		summary = "cannot execute a command from the hub"
-	}
-	e.cfg.Log.Info(summary, "run", d.GetRun(), "step", d.GetStep(), "dataset", keyOf(d.GetDataset()).String(),
+	log := e.cfg.Log.With("run", d.GetRun(), "step", d.GetStep(), "dataset", keyOf(d.GetDataset()).String(),
 		"verb", d.GetVerb().String(), "epoch", d.GetEpoch(), "outcome", r.GetOutcome().String(),
 		"elapsed", time.Since(started), "error", r.GetMessage())
+	if err != nil {
+		log.Info("cannot execute a command from the hub")
+	} else {
+		log.Info("executed a command from the hub")
+	}
 	return r
 }
 
