@@ -169,13 +169,15 @@ type fleet struct {
 	ca      hub
 	centers map[string]*center
 
-	mu       sync.Mutex
-	primary  string
-	epoch    int64
-	fencing  bool
-	syncSet  []string
-	revision int64
-	silent   map[string]bool
+	mu      sync.Mutex
+	primary string
+	epoch   int64
+	fencing bool
+	// mayReturnTo is the source of a switchover that can still be rolled back.
+	mayReturnTo string
+	syncSet     []string
+	revision    int64
+	silent      map[string]bool
 	// lease is the duration of each grant; see withShortLease.
 	lease time.Duration
 	// failsafe: the grants of the primary role offer pledges.
@@ -369,6 +371,11 @@ func (f *fleet) roleLocked(name string) *agentv1.RoleGrant {
 		Address: f.centers[name].address, Parameters: f.parameters, Primary: f.primary, SyncSet: f.syncSet, Protection: agentv1.Protection_PROTECTION_ZERO_LOSS}
 	if c := f.centers[f.primary]; c != nil {
 		r.PrimaryAddress = c.address
+	}
+	if f.mayReturnTo != "" && name != f.primary { // As in hub/fleetstate, nobody follows a target that is not open yet.
+		if r.Primary, r.PrimaryAddress = "", ""; name == f.mayReturnTo {
+			r.Role = agentv1.Role_ROLE_NONE
+		}
 	}
 	if name == f.primary && !f.fencing {
 		r.Role = agentv1.Role_ROLE_PRIMARY

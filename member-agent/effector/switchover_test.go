@@ -90,12 +90,13 @@ func TestAPlannedSwitchoverLosesNothingWhetherItReturnsOrNot(t *testing.T) {
 	})
 	t.Run("a return after the promotion loses nothing, because nothing was acknowledged", func(t *testing.T) {
 		f.closeDown("north-1", "north-2", l)
+		f.commit(func() { f.mayReturnTo = "north-1" })
 		f.takeOver("north-1", "north-2")
 		f.writeInVain("north-2")
 		f.must("north-2", agentv1.Verb_VERB_FENCE, f.decide(func() { f.primary, f.epoch, f.fencing = "north-1", f.epoch+1, true }))
 		stamp := f.decide(func() { f.fencing = false })
 		f.must("north-1", agentv1.Verb_VERB_PROMOTE, func(d *agentv1.Directive) { stamp(d); d.Role.SyncSet = []string{"north-1"} })
-		f.commit(func() { f.syncSet = []string{"north-1"} })
+		f.commit(func() { f.syncSet, f.mayReturnTo = []string{"north-1"}, "" })
 		f.waitState("north-2", "Streaming") // taken back without a person
 		f.waitState("south-1", "Streaming")
 		f.mustHold("north-1", l.acked)
