@@ -30,6 +30,7 @@ const (
 	LevelPledges        = commandset.LevelPledges
 	LevelChain          = commandset.LevelChain
 	LevelQuorum         = commandset.LevelQuorum
+	LevelReleases       = commandset.LevelReleases
 	MembersOrganization = peering.MembersOrganization
 )
 

@@ -244,7 +244,7 @@ func lagsBehind(p *v1alpha1.Placement, stage v1alpha1.MaintenanceStage) string {
 // unhealthyIn names the first of some clusters in which a placement has unhealthy objects, or is empty.
 func unhealthyIn(p *v1alpha1.Placement, selected func(cluster string) bool) string {
 	for _, c := range p.Status.Clusters {
-		if selected(c.Cluster) && c.Healthy < p.Status.Templates {
+		if selected(c.Cluster) && c.Healthy+c.Omitted < p.Status.Templates {
 			return fmt.Sprintf("is not healthy in cluster %s yet", c.Cluster)
 		}
 	}

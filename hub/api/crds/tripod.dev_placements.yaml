@@ -32,6 +32,10 @@ spec:
     - jsonPath: .status.clusterNames
       name: Clusters
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Released")].reason
+      name: Release
+      priority: 1
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -272,6 +276,55 @@ spec:
                   type: object
                 maxItems: 64
                 type: array
+              release:
+                description: |-
+                  Release makes the Placement staged: changes of its templates and overrides reach one data center at a time, and
+                  are rolled back if they are unhealthy. Without it, changes reach all clusters immediately.
+                properties:
+                  centerOrder:
+                    description: CenterOrder lists the data centers that are updated
+                      first. The others follow in alphabetical order.
+                    items:
+                      maxLength: 63
+                      type: string
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  debounceSeconds:
+                    default: 5
+                    description: |-
+                      DebounceSeconds is how long the templates must stay unchanged before the hub stores them as a revision, so that
+                      one revision contains all objects of a Helm upgrade.
+                    format: int32
+                    maximum: 3600
+                    minimum: 1
+                    type: integer
+                  minHealthySeconds:
+                    default: 15
+                    description: MinHealthySeconds is how long the updated clusters
+                      must stay healthy before the next stage starts.
+                    format: int32
+                    maximum: 604800
+                    minimum: 1
+                    type: integer
+                  progressDeadlineSeconds:
+                    default: 240
+                    description: |-
+                      ProgressDeadlineSeconds is how long the updated clusters may be unhealthy in total during one stage, including
+                      their rollout. After this time, the release fails and is rolled back.
+                    format: int32
+                    maximum: 86400
+                    minimum: 1
+                    type: integer
+                  trigger:
+                    default: Automatic
+                    description: Trigger is Automatic to release every new revision,
+                      or Manual to wait for `tripodctl release start`.
+                    enum:
+                    - Automatic
+                    - Manual
+                    type: string
+                type: object
               replicas:
                 description: Replicas says how many replicas run in each cluster.
                 properties:
@@ -511,6 +564,11 @@ spec:
                       description: Healthy counts the objects that are healthy.
                       format: int32
                       type: integer
+                    omitted:
+                      description: Omitted counts the placed templates that the cluster's
+                        revision does not contain, during a release.
+                      format: int32
+                      type: integer
                     readyPods:
                       description: ReadyPods counts the ready pods of the workloads,
                         including those that an autoscaler has added.
@@ -534,7 +592,7 @@ spec:
               conditions:
                 description: |-
                   Conditions are Scheduled, Applied, Healthy and Available. Conflict, NamesTaken, Notice and LeftBehind are present
-                  only while they apply.
+                  only while they apply. A staged Placement also has Released, and Reconciling or Stalled while Released is False.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -764,10 +822,20 @@ spec:
                         the shares were computed, if replicas are divided.
                       format: int32
                       type: integer
+                    scaled:
+                      description: Scaled is true if the field replicas replaces the
+                        replica count in the revisions, so that scaling needs no release.
+                      type: boolean
                     since:
                       description: |-
                         Since is the revision of the decision that added the template or changed its share of replicas. The entry takes
                         effect once status.revision has reached it.
+                      format: int64
+                      type: integer
+                    stagedVersion:
+                      description: |-
+                        StagedVersion is set if clusters get the template from their revisions in status.release. Agents receive it as
+                        the template's resource version, so that they do not reject a rollback as outdated.
                       format: int64
                       type: integer
                     uid:
@@ -806,6 +874,139 @@ spec:
                   - reasons
                   type: object
                 type: array
+              release:
+                description: Release shows the revisions of a staged Placement, and
+                  the progress of its release.
+                properties:
+                  clusters:
+                    description: Clusters lists the revision that each cluster is
+                      assigned.
+                    items:
+                      description: ClusterRevision assigns a revision to a cluster.
+                      properties:
+                        cluster:
+                          description: Cluster is the name of the cluster.
+                          type: string
+                        revision:
+                          description: Revision is the number of the revision from
+                            which the cluster's objects are rendered.
+                          format: int64
+                          type: integer
+                      required:
+                      - cluster
+                      - revision
+                      type: object
+                    type: array
+                  latestRevision:
+                    description: LatestRevision is the revision that most recently
+                      matched the templates in the hub.
+                    format: int64
+                    type: integer
+                  message:
+                    description: Message explains the phase.
+                    type: string
+                  observedRequest:
+                    description: ObservedRequest is the ID of the last request in
+                      the annotation tripod.dev/release-request that the hub has handled.
+                    type: string
+                  phase:
+                    description: Phase is Progressing, Paused, Succeeded, Failed or
+                      Aborted. A failed or aborted release has been rolled back.
+                    type: string
+                  previousRevision:
+                    description: PreviousRevision is the revision that was stable
+                      before stableRevision.
+                    format: int64
+                    type: integer
+                  revisions:
+                    description: Revisions lists the stored revisions, oldest first.
+                    items:
+                      description: PlacementRevision describes an immutable copy of
+                        a Placement's templates and overrides.
+                      properties:
+                        changes:
+                          description: Changes names the first objects that differ
+                            from the revision that was stable at createdAt.
+                          type: string
+                        createdAt:
+                          description: CreatedAt is when the hub stored the revision.
+                          format: date-time
+                          type: string
+                        digest:
+                          description: Digest is the SHA-256 hash of the stored revision.
+                            The content is salted, so the hash reveals nothing about
+                            Secrets.
+                          type: string
+                        number:
+                          description: Number identifies the revision within the Placement.
+                          format: int64
+                          type: integer
+                        phase:
+                          description: Phase is the phase of the revision's last release,
+                            or Pending if it has had none.
+                          type: string
+                        warning:
+                          description: Warning describes a change that the health
+                            checks of a release cannot verify.
+                          type: string
+                      required:
+                      - createdAt
+                      - digest
+                      - number
+                      - phase
+                      type: object
+                    type: array
+                  skipUnavailable:
+                    description: SkipUnavailable is true if the release does not wait
+                      for clusters that are disconnected or under maintenance.
+                    type: boolean
+                  stableRevision:
+                    description: StableRevision is the revision of the last successful
+                      release. A failed release is rolled back to it.
+                    format: int64
+                    type: integer
+                  stages:
+                    description: Stages lists the stages of the current or last release,
+                      in order.
+                    items:
+                      description: ReleaseStage is a group of clusters that are updated
+                        together.
+                      properties:
+                        clusters:
+                          description: Clusters lists the clusters of the stage.
+                          items:
+                            type: string
+                          type: array
+                        name:
+                          description: Name identifies the stage. The stage of a data
+                            center has the name of that center.
+                          type: string
+                        phase:
+                          description: Phase is Pending, Progressing, Succeeded, Failed,
+                            Aborted, or Skipped if no cluster was available for a
+                            health check.
+                          type: string
+                        startedAt:
+                          description: StartedAt is when the stage's clusters were
+                            assigned the target revision.
+                          format: date-time
+                          type: string
+                      required:
+                      - name
+                      - phase
+                      type: object
+                    type: array
+                  targetRevision:
+                    description: TargetRevision is the revision of the current or
+                      last release.
+                    format: int64
+                    type: integer
+                required:
+                - latestRevision
+                - phase
+                - stableRevision
+                - targetRevision
+                type: object
               revision:
                 description: |-
                   Revision is the hub store revision of the latest decision. It also increases when a template changes. A tombstone

@@ -76,10 +76,20 @@ spec:
                         the shares were computed, if replicas are divided.
                       format: int32
                       type: integer
+                    scaled:
+                      description: Scaled is true if the field replicas replaces the
+                        replica count in the revisions, so that scaling needs no release.
+                      type: boolean
                     since:
                       description: |-
                         Since is the revision of the decision that added the template or changed its share of replicas. The entry takes
                         effect once status.revision has reached it.
+                      format: int64
+                      type: integer
+                    stagedVersion:
+                      description: |-
+                        StagedVersion is set if clusters get the template from their revisions in status.release. Agents receive it as
+                        the template's resource version, so that they do not reject a rollback as outdated.
                       format: int64
                       type: integer
                     uid:

@@ -27,6 +27,11 @@ type PlacedTemplate struct {
 	// Replaces is true if the object created from an earlier template of the same name must be deleted, as a tombstone
 	// would request.
 	Replaces bool `json:"replaces,omitempty"`
+	// StagedVersion is set if clusters get the template from their revisions in status.release. Agents receive it as
+	// the template's resource version, so that they do not reject a rollback as outdated.
+	StagedVersion int64 `json:"stagedVersion,omitempty"`
+	// Scaled is true if the field replicas replaces the replica count in the revisions, so that scaling needs no release.
+	Scaled bool `json:"scaled,omitempty"`
 }
 
 // DecisionBasis identifies the version of the Placement from which its objects are rendered.

@@ -17,6 +17,7 @@ import (
 // +kubebuilder:printcolumn:name="Applied",type=string,JSONPath=`.status.conditions[?(@.type=="Applied")].status`
 // +kubebuilder:printcolumn:name="Healthy",type=string,JSONPath=`.status.conditions[?(@.type=="Healthy")].status`
 // +kubebuilder:printcolumn:name="Clusters",type=string,JSONPath=`.status.clusterNames`
+// +kubebuilder:printcolumn:name="Release",type=string,priority=1,JSONPath=`.status.conditions[?(@.type=="Released")].reason`
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 type Placement struct {
 	metav1.TypeMeta   `json:",inline"`
@@ -72,6 +73,9 @@ type PlacementSpec struct {
 	// Kept objects are listed in status.leftBehind. A Placement that selects their template again takes them over.
 	// +kubebuilder:default=KeepData
 	WhenRemoved WhenRemoved `json:"whenRemoved,omitempty"`
+	// Release makes the Placement staged: changes of its templates and overrides reach one data center at a time, and
+	// are rolled back if they are unhealthy. Without it, changes reach all clusters immediately.
+	Release *ReleasePolicy `json:"release,omitempty"`
 }
 
 // WhenRemoved is KeepData, KeepAll or DeleteAll.
@@ -268,8 +272,10 @@ type PlacementStatus struct {
 	Clusters []PlacementClusterStatus `json:"clusters,omitempty"`
 	// Needs lists what the templates require of a cluster.
 	Needs *PlacementNeeds `json:"needs,omitempty"`
+	// Release shows the revisions of a staged Placement, and the progress of its release.
+	Release *ReleaseStatus `json:"release,omitempty"`
 	// Conditions are Scheduled, Applied, Healthy and Available. Conflict, NamesTaken, Notice and LeftBehind are present
-	// only while they apply.
+	// only while they apply. A staged Placement also has Released, and Reconciling or Stalled while Released is False.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
@@ -357,6 +363,8 @@ type PlacementClusterStatus struct {
 	Failures []string `json:"failures,omitempty"`
 	// Adopted counts the applied objects that already existed in the cluster.
 	Adopted int32 `json:"adopted,omitempty"`
+	// Omitted counts the placed templates that the cluster's revision does not contain, during a release.
+	Omitted int32 `json:"omitted,omitempty"`
 	// UpdatedAt is when these figures last changed.
 	UpdatedAt metav1.Time `json:"updatedAt,omitempty"`
 }

@@ -15,7 +15,7 @@ import (
 const (
 	// CommandVersion is the highest level of the command set that this build
 	// understands.
-	CommandVersion = LevelQuorum
+	CommandVersion = LevelReleases
 	// FirstLevel is in force until the first raise.
 	FirstLevel = 1
 	// levelIncarnation brought RaiseLevel, and the incarnation in commands;
@@ -31,6 +31,9 @@ const (
 	// LevelQuorum brought no command. While it is in force every member keeps status.quorum of a
 	// Dataset, and compares that quorum's standbys before a promotion.
 	LevelQuorum = 5
+	// LevelReleases brought no command. While it is in force every member renders a staged Placement from
+	// its revisions. An older member would deliver unreleased edits.
+	LevelReleases = 6
 )
 
 // ErrTooOld is matched by the error of a member whose program does not understand

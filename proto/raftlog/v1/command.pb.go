@@ -18,6 +18,7 @@
 //   level 3  no command: every member knows that pledges may keep a primary alive
 //   level 4  no command: the running hash of what is applied begins
 //   level 5  no command: every member knows status.quorum of a Dataset
+//   level 6  no command: every member knows status.release of a Placement
 
 package raftlogv1
 

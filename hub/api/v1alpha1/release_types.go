@@ -1,0 +1,178 @@
+package v1alpha1
+
+import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// AnnotationReleaseRequest on a staged Placement asks the hub to release a revision. Its value is a JSON object with a
+// unique "id", and optionally a "revision" number and "skipUnavailable".
+const AnnotationReleaseRequest = "tripod.dev/release-request"
+
+// Conditions of a staged Placement.
+const (
+	// ConditionReleased is True if every cluster is assigned the current templates, and no release is in progress.
+	ConditionReleased = "Released"
+	// ConditionReconciling tells tools that use kstatus to wait for the release.
+	ConditionReconciling = "Reconciling"
+	// ConditionStalled tells tools that use kstatus that the current templates will not be released.
+	ConditionStalled = "Stalled"
+)
+
+// ReleaseTrigger is Automatic or Manual.
+// +kubebuilder:validation:Enum=Automatic;Manual
+type ReleaseTrigger string
+
+// What starts a release.
+const (
+	ReleaseAutomatic ReleaseTrigger = "Automatic"
+	ReleaseManual    ReleaseTrigger = "Manual"
+)
+
+// ReleasePolicy says how changes of a Placement's templates and overrides reach its clusters.
+type ReleasePolicy struct {
+	// Trigger is Automatic to release every new revision, or Manual to wait for `tripodctl release start`.
+	// +kubebuilder:default=Automatic
+	Trigger ReleaseTrigger `json:"trigger,omitempty"`
+	// CenterOrder lists the data centers that are updated first. The others follow in alphabetical order.
+	// +kubebuilder:validation:MaxItems=64
+	// +kubebuilder:validation:items:MaxLength=63
+	// +listType=atomic
+	CenterOrder []string `json:"centerOrder,omitempty"`
+	// DebounceSeconds is how long the templates must stay unchanged before the hub stores them as a revision, so that
+	// one revision contains all objects of a Helm upgrade.
+	// +kubebuilder:default=5
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=3600
+	DebounceSeconds int32 `json:"debounceSeconds,omitempty"`
+	// MinHealthySeconds is how long the updated clusters must stay healthy before the next stage starts.
+	// +kubebuilder:default=15
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=604800
+	MinHealthySeconds int32 `json:"minHealthySeconds,omitempty"`
+	// ProgressDeadlineSeconds is how long the updated clusters may be unhealthy in total during one stage, including
+	// their rollout. After this time, the release fails and is rolled back.
+	// +kubebuilder:default=240
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=86400
+	ProgressDeadlineSeconds int32 `json:"progressDeadlineSeconds,omitempty"`
+}
+
+// ReleasePhase is the state of a release or of one of its stages. Later versions may add values.
+type ReleasePhase string
+
+// Phases of releases and stages.
+const (
+	ReleasePending     ReleasePhase = "Pending"
+	ReleaseProgressing ReleasePhase = "Progressing"
+	ReleasePaused      ReleasePhase = "Paused"
+	ReleaseSucceeded   ReleasePhase = "Succeeded"
+	ReleaseFailed      ReleasePhase = "Failed"
+	ReleaseAborted     ReleasePhase = "Aborted"
+	ReleaseSkipped     ReleasePhase = "Skipped"
+)
+
+// ReleaseStatus shows a staged Placement's revisions, and its current or last release.
+type ReleaseStatus struct {
+	// Phase is Progressing, Paused, Succeeded, Failed or Aborted. A failed or aborted release has been rolled back.
+	Phase ReleasePhase `json:"phase"`
+	// Message explains the phase.
+	Message string `json:"message,omitempty"`
+	// TargetRevision is the revision of the current or last release.
+	TargetRevision int64 `json:"targetRevision"`
+	// StableRevision is the revision of the last successful release. A failed release is rolled back to it.
+	StableRevision int64 `json:"stableRevision"`
+	// PreviousRevision is the revision that was stable before stableRevision.
+	PreviousRevision int64 `json:"previousRevision,omitempty"`
+	// LatestRevision is the revision that most recently matched the templates in the hub.
+	LatestRevision int64 `json:"latestRevision"`
+	// SkipUnavailable is true if the release does not wait for clusters that are disconnected or under maintenance.
+	SkipUnavailable bool `json:"skipUnavailable,omitempty"`
+	// ObservedRequest is the ID of the last request in the annotation tripod.dev/release-request that the hub has handled.
+	ObservedRequest string `json:"observedRequest,omitempty"`
+	// Clusters lists the revision that each cluster is assigned.
+	Clusters []ClusterRevision `json:"clusters,omitempty"`
+	// Stages lists the stages of the current or last release, in order.
+	Stages []ReleaseStage `json:"stages,omitempty"`
+	// Revisions lists the stored revisions, oldest first.
+	Revisions []PlacementRevision `json:"revisions,omitempty"`
+}
+
+// ClusterRevision assigns a revision to a cluster.
+type ClusterRevision struct {
+	// Cluster is the name of the cluster.
+	Cluster string `json:"cluster"`
+	// Revision is the number of the revision from which the cluster's objects are rendered.
+	Revision int64 `json:"revision"`
+}
+
+// ReleaseStage is a group of clusters that are updated together.
+type ReleaseStage struct {
+	// Name identifies the stage. The stage of a data center has the name of that center.
+	Name string `json:"name"`
+	// Clusters lists the clusters of the stage.
+	Clusters []string `json:"clusters,omitempty"`
+	// Phase is Pending, Progressing, Succeeded, Failed, Aborted, or Skipped if no cluster was available for a health check.
+	Phase ReleasePhase `json:"phase"`
+	// StartedAt is when the stage's clusters were assigned the target revision.
+	StartedAt *metav1.Time `json:"startedAt,omitempty"`
+}
+
+// PlacementRevision describes an immutable copy of a Placement's templates and overrides.
+type PlacementRevision struct {
+	// Number identifies the revision within the Placement.
+	Number int64 `json:"number"`
+	// Digest is the SHA-256 hash of the stored revision. The content is salted, so the hash reveals nothing about Secrets.
+	Digest string `json:"digest"`
+	// CreatedAt is when the hub stored the revision.
+	CreatedAt metav1.Time `json:"createdAt"`
+	// Phase is the phase of the revision's last release, or Pending if it has had none.
+	Phase ReleasePhase `json:"phase"`
+	// Changes names the first objects that differ from the revision that was stable at createdAt.
+	Changes string `json:"changes,omitempty"`
+	// Warning describes a change that the health checks of a release cannot verify.
+	Warning string `json:"warning,omitempty"`
+}
+
+// InProgress reports whether a release has started and has not ended. It accepts a nil receiver.
+func (s *ReleaseStatus) InProgress() bool {
+	return s != nil && (s.Phase == ReleaseProgressing || s.Phase == ReleasePaused)
+}
+
+// Revision returns the entry of a stored revision, or nil. It accepts a nil receiver.
+func (s *ReleaseStatus) Revision(number int64) *PlacementRevision {
+	for i := 0; s != nil && i < len(s.Revisions); i++ {
+		if s.Revisions[i].Number == number {
+			return &s.Revisions[i]
+		}
+	}
+	return nil
+}
+
+// AssignedTo returns the number of a cluster's revision, or 0 if it has none. It accepts a nil receiver.
+func (s *ReleaseStatus) AssignedTo(cluster string) int64 {
+	for i := 0; s != nil && i < len(s.Clusters); i++ {
+		if s.Clusters[i].Cluster == cluster {
+			return s.Clusters[i].Revision
+		}
+	}
+	return 0
+}
+
+// RevisionsInUse returns the revisions that clusters have, or can get without another release, in ascending order. It
+// accepts a nil receiver.
+func (s *ReleaseStatus) RevisionsInUse() []int64 {
+	if s == nil {
+		return nil
+	}
+	numbers := []int64{s.StableRevision}
+	if s.InProgress() {
+		numbers = append(numbers, s.TargetRevision)
+	}
+	for _, c := range s.Clusters {
+		numbers = append(numbers, c.Revision)
+	}
+	slices.Sort(numbers)
+	return slices.Compact(numbers)
+}
