@@ -107,6 +107,7 @@ linters:
           files:
             - "**/placement/*.go"
             - "**/placement/render/*.go"
+            - "**/placement/internal/release/*.go"
             - "**/failover/*.go"
             - "**/failover/lease/*.go"
             - "**/failover/pledge/*.go"
@@ -232,7 +233,7 @@ linters:
       - source: "kubebuilder|`|SELECT |WHERE "
         linters: [lll]
       # The clock is forbidden in the pure cores, and in nothing else.
-      - path-except: ^(backup|placement|placement/render|failover|failover/(internal/\w+|lease|pledge|trail)|syncer|standby|internal/mcs/plan|internal/ownership)/[^/]+\.go$
+      - path-except: ^(backup|placement|placement/(render|internal/release)|failover|failover/(internal/\w+|lease|pledge|trail)|syncer|standby|internal/mcs/plan|internal/ownership)/[^/]+\.go$
         text: a pure core
         linters: [forbidigo]
       - path: ^failover/internal/(clientprobe|egress|pginspection)/

@@ -26,11 +26,14 @@ func (m *Member) openPlacement() (err error) {
 		return err
 	}
 	s.placements, err = placementcontroller.New(placementcontroller.Config{
-		RESTConfig: api, Catalog: s.catalog, Reports: s.reports, Log: m.logger,
+		RESTConfig: api, Catalog: s.catalog, Reports: s.reports, CanStage: m.canStage, Log: m.logger,
 		WriteStatus: m.apiserver.Statuses().Update, OlderMembers: func() bool { return m.store.Level() < hubstore.LevelChain },
 	})
 	return err
 }
+
+// canStage reports whether every member renders staged placements from their revisions.
+func (m *Member) canStage() bool { return m.store.Level() >= hubstore.LevelReleases }
 
 // explainPlacement answers a GET of one placement that asks for its explanation, behind
 // authorization, and returns false for any other request.

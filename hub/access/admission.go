@@ -104,9 +104,14 @@ func checkRequest(ctx context.Context, c *check, a admission.Attributes, o admis
 	}
 	switch {
 	case resource.Group != v1alpha1.GroupVersion.Group:
+		if err := checkRevisionSecret(c, a, o); err != nil {
+			return err
+		}
 		return checkTemplate(ctx, c, a, o)
 	case a.GetSubresource() != "" || resource.Resource == "tombstones" || resource.Resource == "placementslices":
 		checkDecision(ctx, c, a)
+	case resource.Resource == "placements" && !changes(a):
+		return decoded(checkReleaseRequest)(ctx, c, a.GetOldObject(), a.GetObject())
 	case kindRules[resource.Resource] != nil && changes(a):
 		return kindRules[resource.Resource](ctx, c, a.GetOldObject(), a.GetObject())
 	}

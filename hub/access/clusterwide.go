@@ -55,19 +55,26 @@ func requirePlaceVerb(ctx context.Context, c *check, p *v1alpha1.Placement, temp
 // checkPrivileged admits a privileged container if the namespace's label allows it, or if the user could
 // set that label.
 func checkPrivileged(ctx context.Context, c *check, a admission.Attributes, o admission.ObjectInterfaces) error {
-	toLabel := permission{Verb: "patch", Resource: namespaces.Resource, Namespace: a.GetNamespace(), Name: a.GetNamespace()}
-	if a.GetObject() == nil || a.GetSubresource() != "" || !podsecurity.BuiltIn(a.GetKind().GroupKind()) || c.may(ctx, toLabel) {
+	if a.GetObject() == nil || a.GetSubresource() != "" || !podsecurity.BuiltIn(a.GetKind().GroupKind()) || c.may(ctx, toLabel(a.GetNamespace())) {
 		return nil
 	}
 	template, err := inVersion(a.GetObject(), a.GetKind(), o)
 	if err != nil {
 		return err
 	}
+	return refusePrivileged(ctx, c, a.GetNamespace(), template)
+}
+
+func toLabel(namespace string) permission {
+	return permission{Verb: "patch", Resource: namespaces.Resource, Namespace: namespace, Name: namespace}
+}
+
+func refusePrivileged(ctx context.Context, c *check, namespaceName string, template *unstructured.Unstructured) error {
 	refusal := podsecurity.Check(nil, template)
 	if refusal == nil {
 		return nil
 	}
-	namespace, err := c.rules.namespace(ctx, a.GetNamespace())
+	namespace, err := c.rules.namespace(ctx, namespaceName)
 	if err == nil && namespace.Labels[psa.EnforceLevelLabel] != string(psa.LevelPrivileged) {
 		c.strict = true
 		c.refuse(refusal.Error())

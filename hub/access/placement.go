@@ -32,8 +32,8 @@ func checkPlacement(ctx context.Context, c *check, before, after *v1alpha1.Place
 			}
 		}
 	}
-	if after == nil {
-		return nil
+	if err := checkStaging(ctx, c, before, after); err != nil || after == nil {
+		return err
 	}
 	c.requireClusters(ctx, after.Namespace, after.Spec.Clusters.Names)
 	next := after.DeepCopy() // as it will be once the rules are enforced

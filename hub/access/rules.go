@@ -46,7 +46,7 @@ type Catalog interface {
 	Resource(kind schema.GroupVersionKind) (placement.Resource, bool, error)
 }
 
-// Config configures Rules. Every field is required.
+// Config configures Rules. Every field except CanStage is required.
 type Config struct {
 	Server  Server
 	Catalog Catalog
@@ -56,6 +56,8 @@ type Config struct {
 	Client dynamic.Interface
 	// NamespaceLabels returns the labels of a cluster's namespace, and false if it is unknown.
 	NamespaceLabels func(cluster, namespace string) (map[string]string, bool)
+	// CanStage reports whether every hub member supports staged placements. The default is true.
+	CanStage func() bool
 	// Reach limits the addresses of steps.
 	Reach reach.Limits
 	// EvidenceKey is the ConfigMap of tripod-system that verifies evidence, and EvidenceOf names

@@ -126,6 +126,10 @@ func validateByPolicies(ctx context.Context, c *check, p *v1alpha1.Placement, ma
 	if !p.Overrides(manifest.GetKind()) {
 		return nil
 	}
+	return submitToPolicies(ctx, c, manifest)
+}
+
+func submitToPolicies(ctx context.Context, c *check, manifest *unstructured.Unstructured) error {
 	kind := manifest.GroupVersionKind()
 	resource, _, err := c.rules.resourceOf(kind)
 	if err != nil {

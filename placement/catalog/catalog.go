@@ -51,6 +51,7 @@ type Catalog struct {
 	tombstones cache.SharedIndexInformer
 	slices     cache.SharedIndexInformer
 	namespaces cache.SharedIndexInformer
+	revisions  cache.SharedIndexInformer
 	own        []cache.SharedIndexInformer // all of the above
 	wake       chan struct{}
 
@@ -90,6 +91,7 @@ func New(config Config) (*Catalog, error) {
 	c.slices = c.informer(ours("placementslices"), &v1alpha1.PlacementSlice{})
 	c.clusters = c.informer(ours("clusters"), &v1alpha1.Cluster{})
 	c.tombstones = c.informer(ours("tombstones"), &v1alpha1.Tombstone{})
+	c.watchRevisions()
 	return c, nil
 }
 

@@ -35,6 +35,8 @@ type Config struct {
 	WriteStatus func(context.Context, client.Object) error
 	// OlderMembers reports whether a member that does not know PlacementSlices may be running. Optional.
 	OlderMembers func() bool
+	// CanStage reports whether every member renders staged placements from their revisions. The default is true.
+	CanStage func() bool
 	// HandOver is how long running objects wait for another placement when their own releases them while
 	// the template still exists. The default is 5 s.
 	HandOver time.Duration
@@ -59,6 +61,9 @@ func (c Config) Validate() error {
 func (c Config) withDefaults() Config {
 	if c.OlderMembers == nil {
 		c.OlderMembers = func() bool { return false }
+	}
+	if c.CanStage == nil {
+		c.CanStage = func() bool { return true }
 	}
 	if c.HandOver == 0 {
 		c.HandOver = 5 * time.Second

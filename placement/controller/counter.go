@@ -31,7 +31,7 @@ type clusterCounter struct {
 // counts holds the counts of one object, or their sum. An unversioned object comes from an agent that
 // receives full states, and counts as applied only at the revision of the whole placement.
 type counts struct {
-	applied, healthy, adopted, unversioned, stuck int32
+	applied, healthy, adopted, unversioned, stuck, omitted int32
 	// podsKnown is 1 for a workload whose status was reported.
 	podsKnown, desiredPods, readyPods int32
 }
@@ -42,6 +42,7 @@ func (c *counts) add(other counts, times int32) {
 	c.adopted += times * other.adopted
 	c.unversioned += times * other.unversioned
 	c.stuck += times * other.stuck
+	c.omitted += times * other.omitted
 	c.readyPods += times * other.readyPods
 }
 
@@ -53,8 +54,8 @@ func boolToInt(yes bool) int32 {
 }
 
 // count updates the counts from a status.
-func (n *namespace) count(b *placementState, s *v1alpha1.PlacementStatus) {
-	had, joined := b.counters, false
+func (n *namespace) count(b *placementState, p *v1alpha1.Placement) {
+	s, had, joined := &p.Status, b.counters, false
 	b.counters = map[string]*clusterCounter{}
 	for _, share := range s.Decisions {
 		t, known := had[share.Cluster]
@@ -65,28 +66,33 @@ func (n *namespace) count(b *placementState, s *v1alpha1.PlacementStatus) {
 			t.reported, t.stale = events, t.stale.Union(sets.KeySet(b.placed.entries))
 		}
 		for id := range t.stale {
-			n.recount(b, s, share.Cluster, t, id)
+			n.recount(b, p, share.Cluster, t, id)
 		}
 		b.counters[share.Cluster], t.stale, t.revision = t, sets.New[delta.ID](), s.Revision
 	}
 	if joined {
 		for id := range b.selected {
-			n.tryRender(b, id)
+			n.tryRender(b, p, id)
 		}
 	}
 }
 
-func (n *namespace) recount(b *placementState, s *v1alpha1.PlacementStatus, cluster string, t *clusterCounter, id delta.ID) {
+func (n *namespace) recount(b *placementState, p *v1alpha1.Placement, cluster string, t *clusterCounter, id delta.ID) {
 	t.sum.add(t.counted[id], -1)
 	delete(t.counted, id)
 	delete(t.troubled, id)
 	o := n.reports.of(cluster, id).GetObject()
 	entry, placed := b.placed.get(id)
+	if n.catalog.Omits(p, entry, cluster) {
+		t.counted[id] = counts{omitted: 1}
+		t.sum.omitted++
+		return
+	}
 	if !placed || o == nil || o.GetPlacement() != b.key() && id.Namespace != "" {
 		return
 	}
 	b.unmirrored.Insert(id)
-	applied := o.GetApplied() && isCurrent(o, b.key(), s, s.RevisionOf(entry, cluster), b.contents[id])
+	applied := o.GetApplied() && isCurrent(o, b.key(), &p.Status, p.Status.RevisionOf(entry, cluster), b.contents[id])
 	now := counts{applied: boolToInt(applied), healthy: boolToInt(applied && o.GetHealthy()), adopted: boolToInt(o.GetAdopted()),
 		unversioned: boolToInt(o.GetVersion() == 0), stuck: boolToInt(o.GetStuck())}
 	if mirror.IsWorkload(id.Group, id.Kind) {
@@ -110,13 +116,19 @@ func isCurrent(o *agentv1.AppliedObject, key string, s *v1alpha1.PlacementStatus
 
 // tryRender renders a template as the members will, and records the clusters for which that fails. Without
 // overrides one rendering serves all clusters.
-func (n *namespace) tryRender(b *placementState, id delta.ID) {
+func (n *namespace) tryRender(b *placementState, p *v1alpha1.Placement, id delta.ID) {
 	var err error
 	template, tried := b.selected[id], false
+	entry, _ := b.placed.get(id)
 	for cluster, t := range b.counters {
+		source := p
+		if entry.StagedVersion != 0 {
+			source, template = n.catalog.Released(p, entry, cluster)
+			tried, err = false, nil
+		}
 		if template != nil && (!tried || len(b.p.Spec.Overrides) > 0) {
 			share, _ := v1alpha1.ShareOf(b.next.Shares, cluster)
-			tried, err = true, n.renderError(b.p, template, n.cluster(cluster), share)
+			tried, err = true, n.renderError(source, template, n.cluster(cluster), share)
 		}
 		if delete(t.refused, id); err != nil {
 			t.refused[id] = err.Error()

@@ -38,6 +38,9 @@ func (n *namespace) schedule(ctx context.Context, b *placementState) (err error)
 		Placement: b.p, Templates: scaled, Others: len(b.selected) - len(scaled), Clusters: n.fleet, Previous: previous,
 		Required: slices.Collect(maps.Keys(b.required)),
 	})
+	if b.staging != nil && b.staging.next != nil {
+		n.releaseStep(b, placement.Previous{Shares: b.next.Shares, Left: b.next.Left}).Assign()
+	}
 	return nil
 }
 
@@ -66,18 +69,18 @@ func (n *namespace) decide(ctx context.Context, b *placementState) error {
 	if err != nil {
 		return err
 	}
-	p, revision := b.p.DeepCopy(), n.nextRevision()
+	p, revision := b.withNextRelease().DeepCopy(), n.nextRevision()
 	before, s := &b.p.Status, &p.Status
 	s.Decisions, s.Rejected, s.Left = b.next.Shares, b.next.Rejected, b.next.Left
-	s.Basis, s.Digest, s.LeftBehind = basisOf(p, revision), b.versions.String(), addLeft(s.LeftBehind, left)
+	s.Basis, s.Digest, s.LeftBehind = basisOf(p, before.Release, revision), b.versions.String(), addLeft(s.LeftBehind, left)
 	reshared := b.reshared()
 	for id := range b.changed.Difference(postponed).Union(reshared) {
-		n.updateEntry(b, s, id, revision, reshared.Has(id))
+		n.updateEntry(b, p, id, revision, reshared.Has(id))
 		n.staleTombstones.Insert(id)
 		for _, t := range b.counters {
 			t.stale.Insert(id)
 		}
-		n.tryRender(b, id)
+		n.tryRender(b, p, id)
 	}
 	rebased := !equality.Semantic.DeepEqual(before.Basis, s.Basis)
 	if rebased || b.placed.changed() || before.Digest != s.Digest {
@@ -89,6 +92,7 @@ func (n *namespace) decide(ctx context.Context, b *placementState) error {
 	s.Templates, s.Needs = int32(len(b.placed.entries)), needs(s.Decisions, maps.Values(b.requirements))
 	n.setScheduled(p, b.next.Reason, n.scheduledMessage(p, b.next))
 	n.describeMaintenance(b, p)
+	n.describeRelease(b, p)
 	b.changed, b.undecided, b.releasingSince = postponed, len(postponed) > 0, time.Time{}
 	if err = n.writeSlices(ctx, p, b.placed); err == nil {
 		err = n.writeStatus(ctx, b, p)
@@ -100,7 +104,7 @@ func (n *namespace) decide(ctx context.Context, b *placementState) error {
 }
 
 // basisOf keeps the revisions of the clusters whose objects render as before.
-func basisOf(p *v1alpha1.Placement, revision int64) *v1alpha1.DecisionBasis {
+func basisOf(p *v1alpha1.Placement, before *v1alpha1.ReleaseStatus, revision int64) *v1alpha1.DecisionBasis {
 	basis := &v1alpha1.DecisionBasis{Generation: p.Generation, Policy: render.Policy(&p.Spec), Since: map[string]int64{}}
 	var kept map[string]int64
 	if had := p.Status.Basis; had != nil && had.Policy == basis.Policy {
@@ -108,6 +112,9 @@ func basisOf(p *v1alpha1.Placement, revision int64) *v1alpha1.DecisionBasis {
 	}
 	for _, share := range p.Status.Decisions {
 		basis.Since[share.Cluster] = cmp.Or(kept[share.Cluster], revision)
+		if before.AssignedTo(share.Cluster) != p.Status.Release.AssignedTo(share.Cluster) {
+			basis.Since[share.Cluster] = revision
+		}
 	}
 	return basis
 }
@@ -131,8 +138,8 @@ func (b *placementState) reshared() sets.Set[delta.ID] {
 
 // updateEntry updates a template's entry for the next status. The entry gets the decision's revision only if its
 // objects render differently, or must outrank a tombstone.
-func (n *namespace) updateEntry(b *placementState, next *v1alpha1.PlacementStatus, id delta.ID, revision int64, reshared bool) {
-	template := b.selected[id]
+func (n *namespace) updateEntry(b *placementState, p *v1alpha1.Placement, id delta.ID, revision int64, reshared bool) {
+	template, next := b.selected[id], &p.Status
 	if template == nil {
 		b.placed.remove(id)
 		return
@@ -140,6 +147,13 @@ func (n *namespace) updateEntry(b *placementState, next *v1alpha1.PlacementStatu
 	had, _ := b.placed.get(id)
 	entry := had
 	entry.TemplateReference, entry.UID, entry.Replicas = placement.ReferenceOf(template), template.GetUID(), placement.DividedReplicas(b.p, template)
+	if entry.StagedVersion, entry.Scaled = 0, false; b.isStaged(id) {
+		entry.StagedVersion = n.stagedVersion(had, entry.TemplateReference, revision)
+		entry.Replicas, entry.Scaled = b.currentReplicas(id)
+		if had.StagedVersion != 0 { // a higher version alone does not change the rendered objects
+			had.StagedVersion = entry.StagedVersion
+		}
+	}
 	if had.UID != "" && had.UID != entry.UID {
 		entry.Replaces = placement.FateOf(b.p.Spec.WhenRemoved, had.TemplateReference, had.WhenRemoved).Stays == ""
 	}
@@ -147,6 +161,7 @@ func (n *namespace) updateEntry(b *placementState, next *v1alpha1.PlacementStatu
 	for _, t := range n.tombstones[id] {
 		for _, cluster := range t.Spec.Clusters {
 			_, wanted := v1alpha1.ShareOf(next.Decisions, cluster)
+			wanted = wanted && !n.catalog.Omits(p, entry, cluster)
 			entry.Replaces = entry.Replaces || wanted || had.UID != entry.UID
 			pruned = pruned || wanted && t.Spec.Revision >= next.RevisionOf(had, cluster)
 		}
@@ -154,7 +169,9 @@ func (n *namespace) updateEntry(b *placementState, next *v1alpha1.PlacementStatu
 	if halfWritten := had.Since > b.p.Status.Revision; entry != had || reshared || pruned || halfWritten {
 		entry.Since = revision
 	}
-	entry.WhenRemoved = retentionAnnotation(template)
+	if live := b.templates()[id]; live != nil || had.UID == "" { // a removed template keeps its last annotation
+		entry.WhenRemoved = retentionAnnotation(cmp.Or(live, template))
+	}
 	b.placed.put(entry)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/placement"
+	"tripod.dev/tripod/proto/agent/delta"
 )
 
 // evacuationRetry is how often a postponed evacuation is checked again. Datasets are not watched,
@@ -46,18 +47,23 @@ func (n *namespace) requiredClusters(ctx context.Context, b *placementState, pre
 	return required, nil
 }
 
-// runs is true if the placement selects an object of a dataset's database. An operator's database is a
-// custom resource that has the dataset's name, or is named in its parameters.
+// runs is true if the placement selects an object of a dataset's database.
 func (b *placementState) runs(d *v1alpha1.Dataset) bool {
-	names := []string{d.Name}
-	for _, m := range d.Spec.Members {
-		names = slices.AppendSeq(names, maps.Values(m.Parameters))
-	}
 	for id := range b.selected {
-		budget := id.Kind == "PodDisruptionBudget" && d.RunsOn("StatefulSet", id.Name)
-		if d.RunsOn(id.Kind, id.Name) || budget || v1alpha1.IsCustomGroup(id.Group) && slices.Contains(names, id.Name) {
+		if partOfDatabase(d, id) {
 			return true
 		}
 	}
 	return false
+}
+
+// partOfDatabase is true for an object of a dataset's database. An operator's database is a custom resource that has
+// the dataset's name, or is named in its parameters.
+func partOfDatabase(d *v1alpha1.Dataset, id delta.ID) bool {
+	names := []string{d.Name}
+	for _, m := range d.Spec.Members {
+		names = slices.AppendSeq(names, maps.Values(m.Parameters))
+	}
+	budget := id.Kind == "PodDisruptionBudget" && d.RunsOn("StatefulSet", id.Name)
+	return d.RunsOn(id.Kind, id.Name) || budget || v1alpha1.IsCustomGroup(id.Group) && slices.Contains(names, id.Name)
 }

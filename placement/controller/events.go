@@ -33,6 +33,7 @@ func (t *term) recordChangeEvents(b *placementState, p *v1alpha1.Placement) {
 	if t.recordLeftBehindEvent(p, addedLeft(before.LeftBehind, p.Status.LeftBehind)); b.deleting() {
 		return
 	}
+	t.recordReleaseEvents(b.p, p)
 	if names := p.Status.ClusterNames; names != before.ClusterNames && names != "" {
 		t.recordEvent(p, corev1.EventTypeNormal, v1alpha1.ConditionScheduled, "the selected objects are scheduled to these clusters: "+names)
 	}

@@ -41,7 +41,9 @@ func (c *Controller) Explain(namespace, name string) *explanation.Placement {
 	}
 	for _, entry := range e.Placed {
 		for _, share := range p.Status.Decisions {
-			e.Objects = append(e.Objects, c.explainObject(p, entry, share))
+			if !c.catalog.Omits(p, entry, share.Cluster) {
+				e.Objects = append(e.Objects, c.explainObject(p, entry, share))
+			}
 		}
 	}
 	for _, cluster := range c.catalog.Clusters() {
@@ -74,7 +76,12 @@ func placementReason(p *v1alpha1.Placement, share v1alpha1.PlacementDecision) st
 func (c *Controller) explainObject(p *v1alpha1.Placement, entry v1alpha1.PlacedTemplate, share v1alpha1.PlacementDecision) explanation.Object {
 	e := explanation.Object{TemplateReference: entry.TemplateReference, Cluster: share.Cluster}
 	template, object := c.catalog.Template(entry.TemplateReference), c.catalog.Cluster(share.Cluster)
-	if !matches(p, template) || object == nil {
+	selected := matches(p, template)
+	if entry.StagedVersion != 0 {
+		p, template = c.catalog.Released(p, entry, share.Cluster)
+		selected = template != nil
+	}
+	if !selected || object == nil {
 		e.Missing = "the Placement no longer selects this object. The object stays in the cluster while scheduling fails. " +
 			"See the Placement's condition \"Scheduled\""
 		return e

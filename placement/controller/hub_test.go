@@ -36,6 +36,7 @@ type hub struct {
 	// writes are the leader's.
 	writes   writes
 	handOver time.Duration
+	canStage func() bool
 	// wholeStates is how clusters that join are told; line counts the bytes of those that are not.
 	wholeStates bool
 	line        atomic.Int64
@@ -65,7 +66,8 @@ func newHub(t *testing.T) *hub {
 	h := &hub{t: t, config: config, client: c, reports: controller.NewReports(), states: states}
 	background(t, copied.Run)
 	h.start = func() func() {
-		leader, err := controller.New(controller.Config{RESTConfig: h.writes.around(config), Catalog: copied, Reports: h.reports, HandOver: h.handOver})
+		leader, err := controller.New(controller.Config{RESTConfig: h.writes.around(config), Catalog: copied, Reports: h.reports, HandOver: h.handOver,
+			CanStage: h.canStage})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -53,13 +53,13 @@ func (n *namespace) describeLeft(b *placementState, p *v1alpha1.Placement) {
 // placement.
 func (n *namespace) placedAgain(b *placementState, p *v1alpha1.Placement, left v1alpha1.LeftObject) bool {
 	return slices.ContainsFunc(n.placements, func(other *placementState) bool {
-		shares := other.p.Status.Decisions
+		decided := other.p
 		if other == b {
-			shares = p.Status.Decisions
+			decided = p
 		}
-		_, share := v1alpha1.ShareOf(shares, left.Cluster)
-		_, placed := other.placed.get(catalog.IDOf(left.Object))
-		return share && placed
+		_, share := v1alpha1.ShareOf(decided.Status.Decisions, left.Cluster)
+		entry, placed := other.placed.get(catalog.IDOf(left.Object))
+		return share && placed && !n.catalog.Omits(decided, entry, left.Cluster)
 	})
 }
 

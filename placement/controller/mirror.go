@@ -54,19 +54,21 @@ func (n *namespace) mirror(ctx context.Context, b *placementState) error {
 		}
 		return nil
 	})
-	maps.Copy(b.selected, written) // the next status is compared with this one before its event arrives
+	maps.Copy(b.templates(), written) // the next status is compared with this one before its event arrives
 	return failed
 }
 
 // withStatus returns a copy of a template with its next status, or nil if the status is current.
 func (n *namespace) withStatus(b *placementState, id delta.ID) *unstructured.Unstructured {
-	template := b.selected[id]
+	template := b.templates()[id]
 	if template == nil || template.Object["spec"] == nil || hasHubStatus(id.Group) {
 		return nil
 	}
 	divided := b.p.Spec.Replicas.Strategy == v1alpha1.StrategyDivide
-	status := mirror.Status(template, n.copiesOf(b, id), divided)
-	if status == nil {
+	var status map[string]any
+	if n.awaitsRelease(b, id) {
+		status = n.unreleasedStatus(b, id, divided)
+	} else if status = mirror.Status(template, n.copiesOf(b, id), divided); status == nil {
 		if copies, why := n.unappliedCopies(b, id); why != "" {
 			status = mirror.NotApplied(template, copies, divided, why+": see placement "+b.p.Name)
 		}

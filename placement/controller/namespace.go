@@ -65,7 +65,7 @@ func (n *namespace) step(ctx context.Context, events *pendingEvents) {
 	// Successors commit before the placements that they take over from.
 	var successors, predecessors []*placementState
 	for _, b := range n.placements {
-		if b.due() {
+		if b.err = cmp.Or(b.err, n.stage(ctx, b)); b.due() {
 			b.err = cmp.Or(b.err, n.schedule(ctx, b))
 		}
 		if b.due() && len(b.unselected()) > 0 {
@@ -80,6 +80,7 @@ func (n *namespace) step(ctx context.Context, events *pendingEvents) {
 		}
 		if n.scheduleRetry(ctx, b.err); b.err == nil {
 			n.scheduleRetry(ctx, n.mirror(ctx, b))
+			n.scheduleRetry(ctx, n.pruneRevisions(ctx, b))
 		}
 	}
 	n.scheduleRetry(ctx, n.reconcileTombstones(ctx))

@@ -59,6 +59,8 @@ func (t *term) enqueue(e catalog.Event) {
 	switch o := e.Object.(type) {
 	case *v1alpha1.Placement:
 		t.pendingLocked(o.Namespace)
+	case *catalog.StoredRevision:
+		t.pendingLocked(o.Namespace)
 	case *v1alpha1.Tombstone:
 		for name := range sets.New(t.namespacesOfLocked(catalog.IDOf(o.Spec.Object))...).Insert(namespaceOf(o)) {
 			events := t.pendingLocked(name)

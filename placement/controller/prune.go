@@ -34,7 +34,7 @@ type dropped struct {
 // which wait for their events.
 func (n *namespace) prune(ctx context.Context, b *placementState) (left []v1alpha1.LeftObject, postponed sets.Set[delta.ID], err error) {
 	step := placement.Transition{Placed: b.unselected(), Previous: b.previous(), Next: b.next, Ends: b.deleting(), Clusters: n.fleet}
-	_, losers := step.Holders()
+	holders, losers := step.Holders()
 	if len(losers) > 0 {
 		for id := range b.selected {
 			if entry, placed := b.placed.get(id); placed {
@@ -43,7 +43,7 @@ func (n *namespace) prune(ctx context.Context, b *placementState) (left []v1alph
 		}
 		step.Placed = append(step.Placed, step.Templates...)
 	}
-	objects, err := n.confirm(ctx, b, step.Burials(), losers)
+	objects, err := n.confirm(ctx, b, append(step.Burials(), n.omittedByRelease(b, holders)...), losers)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -54,8 +54,11 @@ func (n *namespace) prune(ctx context.Context, b *placementState) (left []v1alph
 			postponed.Insert(catalog.IDOf(o.Object))
 			continue
 		}
-		fate := b.retentionOf(o)
 		for _, cluster := range n.withoutSuccessor(b, o) {
+			fate := b.retentionOf(o)
+			if fate.Data && b.staging != nil && matches(b.p, o.template) && !slices.Contains(losers, cluster) { // a rollback deletes no data
+				fate = placement.FateOf(v1alpha1.WhenRemovedKeepData, o.Object, "")
+			}
 			if fate.Stays == "" {
 				tombstones = append(tombstones, n.tombstoneOf(b, o, fate, cluster))
 			} else {
@@ -63,7 +66,7 @@ func (n *namespace) prune(ctx context.Context, b *placementState) (left []v1alph
 			}
 		}
 	}
-	if len(postponed) > 0 && len(losers) > 0 { // the next decision would not know those clusters
+	if len(postponed) > 0 && (len(losers) > 0 || b.staging != nil) { // the next decision would not know those clusters
 		return nil, nil, fmt.Errorf("cannot read the objects that placement %s selects: %w", b.key(), errStaleCache)
 	}
 	return left, postponed, n.createTombstones(ctx, b, tombstones)
@@ -106,8 +109,8 @@ func (n *namespace) confirmCluster(ctx context.Context, name string) error {
 func (n *namespace) misassigned(o *dropped) bool {
 	id := catalog.IDOf(o.Object)
 	for _, b := range n.placements {
-		if b.selected[id] != nil || matches(b.p, o.template) {
-			return b.selected[id] == nil
+		if b.templates()[id] != nil || matches(b.p, o.template) {
+			return b.templates()[id] == nil
 		}
 	}
 	return false
@@ -127,12 +130,13 @@ func retentionAnnotation(template *unstructured.Unstructured) v1alpha1.Retention
 	return retention
 }
 
-// withoutSuccessor returns the clusters in which no other placement takes over the object.
+// withoutSuccessor returns the clusters in which the object is placed, and no other placement takes it over.
 func (n *namespace) withoutSuccessor(b *placementState, o *dropped) []string {
 	successor := cmp.Or(n.successorOf(b, o.Object), &placementState{})
+	entry, _ := b.placed.get(catalog.IDOf(o.Object))
 	return slices.DeleteFunc(slices.Clone(o.Clusters), func(cluster string) bool {
 		_, inherits := v1alpha1.ShareOf(successor.next.Shares, cluster)
-		return inherits || n.wantedElsewhere(o, cluster)
+		return inherits || n.wantedElsewhere(o, cluster) || n.catalog.Omits(b.p, entry, cluster)
 	})
 }
 

@@ -58,7 +58,7 @@ func newSelection() selection {
 // reselect reassigns every template that a placement had, or may have now.
 func (n *namespace) reselect(b *placementState) {
 	b.reselect, b.undecided, b.counters, b.blocker = false, true, nil, n.blockerOf(b)
-	maps.Copy(n.unassigned, sets.KeySet(b.selected))
+	maps.Copy(n.unassigned, sets.KeySet(b.templates()))
 	maps.Copy(n.unassigned, sets.KeySet(b.conflicts))
 	if b.placed != nil {
 		maps.Copy(b.changed, sets.KeySet(b.placed.entries))
@@ -138,7 +138,11 @@ func (n *namespace) assign(id delta.ID, lastRetention map[types.UID]v1alpha1.Ret
 				delete(b.conflicts, id)
 			}
 		}
-		b.setSelected(id, template)
+		if b.staging != nil {
+			b.setLive(id, template)
+		} else {
+			b.setSelected(id, template)
+		}
 		// The status names an object that is named but not selected.
 		b.undecided = b.undecided || template == nil &&
 			slices.ContainsFunc(b.p.Spec.Resources, func(s v1alpha1.ResourceSelector) bool { return s.Name == id.Name && s.Kind == id.Kind })
@@ -180,9 +184,7 @@ func alive(template *unstructured.Unstructured) bool {
 
 // setSelected adds a template to the selection. A nil template removes it.
 func (b *placementState) setSelected(id delta.ID, template *unstructured.Unstructured) {
-	// After a status write, the state is briefly ahead of the catalog.
-	if had := b.selected[id]; had == template || had != nil && template != nil && had.GetAPIVersion() == template.GetAPIVersion() &&
-		catalog.Revision(template) <= catalog.Revision(had) {
+	if alreadySeen(b.selected[id], template) {
 		return
 	}
 	var content uint64
@@ -203,6 +205,12 @@ func (b *placementState) setSelected(id delta.ID, template *unstructured.Unstruc
 	if d, asks := requirementOf(template); asks {
 		b.requirements[id] = d
 	}
+}
+
+// alreadySeen is true unless template is newer than had. After a status write, the state is briefly ahead of the catalog.
+func alreadySeen(had, template *unstructured.Unstructured) bool {
+	return had == template || had != nil && template != nil && had.GetAPIVersion() == template.GetAPIVersion() &&
+		catalog.Revision(template) <= catalog.Revision(had)
 }
 
 // touch makes the next decision look at a template.

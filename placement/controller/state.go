@@ -25,6 +25,8 @@ type placementState struct {
 	// placed holds the committed templates. It is nil until they are loaded.
 	placed *pages
 	selection
+	// staging is nil unless the placement is staged.
+	staging *staging
 	// next is the newest decision, committed or not.
 	next placement.Decision
 	// required says, by evacuated cluster, why a database still needs the objects there.
@@ -64,6 +66,7 @@ func (b *placementState) setPlacement(p *v1alpha1.Placement) {
 
 // load loads the committed templates if necessary, and adds the finalizer.
 func (n *namespace) load(ctx context.Context, b *placementState) error {
+	n.switchStaging(b)
 	// A successful write of the finalizer proves that nothing was decided, which saves the reads.
 	fresh := len(b.p.Finalizers) == 0 && b.p.Status.Revision == 0
 	if !b.deleting() && !controllerutil.ContainsFinalizer(b.p, v1alpha1.FinalizerPlaced) {
@@ -89,6 +92,9 @@ func (n *namespace) load(ctx context.Context, b *placementState) error {
 		}
 	}
 	b.placed, b.selection, b.reselect = newPages(b.p, stored), newSelection(), true
+	if b.staging != nil {
+		b.staging.stored = nil // another leader may have pruned it
+	}
 	return nil
 }
 
@@ -126,7 +132,7 @@ func (n *namespace) release(ctx context.Context, b *placementState) error {
 // discard cleans up after a deleted placement. It has work only if a user removed the finalizer, in which
 // case the objects stay in the clusters.
 func (n *namespace) discard(ctx context.Context, b *placementState) error {
-	maps.Copy(n.unassigned, sets.KeySet(b.selected))
+	maps.Copy(n.unassigned, sets.KeySet(b.templates()))
 	if err := n.raiseFloors(ctx, &b.p.Status, nil); err != nil || b.placed == nil {
 		return err
 	}

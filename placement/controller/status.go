@@ -48,7 +48,7 @@ func (n *namespace) writeStatus(ctx context.Context, b *placementState, p *v1alp
 	if b.blocker != nil {
 		n.setScheduled(p, b.blocker.reason, b.blocker.message)
 	}
-	n.count(b, &p.Status)
+	n.count(b, p)
 	n.describeConflicts(b, p)
 	n.describeTaken(b, p)
 	n.describeLeft(b, p)
@@ -96,7 +96,7 @@ func (c *Controller) clusterStatus(p *v1alpha1.Placement, cluster string, t *clu
 		return old
 	}
 	now := v1alpha1.PlacementClusterStatus{Cluster: cluster, Applied: t.sum.applied, Healthy: t.sum.healthy, Adopted: t.sum.adopted, Failures: t.failures(),
-		ReadyPods: t.sum.readyPods, Stuck: t.sum.stuck + int32(len(t.refused))}
+		Omitted: t.sum.omitted, ReadyPods: t.sum.readyPods, Stuck: t.sum.stuck + int32(len(t.refused))}
 	now.Failures = now.Failures[:min(len(now.Failures), maxFailures)]
 	now.UpdatedAt = old.UpdatedAt
 	if now.Applied != old.Applied || now.Healthy != old.Healthy || now.Adopted != old.Adopted || now.ReadyPods != old.ReadyPods ||
@@ -123,8 +123,8 @@ func describeFailure(o *agentv1.AppliedObject) string {
 }
 
 // summarize sets conditions Applied and Healthy from the counts.
-func (c *Controller) summarize(p *v1alpha1.Placement, want int32) {
-	if want == 0 || len(p.Status.Decisions) == 0 {
+func (c *Controller) summarize(p *v1alpha1.Placement, templates int32) {
+	if templates == 0 || len(p.Status.Decisions) == 0 {
 		c.set(p, v1alpha1.ConditionApplied, metav1.ConditionFalse, "NothingPlaced",
 			"the Placement has not deployed objects to any cluster. The condition \"Scheduled\" gives the reason")
 		c.set(p, v1alpha1.ConditionHealthy, metav1.ConditionFalse, "NothingPlaced",
@@ -133,7 +133,7 @@ func (c *Controller) summarize(p *v1alpha1.Placement, want int32) {
 	}
 	var silent, unapplied, unhealthy []string
 	for _, s := range p.Status.Clusters {
-		first := ""
+		first, want := "", templates-s.Omitted
 		if len(s.Failures) > 0 {
 			first = ". " + s.Failures[0]
 		}

@@ -16,7 +16,7 @@ import (
 func (n *namespace) successorOf(b *placementState, ref v1alpha1.TemplateReference) *placementState {
 	id := catalog.IDOf(ref)
 	for _, other := range n.placements {
-		if other != b && other.selected[id] != nil && (other.blocker == nil || other.pending()) {
+		if other != b && other.templates()[id] != nil && (other.blocker == nil || other.pending()) {
 			return other
 		}
 	}

@@ -140,7 +140,7 @@ func (n *namespace) progressOf(t *v1alpha1.Tombstone, olderMembers bool) progres
 func (n *namespace) placedAt(id delta.ID, cluster string) (revision int64) {
 	for _, b := range n.placements {
 		if entry, placed := b.placed.get(id); placed {
-			if _, has := v1alpha1.ShareOf(b.p.Status.Decisions, cluster); has {
+			if _, has := v1alpha1.ShareOf(b.p.Status.Decisions, cluster); has && !n.catalog.Omits(b.p, entry, cluster) {
 				revision = max(revision, min(b.p.Status.RevisionOf(entry, cluster), b.p.Status.Revision))
 			}
 		}

@@ -59,6 +59,8 @@ func (b *backlog) hear(e catalog.Event) {
 			b.pushLocked(b.orders.objectsOf(now))
 			b.pushLocked(b.orders.objectsOf(cmp.Or(before, now)))
 		}
+	case *catalog.StoredRevision:
+		b.decided.Insert(now.Namespace)
 	case *corev1.Namespace:
 		for _, p := range b.orders.catalog.PlacementsIn(now.Name) {
 			b.pushLocked(b.orders.objectsOf(p))

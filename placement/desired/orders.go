@@ -133,6 +133,7 @@ func (o *orders) newest(entries []catalog.Entry) (newest *catalog.Entry, decided
 	for _, e := range entries {
 		revision := e.Placement.Status.RevisionOf(e.PlacedTemplate, o.name)
 		_, has := v1alpha1.ShareOf(e.Placement.Status.Decisions, o.name)
+		has = has && !o.catalog.Omits(e.Placement, e.PlacedTemplate, o.name)
 		if has && (newest == nil || cmp.Or(cmp.Compare(e.Since, newest.Since), cmp.Compare(revision, decided)) > 0) {
 			newest, decided = &e, revision
 		}
@@ -167,12 +168,15 @@ func (o *orders) left(id delta.ID, placements []*v1alpha1.Placement) (last delta
 func (o *orders) object(e catalog.Entry, revision int64) (_ delta.Order, sure bool) {
 	p := e.Placement
 	template, namespace := o.catalog.Template(e.TemplateReference), o.catalog.Namespace(p.Namespace)
+	if e.StagedVersion != 0 {
+		p, template = o.catalog.Released(p, e.PlacedTemplate, o.name)
+	}
 	if template == nil || namespace == nil || !covers(e, template) {
 		return nil, false
 	}
-	version := catalog.Revision(template)
+	version := cmp.Or(e.StagedVersion, catalog.Revision(template))
 	if o.stamp != nil {
-		if revision, sure = o.stamp(p, template); !sure {
+		if revision, sure = o.stamp(e.Placement, template); !sure && e.StagedVersion == 0 {
 			return nil, false
 		}
 		version = 0
@@ -193,8 +197,8 @@ func (o *orders) object(e catalog.Entry, revision int64) (_ delta.Order, sure bo
 		return nil, true
 	}
 	order := &agentv1.DesiredObject{
-		Key: keyOf(e.TemplateReference), Manifest: raw, Placement: target.Placement, Revision: revision, Version: version, Content: target.Content,
-		NamespaceUid: string(namespace.UID), Replaces: e.Replaces,
+		Key: keyOf(placement.ReferenceOf(template)), Manifest: raw, Placement: target.Placement, Revision: revision, Version: version,
+		Content: target.Content, NamespaceUid: string(namespace.UID), Replaces: e.Replaces,
 		Judged: p.Judged() || e.Namespace == "" && !p.PlacesLabelledRights(e.GroupVersionKind().GroupKind()),
 	}
 	if p.Judged() && e.Namespace != "" {
@@ -207,6 +211,9 @@ func (o *orders) object(e catalog.Entry, revision int64) (_ delta.Order, sure bo
 // placement does not select is not judged when it is written, so its changes go nowhere.
 func covers(e catalog.Entry, template *unstructured.Unstructured) bool {
 	p, status := e.Placement, &e.Placement.Status
+	if e.StagedVersion != 0 { // the template comes from a revision, and was checked when it was written
+		return e.Since <= status.Revision && status.Basis != nil && policyDecided(p)
+	}
 	if e.Since > status.Revision || e.UID != "" && e.UID != template.GetUID() || template.GetDeletionTimestamp() != nil {
 		return false
 	}
@@ -214,8 +221,11 @@ func covers(e catalog.Entry, template *unstructured.Unstructured) bool {
 	if status.Basis == nil {
 		return selected && status.ObservedGeneration == p.Generation && catalog.Revision(template) <= status.Revision
 	}
-	return selected && e.Replicas == placement.DividedReplicas(p, template) &&
-		(status.Basis.Generation == p.Generation || status.Basis.Policy == render.Policy(&p.Spec))
+	return selected && e.Replicas == placement.DividedReplicas(p, template) && policyDecided(p)
+}
+
+func policyDecided(p *v1alpha1.Placement) bool {
+	return p.Status.Basis.Generation == p.Generation || p.Status.Basis.Policy == render.Policy(&p.Spec)
 }
 
 func keyOf(ref v1alpha1.TemplateReference) *agentv1.ObjectKey {

@@ -115,7 +115,7 @@ func (o *orders) stampWhole() func(*v1alpha1.Placement, *unstructured.Unstructur
 			var versions render.Versions
 			decided[p] = sets.New[*unstructured.Unstructured]()
 			for _, entry := range o.catalog.Placed(p) {
-				if t := o.catalog.Template(entry.TemplateReference); t != nil {
+				if t := o.catalog.Template(entry.TemplateReference); t != nil && entry.StagedVersion == 0 {
 					versions.Toggle(t)
 					decided[p].Insert(t)
 				}

@@ -49,6 +49,7 @@ func TestAccess(t *testing.T) {
 	t.Run("a KeySpace has only its authors' permissions", f.keySpaceCannotEscalate)
 	t.Run("a KeySpace protects its slots", f.keySpaceProtectsSlots)
 	t.Run("overrides are judged", f.overridesAreJudged)
+	t.Run("revisions grant no permission", f.revisionsGrantNothing)
 	t.Run("a namespace must be lent", f.namespaceMustBeLent)
 	t.Run("bindings mean what was judged", f.bindingsMeanWhatWasJudged)
 	t.Run("a forged revision holds nothing", f.forgedRevision)

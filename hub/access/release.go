@@ -1,0 +1,140 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apiserver/pkg/admission"
+	"k8s.io/apiserver/pkg/audit"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/revision"
+	"tripod.dev/tripod/placement/podsecurity"
+)
+
+var secrets = corev1.SchemeGroupVersion.WithResource("secrets")
+
+// refuseAlways rejects the write even while the rules are not enforced.
+func (c *check) refuseAlways(format string, args ...any) {
+	c.strict = true
+	c.refuse(fmt.Sprintf(format, args...))
+}
+
+// checkRevisionSecret lets users only delete a revision, and only after its Placement has orphaned it.
+func checkRevisionSecret(c *check, a admission.Attributes, o admission.ObjectInterfaces) error {
+	if a.GetResource() != secrets {
+		return nil
+	}
+	secret, err := inVersion(cmp.Or(a.GetOldObject(), a.GetObject()), a.GetKind(), o) // the type is immutable
+	if err != nil || secret == nil || secret.Object["type"] != string(revision.SecretType) {
+		return err
+	}
+	if a.GetOperation() != admission.Delete || len(secret.GetOwnerReferences()) > 0 {
+		c.refuseAlways("only the hub may write Secrets of type %s, which hold the revisions of staged Placements. "+
+			"To delete a Placement's revisions, remove its spec.release", revision.SecretType)
+	}
+	return nil
+}
+
+// checkStaging checks the change or deletion of a placement. Its revisions may contain objects that spec.resources no
+// longer selects, and the change can send those objects to another cluster.
+func checkStaging(ctx context.Context, c *check, before, after *v1alpha1.Placement) error {
+	was, is := before != nil && before.Spec.Release != nil, after != nil && after.Spec.Release != nil
+	if canStage := c.rules.cfg.CanStage; is && !was && canStage != nil && !canStage() {
+		c.refuseAlways("spec.release cannot be set until every hub member supports staged releases. `tripodctl hub members` shows their versions")
+	}
+	if before == nil {
+		return nil
+	}
+	if was && !is && after != nil && meta.IsStatusConditionFalse(before.Status.Conditions, v1alpha1.ConditionReleased) {
+		c.warn("this Placement has unreleased changes. Without spec.release, they reach all of its clusters immediately")
+	}
+	for _, number := range before.Status.Release.RevisionsInUse() {
+		if _, err := requireRevision(ctx, c, before, number); err != nil {
+			return err
+		}
+	}
+	return checkReleaseRequest(ctx, c, before, after)
+}
+
+// checkReleaseRequest requires the permissions for writing the requested revision's templates today.
+func checkReleaseRequest(ctx context.Context, c *check, before, after *v1alpha1.Placement) error {
+	const key = v1alpha1.AnnotationReleaseRequest
+	if after == nil || after.Annotations[key] == "" || after.Annotations[key] == before.Annotations[key] {
+		return nil
+	}
+	audit.AddAuditAnnotation(ctx, key, after.Annotations[key])
+	request, err := revision.RequestOf(after)
+	if err != nil {
+		c.refuseAlways("%v", err)
+		return nil
+	}
+	requireDestinations(ctx, c, after)
+	for _, selector := range after.Spec.Resources {
+		err = errors.Join(err, requireTemplates(ctx, c, after, selector))
+	}
+	for _, number := range before.Status.Release.RevisionsInUse() { // the release may delete their objects
+		_, unreadable := requireRevision(ctx, c, before, number)
+		err = errors.Join(err, unreadable)
+	}
+	if err != nil || request.Revision == 0 {
+		return err
+	}
+	content, err := requireRevision(ctx, c, before, request.Revision)
+	if content == nil {
+		c.refuseAlways("the Placement has no revision %d. `tripodctl release history %s/%s` lists its revisions", request.Revision, after.Namespace, after.Name)
+		return err
+	}
+	if request.Revision == before.Status.Release.StableRevision { // a failed release returns to it without any request
+		return nil
+	}
+	released := after.DeepCopy()
+	released.Spec.Overrides = content.Overrides
+	for _, template := range content.Templates {
+		err = errors.Join(err, checkStoredTemplate(ctx, c, released, template))
+	}
+	return err
+}
+
+// requireRevision requires the permissions for placing a revision's templates. It returns nil for an unknown revision.
+func requireRevision(ctx context.Context, c *check, p *v1alpha1.Placement, number int64) (*revision.Content, error) {
+	entry := p.Status.Release.Revision(number)
+	if entry == nil {
+		return nil, nil
+	}
+	secret, err := get[corev1.Secret](ctx, c.rules, secrets, p.Namespace, revision.SecretName(entry.Digest))
+	if secret == nil {
+		return nil, err
+	}
+	content, err := revision.Decode(secret)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range content.Templates {
+		err = errors.Join(err, requireTemplates(ctx, c, p, v1alpha1.ResourceSelector{APIVersion: t.GetAPIVersion(), Kind: t.GetKind(), Name: t.GetName()}))
+	}
+	return content, err
+}
+
+// checkStoredTemplate applies today's policies to a template that another user may have written under other policies.
+func checkStoredTemplate(ctx context.Context, c *check, p *v1alpha1.Placement, template *unstructured.Unstructured) error {
+	kind := template.GroupVersionKind()
+	if _, served, err := c.rules.resourceOf(kind); !served {
+		c.refuseAlways("the revision contains %s %s, but the hub no longer serves that kind. Install its CRD first", kind.Kind, template.GetName())
+		return err
+	}
+	if err := submitToPolicies(ctx, c, template); err != nil {
+		c.refuseAlways("the revision contains %s %s, which the hub's admission policies reject: %v", kind.Kind, template.GetName(), err)
+	}
+	if podsecurity.BuiltIn(kind.GroupKind()) && !c.may(ctx, toLabel(p.Namespace)) {
+		if err := refusePrivileged(ctx, c, p.Namespace, template); err != nil {
+			return err
+		}
+	}
+	return checkManifests(ctx, c, p, template)
+}

@@ -1,0 +1,108 @@
+package catalog
+
+import (
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/dynamic/dynamicinformer"
+	"k8s.io/client-go/tools/cache"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/revision"
+	"tripod.dev/tripod/placement"
+	"tripod.dev/tripod/placement/render"
+	"tripod.dev/tripod/proto/agent/delta"
+)
+
+// StoredRevision is the Secret of a staged Placement's revision. It stays compressed until it is used.
+type StoredRevision struct {
+	metav1.ObjectMeta
+	content func() *Content
+}
+
+// Content is the content of a revision, by object.
+type Content struct {
+	Templates map[delta.ID]*unstructured.Unstructured
+	// Fingerprints are those of render.Fingerprint.
+	Fingerprints map[delta.ID]string
+	Overrides    []v1alpha1.Override
+}
+
+func (c *Catalog) watchRevisions() {
+	c.revisions = dynamicinformer.NewFilteredDynamicInformer(c.client, corev1.SchemeGroupVersion.WithResource("secrets"), "", 0,
+		cache.Indexers{cache.NamespaceIndex: cache.MetaNamespaceIndexFunc},
+		func(options *metav1.ListOptions) { options.FieldSelector = "type=" + string(revision.SecretType) }).Informer()
+	_ = c.revisions.SetTransform(func(in any) (any, error) { // it fails only after the informer has started
+		u, ok := in.(*unstructured.Unstructured)
+		if !ok {
+			return in, nil
+		}
+		secret := &corev1.Secret{}
+		err := runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, secret)
+		return &StoredRevision{secret.ObjectMeta, sync.OnceValue(func() *Content { return c.decode(secret) })}, err
+	})
+	c.notify(c.revisions)
+	c.own = append(c.own, c.revisions)
+}
+
+func (c *Catalog) decode(secret *corev1.Secret) *Content {
+	stored, err := revision.Decode(secret)
+	if err != nil {
+		c.config.Log.Error("cannot read a revision of a staged Placement", "error", err)
+		return nil
+	}
+	content := &Content{map[delta.ID]*unstructured.Unstructured{}, map[delta.ID]string{}, stored.Overrides}
+	for _, template := range stored.Templates {
+		id := IDOf(placement.ReferenceOf(template))
+		content.Templates[id], content.Fingerprints[id] = template, render.Fingerprint(template)
+	}
+	return content
+}
+
+// RevisionsIn returns the stored revisions of a namespace's Placements, in no order.
+func (c *Catalog) RevisionsIn(namespace string) []*StoredRevision {
+	return indexed[*StoredRevision](c.revisions, cache.NamespaceIndex, namespace)
+}
+
+// Content returns nil if r is nil, or if the catalog does not have the revision.
+func (c *Catalog) Content(namespace string, r *v1alpha1.PlacementRevision) *Content {
+	if r == nil {
+		return nil
+	}
+	if stored := named[*StoredRevision](c.revisions, namespace+"/"+revision.SecretName(r.Digest)); stored != nil {
+		return stored.content()
+	}
+	return nil
+}
+
+func (c *Catalog) assignedTo(p *v1alpha1.Placement, cluster string) *Content {
+	return c.Content(p.Namespace, p.Status.Release.Revision(p.Status.Release.AssignedTo(cluster)))
+}
+
+// Omits reports whether an entry is staged, and the cluster's revision is known not to contain its template.
+func (c *Catalog) Omits(p *v1alpha1.Placement, entry v1alpha1.PlacedTemplate, cluster string) bool {
+	if entry.StagedVersion == 0 {
+		return false
+	}
+	content := c.assignedTo(p, cluster)
+	return content != nil && content.Templates[IDOf(entry.TemplateReference)] == nil
+}
+
+// Released returns what a staged entry is rendered from in a cluster: the Placement with the overrides of the
+// cluster's revision, and that revision's template with the current replica count. The template is nil if the
+// revision is not loaded or omits it.
+func (c *Catalog) Released(p *v1alpha1.Placement, entry v1alpha1.PlacedTemplate, cluster string) (*v1alpha1.Placement, *unstructured.Unstructured) {
+	content := c.assignedTo(p, cluster)
+	if content == nil {
+		return p, nil
+	}
+	released, template := *p, content.Templates[IDOf(entry.TemplateReference)]
+	released.Spec.Overrides = content.Overrides
+	if template != nil && entry.Scaled {
+		template = render.WithReplicas(template, entry.Replicas)
+	}
+	return &released, template
+}

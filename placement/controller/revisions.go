@@ -1,0 +1,174 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/filledin"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/revision"
+	"tripod.dev/tripod/placement/catalog"
+	"tripod.dev/tripod/placement/internal/release"
+	"tripod.dev/tripod/placement/render"
+)
+
+var errOlderMembers = errors.New("some hub members run a version without staged releases. Upgrade them (`tripodctl hub members` shows their versions)")
+
+func sameContent(a, b *catalog.Content) bool {
+	return b != nil && maps.Equal(a.Fingerprints, b.Fingerprints) && sameOverrides(a, b)
+}
+
+func sameOverrides(a, b *catalog.Content) bool {
+	return len(a.Overrides)+len(b.Overrides) == 0 ||
+		render.Policy(&v1alpha1.PlacementSpec{Overrides: a.Overrides}) == render.Policy(&v1alpha1.PlacementSpec{Overrides: b.Overrides})
+}
+
+// debounced reports whether the draft has stayed unchanged for long enough. If not, it schedules another step.
+func (n *namespace) debounced(b *placementState) bool {
+	rest := time.Duration(b.p.Spec.Release.DebounceSeconds)*time.Second - time.Since(b.staging.changedAt)
+	if rest > 0 {
+		n.queue.AddAfter(n.name, rest)
+	}
+	return rest <= 0
+}
+
+// recordDraft makes the draft the latest revision of the next status, and reports whether it has done so. A failure
+// to store the revision is only reported, because it must not delay scheduling.
+func (n *namespace) recordDraft(ctx context.Context, b *placementState) bool {
+	s := b.staging
+	if s.next == nil {
+		return n.recordFirst(ctx, b)
+	}
+	stable := n.catalog.Content(n.name, s.next.Revision(s.next.StableRevision))
+	switch {
+	case sameContent(&s.draft, n.catalog.Content(n.name, s.next.Revision(s.next.LatestRevision))):
+		s.stored = nil
+	case !n.debounced(b):
+		return false
+	case sameContent(&s.draft, stable):
+		s.next.LatestRevision = s.next.StableRevision
+	case n.storeDraft(ctx, b):
+		s.stored.Changes, s.stored.Warning = describeChanges(stable, &s.draft)
+		release.Record(s.next, *s.stored)
+	default:
+		return false
+	}
+	return true
+}
+
+// recordFirst stages a running placement immediately. A new placement first waits for all of its templates.
+func (n *namespace) recordFirst(ctx context.Context, b *placementState) bool {
+	s := b.staging
+	if s.refused = nil; !n.config.CanStage() {
+		s.refused = errOlderMembers
+		n.queue.AddAfter(n.name, pollInterval)
+		return false
+	}
+	if b.p.Status.Templates > 0 && meta.FindStatusCondition(b.p.Status.Conditions, v1alpha1.ConditionReleased) == nil {
+		s.changedAt = time.Time{}
+	}
+	if len(s.draft.Templates) == 0 || !n.debounced(b) || !n.storeDraft(ctx, b) {
+		return false
+	}
+	s.next = release.First(*s.stored)
+	request, _ := revision.RequestOf(b.p) // a request from before the first revision is obsolete
+	s.next.ObservedRequest = request.ID
+	return true
+}
+
+// storeDraft creates the draft's Secret once, and reports whether the catalog has it. The Secret's event causes another step.
+func (n *namespace) storeDraft(ctx context.Context, b *placementState) bool {
+	s := b.staging
+	if s.stored != nil || errors.Is(s.refused, revision.ErrTooLarge) {
+		return n.catalog.Content(n.name, s.stored) != nil
+	}
+	content := revision.Content{Overrides: s.draft.Overrides}
+	for _, template := range s.draft.Templates {
+		template = template.DeepCopy()
+		if delete(template.Object, "status"); filledin.Of(template.GetAnnotations()) != nil { // otherwise rendering reads these
+			template.SetManagedFields(nil)
+			unstructured.RemoveNestedField(template.Object, "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
+		}
+		content.Templates = append(content.Templates, template)
+	}
+	var secret *corev1.Secret
+	if secret, s.refused = revision.Encode(b.p, content); s.refused != nil {
+		return false
+	}
+	if err := n.client.Create(ctx, secret); err != nil {
+		// The name is random, and would change the status with every attempt.
+		s.refused = fmt.Errorf("the hub cannot create the revision's Secret: %s", strings.ReplaceAll(err.Error(), secret.Name, revision.SecretName("*")))
+		n.failed = true
+		return false
+	}
+	s.stored = &v1alpha1.PlacementRevision{Digest: revision.Digest(secret), CreatedAt: metav1.NewTime(n.config.Now()).Rfc3339Copy()}
+	return false
+}
+
+// describeChanges names objects, and never their values.
+func describeChanges(before, after *catalog.Content) (summary, warning string) {
+	var changes []string
+	var configuration, pods bool
+	for id := range sets.KeySet(before.Templates).Union(sets.KeySet(after.Templates)) {
+		switch old, next := before.Templates[id], after.Templates[id]; {
+		case old == nil:
+			changes = append(changes, "added "+id.Kind+"/"+id.Name)
+		case next == nil:
+			changes = append(changes, "removed "+id.Kind+"/"+id.Name)
+		case before.Fingerprints[id] != after.Fingerprints[id]:
+			changes = append(changes, "changed "+id.Kind+"/"+id.Name)
+			oldPods, _, _ := unstructured.NestedFieldNoCopy(old.Object, "spec", "template")
+			nextPods, _, _ := unstructured.NestedFieldNoCopy(next.Object, "spec", "template")
+			configuration, pods = configuration || id.Kind == "ConfigMap" || id.Kind == "Secret", pods || !reflect.DeepEqual(oldPods, nextPods)
+		}
+	}
+	if !sameOverrides(before, after) {
+		changes = append(changes, "changed overrides")
+	}
+	const maximum = 5
+	if slices.Sort(changes); len(changes) > maximum {
+		changes = append(changes[:maximum], fmt.Sprintf("and %d more", len(changes)-maximum))
+	}
+	if configuration && !pods {
+		warning = "a ConfigMap or Secret changed, but no pod template did. Pods are not restarted, so the release may succeed without testing the new values. " +
+			"To test them, run `kubectl rollout restart` on the hub together with such a change"
+	}
+	return strings.Join(changes, ", "), warning
+}
+
+// pruneRevisions deletes the placement's revisions that its committed status does not list. A revision that is newer
+// than that status may belong to the next leader.
+func (n *namespace) pruneRevisions(ctx context.Context, b *placementState) error {
+	keep := sets.New[string]()
+	if status := b.p.Status.Release; status != nil {
+		for _, r := range status.Revisions {
+			keep.Insert(revision.SecretName(r.Digest))
+		}
+	}
+	if b.staging != nil && b.staging.stored != nil {
+		keep.Insert(revision.SecretName(b.staging.stored.Digest))
+	}
+	for _, stored := range n.catalog.RevisionsIn(n.name) {
+		if stored.Labels[v1alpha1.LabelHistory] != string(b.p.UID) || keep.Has(stored.Name) || catalog.Revision(stored) > catalog.Revision(b.p) {
+			continue
+		}
+		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: n.name, Name: stored.Name}}
+		if err := n.client.Delete(ctx, secret); client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("cannot delete an old revision of placement %s: %w", b.key(), err)
+		}
+	}
+	return nil
+}
