@@ -17,6 +17,7 @@ import (
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/login"
 	"tripod.dev/tripod/internal/cli/placements"
+	"tripod.dev/tripod/internal/cli/releases"
 	"tripod.dev/tripod/internal/cli/runs"
 	"tripod.dev/tripod/internal/cli/support"
 	"tripod.dev/tripod/internal/cli/terminal"
@@ -82,7 +83,7 @@ func addCommands(root *cobra.Command, conn *hubconn.Connection, version string) 
 		newProtectCommand(conn), apps.NewVerifyCommand(conn),
 		apps.NewBackupsCommand(conn), apps.NewBackupCommand(conn), runs.NewRestoreCommand(conn))
 	group("placement", "Placement Commands:",
-		placements.NewPlacementForCommand(conn), placements.NewExplainCommand(conn), placements.NewLeftBehindCommand(conn))
+		placements.NewPlacementForCommand(conn), placements.NewExplainCommand(conn), placements.NewLeftBehindCommand(conn), releases.NewCommand(conn))
 	group("admin", "Hub and Cluster Administration Commands:",
 		hubadmin.NewCommand(conn), clusters.NewAgentManifestCommand(conn, version), clusters.NewJoinTokenCommand(conn), newRemoveCommand(conn))
 	group("access", "Access Commands:",

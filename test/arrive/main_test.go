@@ -63,6 +63,8 @@ func TestArrive(t *testing.T) {
 		"partition":          f.partitionIsHealthy,
 		"Services":           f.servicesFollowTheActiveCluster,
 		"budget":             f.dividedBudgetIsNoticed,
+		"staged Helm":        f.stagedHelmUpgrade,
+		"staged manually":    f.manualReleaseAndRollback,
 	})
 }
 
