@@ -32,6 +32,20 @@ groups:
     annotations:
       summary: Placement {{ $labels.namespace }}/{{ $labels.placement }} cannot be scheduled, or is not applied or not healthy in some cluster.
       runbook: tripodctl explain placement {{ $labels.namespace }}/{{ $labels.placement }}
+  - alert: TripodReleaseStalled
+    expr: max by (namespace, placement) (tripod_placement_condition{condition="Stalled"}) == 1
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: The latest changes of placement {{ $labels.namespace }}/{{ $labels.placement }} are not deployed, because their release was rolled back or refused.
+      runbook: tripodctl release status {{ $labels.namespace }}/{{ $labels.placement }}
+  - alert: TripodReleasePaused
+    expr: max by (namespace, placement) (tripod_placement_release_phase{phase="Paused"}) == 1
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: The release of placement {{ $labels.namespace }}/{{ $labels.placement }} is paused, because one of its clusters is unavailable.
+      runbook: tripodctl release status {{ $labels.namespace }}/{{ $labels.placement }}
   - alert: TripodScheduledDrillOverdue
     expr: min by (namespace, application) (tripod_application_condition{condition="DrillOnSchedule"}) == 0
     for: 5m

@@ -392,6 +392,22 @@ tests:
     exp_samples: [{labels: '{namespace="pay",placement="api"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_placement_condition{namespace="pay",placement="api",condition="Stalled"}', values: '_x10 1+0x1'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodReleaseStalled"}', exp_samples: []}
+  - eval_time: 11m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodReleaseStalled", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",placement="api"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_placement_release_phase{namespace="pay",placement="api",phase="Paused"}', values: '_x10 1+0x30'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodReleasePaused"}', exp_samples: []}
+  - eval_time: 40m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodReleasePaused", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",placement="api"}', value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'tripod_application_condition{namespace="pay",application="ledger",condition="DrillOnSchedule"}', values: '1+0x9 0+0x5'}
   promql_expr_test:
   - {eval_time: 9m, expr: 'ALERTS{alertname="TripodScheduledDrillOverdue"}', exp_samples: []}

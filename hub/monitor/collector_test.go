@@ -35,6 +35,8 @@ Applications:
 Placements:
 - metadata: {namespace: pay, name: api}
   status: {conditions: [{type: Available, status: "False"}], clusters: [{cluster: north-1}, {cluster: south-1, readyPods: 2}]}
+- metadata: {namespace: pay, name: staged}
+  status: {release: {phase: Paused, clusters: [{cluster: north-1, revision: 3}]}}
 Datasets:
 - metadata: {namespace: pay, name: db}
   status:
@@ -88,6 +90,8 @@ tripod_dataset_verification_timestamp_seconds south-1 db pay Different 180
 tripod_placement_condition Available pay api 0
 tripod_placement_ready_pods north-1 pay api 0
 tripod_placement_ready_pods south-1 pay api 2
+tripod_placement_release_phase pay Paused staged 1
+tripod_placement_revision north-1 pay staged 3
 tripod_run_break_glass_timestamp_seconds ann urgent 30
 tripod_run_start_timestamp_seconds Failover AwaitingApproval asks 120
 tripod_run_waits_for_person asks 1

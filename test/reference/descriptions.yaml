@@ -87,6 +87,7 @@ reasons:
   ApprovalNeeded: The run waits for an approval, or a failover of the application would.
   AsDeclared: The datasets or backups are as their specs declare.
   Available: No workload of the placement is known to be without a ready pod.
+  AwaitingRelease: A staged Placement has a new revision that waits for `tripodctl release start`.
   BackendInvalid: The backend Service cannot be routed to, for example because it has the type ExternalName.
   BackendMissing: The cluster lacks the backend Service or its port.
   BackupExpired: A backup has expired and will be deleted from its store.
@@ -95,6 +96,7 @@ reasons:
   BackupRetained: A backup is kept although it has expired.
   BackupTooOld: The application fails the preflight check BackupAge.
   BreakerOpen: The circuit breaker is open, so no failover starts automatically.
+  CollectingChanges: The templates of a staged Placement have changed, and the hub has not stored them as a revision yet.
   CRDMissing: The cluster lacks a CRD that the traffic driver needs.
   CellNotReady: A cell has no primary, has a replica that is not streaming, or its database reports a problem.
   CellsReady: The database of every cell enforces the KeySpace's slot map.
@@ -217,12 +219,18 @@ reasons:
   RecoveryReady: An application or plan has become ready for a recovery.
   Refused: An agent or driver refused a command of the run.
   Rejected: An approver rejected the run.
+  Released: Every cluster of a staged Placement is assigned the current templates.
+  ReleaseFailed: A release was rolled back automatically, because an updated cluster was unhealthy.
+  ReleasePaused: A release waits for a cluster that is disconnected or under maintenance.
+  ReleaseProgressing: A release is updating one data center after another.
+  ReleaseRolledBack: A user has rolled the clusters back, so they do not run the current templates.
   Renewed: The cluster's lease is being renewed.
   ReplicaDiffers: A replica's table contents differ from the primary's, so it is not a failover target.
   ReplicaDiverged: A replica has writes that the primary lacks.
   ReplicationLag: A move of slots waits for a lower replication lag before it blocks writes.
   RetentionNotEnforced: A backup store does not enforce the retention that the policy requires.
   Returns: The switchover is being rolled back to its source.
+  RevisionRefused: The hub cannot store the templates as a revision, for example because they are too large.
   RollingOut: A placement of the application is still being rolled out.
   Rollout: The dataset's replicas are being restarted with a new configuration.
   RouteNotAccepted: The gateway's controller has rejected the route.

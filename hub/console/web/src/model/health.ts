@@ -79,9 +79,13 @@ export function placementHealth(placement: Placement): Health {
   if (!condition(placement, "Scheduled")) return { tone: "unknown", label: t("Not scheduled yet", "尚未调度") };
   if (unscheduled) return { tone: "bad", label: t("Unschedulable", "无法调度"), message: unscheduled.message };
   if (down) return { tone: "bad", label: healthName("Unavailable"), message: down.message };
+  const stalled = condition(placement, "Stalled");
+  if (stalled) return { tone: "warn", label: t("Changes not released", "变更未发布"), message: stalled.message };
   const tone = placement.status?.clusters?.some((cluster) => cluster.stuck) ? "warn" : "busy";
   if (unapplied) return { tone, label: t("Not applied everywhere", "未全部下发"), message: unapplied.message };
   if (unhealthy) return { tone, label: t("Not healthy", "不健康"), message: unhealthy.message };
+  const releasing = condition(placement, "Reconciling");
+  if (releasing) return { tone: "busy", label: t("Release not finished", "发布未完成"), message: releasing.message };
   return condition(placement, "Healthy")?.status === "True"
     ? { tone: "good", label: t("Healthy", "健康") }
     : { tone: "unknown", label: healthName("Unknown") };

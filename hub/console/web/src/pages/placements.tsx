@@ -10,6 +10,7 @@ import { Graph } from "../parts/graph";
 import { Card, Conditions, FilteredTable, Link, Missing, Page, Table, type Column } from "../parts/layout";
 import { Mark, Said, State, Waiting } from "../parts/state";
 import { to } from "../route";
+import { Release } from "./release";
 
 /** As hub/api/explanation. */
 type Template = { kind: string; namespace?: string; name: string };
@@ -68,6 +69,7 @@ export function PlacementPage({ name }: { name: string }) {
   const copies = (value?.objects ?? []).map((copy) => ({ ...copy, ...copyHealth(copy) })).sort(worstFirst);
   return (
     <Page title={name} up={[t("Placements", "分发"), "#/placements"]} state={stateOf(placement)}>
+      <Release placement={placement} />
       <Card title={t("From templates to clusters", "从模板到每个副本")}>
         {value ? (
           <Picture placement={placement} templates={value.placed ?? []} decisions={value.decisions ?? []} copies={copies} />
