@@ -207,6 +207,7 @@ reasons:
   PlanWouldStop: After the loss of a center, the automatic plan would wait for an operator.
   PledgerDisconnected: A cluster whose pledge the primary would need during a hub outage is disconnected.
   PledgesNotEnabled: Failsafe mode is not enabled for the dataset yet.
+  PodsNotRestarted: A revision changes a ConfigMap or Secret but no pod template, so its release may not test the new values.
   PortMissing: The Service lacks the port that should follow the application.
   ProbeFailed: The application's probe fails.
   ProbePartlyFailed: The application's probe fails at some of its addresses.
@@ -230,6 +231,7 @@ reasons:
   ReplicationLag: A move of slots waits for a lower replication lag before it blocks writes.
   RetentionNotEnforced: A backup store does not enforce the retention that the policy requires.
   Returns: The switchover is being rolled back to its source.
+  RevisionCreated: The hub has stored the templates of a staged Placement as a new revision.
   RevisionRefused: The hub cannot store the templates as a revision, for example because they are too large.
   RollingOut: A placement of the application is still being rolled out.
   Rollout: The dataset's replicas are being restarted with a new configuration.
