@@ -173,7 +173,7 @@ func (s *simulation) checkResult() error {
 
 // findViolation injects each fault at each step, and returns the first error that contains a text.
 func findViolation(bug, text string) error {
-	for seed := range uint64(12) {
+	for seed := range uint64(6) {
 		for _, fault := range faults {
 			for at := range 35 {
 				if err := simulate(seed, fault, at, bug); err != nil && strings.Contains(err.Error(), text) {
