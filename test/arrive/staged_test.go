@@ -105,7 +105,7 @@ func (f *fleet) manualReleaseAndRollback(t *testing.T) {
 	f.north.shows(t, kubectl+" get pvc", "data")
 	must(t, <-f.hub.waits(t, release("rollback")).ended)
 	f.hub.shows(t, kubectl+" get placement all -o jsonpath={.status.leftBehind}", "holds data")
-	f.hub.shows(t, release("history"), "Aborted", "changed Secret/login")
+	f.hub.shows(t, release("history"), "Aborted", "north,south", "changed Secret/login")
 
 	f.hub.does(t, kubectl+` patch placement all --type=merge -p {"spec":{"release":null}}`)
 	f.north.shows(t, everything, "name: added", encoded("new-password"))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -83,5 +84,5 @@ func clustersWith(s *v1alpha1.ReleaseStatus, revision int64) string {
 			names = append(names, c.Cluster)
 		}
 	}
-	return cmp.Or(output.FirstNames(names), "-")
+	return cmp.Or(strings.Join(names, ","), "-")
 }
