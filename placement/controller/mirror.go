@@ -69,7 +69,9 @@ func (n *namespace) withStatus(b *placementState, id delta.ID) *unstructured.Uns
 	if n.awaitsRelease(b, id) {
 		status = n.unreleasedStatus(b, id, divided)
 	} else if status = mirror.Status(template, n.copiesOf(b, id), divided); status == nil {
-		if copies, why := n.unappliedCopies(b, id); why != "" {
+		if copies, why := n.unappliedCopies(b, id); mirror.ShowsFailedRelease(template) {
+			status = mirror.Unreleased(template, copies, divided, false, why)
+		} else if why != "" {
 			status = mirror.NotApplied(template, copies, divided, why+": see placement "+b.p.Name)
 		}
 	}

@@ -25,6 +25,13 @@ func Unreleased(template *unstructured.Unstructured, copies []Copy, divided, fai
 
 const deadlineExceeded = "ProgressDeadlineExceeded"
 
+// ShowsFailedRelease reports whether a template still has the failure that Unreleased wrote. A cluster's own has a timestamp.
+func ShowsFailedRelease(template *unstructured.Unstructured) bool {
+	status, _ := template.Object["status"].(map[string]any)
+	return template.GetKind() == "Deployment" &&
+		slices.ContainsFunc(conditions(status), func(c map[string]any) bool { return c["reason"] == deadlineExceeded && c["lastUpdateTime"] == nil })
+}
+
 // withoutFailure removes the result of an earlier release.
 func withoutFailure(status map[string]any) map[string]any {
 	if slices.ContainsFunc(conditions(status), func(c map[string]any) bool { return c["reason"] == deadlineExceeded }) {

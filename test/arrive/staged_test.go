@@ -109,6 +109,7 @@ func (f *fleet) manualReleaseAndRollback(t *testing.T) {
 
 	f.hub.does(t, kubectl+` patch placement all --type=merge -p {"spec":{"release":null}}`)
 	f.north.shows(t, everything, "name: added", encoded("new-password"))
+	f.hub.shows(t, kubectl+" get deployment web -o jsonpath={.status}", "NewReplicaSetAvailable")
 	must(t, <-f.hub.waits(t, kubectl+" rollout status deployment/web").ended)
 	f.north.does(t, kubectl+" get "+pod)
 }
