@@ -108,7 +108,7 @@ func routed(o *unstructured.Unstructured) bool {
 // provided is true for an object that stands in for another cluster's original, so that neither is a conflict or a
 // leftover: a routed Service, or a dependency of a database that `tripodctl protect` has placed. o may be nil.
 func provided(o *unstructured.Unstructured) bool {
-	return o != nil && (routed(o) || placed(o) && text(o.Object, "metadata", "annotations", "tripod.dev/created-by") == "protect")
+	return o != nil && (routed(o) || placed(o) && text(o.Object, "metadata", "annotations", v1alpha1.AnnotationCreatedBy) == "protect")
 }
 
 // ofDataset is true for what a dataset's copy runs on in every cluster: a replica must not be stopped.

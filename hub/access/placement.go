@@ -42,7 +42,7 @@ func checkPlacement(ctx context.Context, c *check, before, after *v1alpha1.Place
 		c.require(ctx, toUse("", after.Namespace), "distributing objects to clusters")
 	}
 	warnAboutSecrets(c, after)
-	return checkSelection(ctx, c, next)
+	return errors.Join(checkSelection(ctx, c, next), checkNewDestinations(ctx, c, before, next))
 }
 
 // requireTemplates requires the permissions for what a selector selects, now or later.

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -14,6 +16,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/revision"
+	"tripod.dev/tripod/placement"
 	"tripod.dev/tripod/placement/podsecurity"
 )
 
@@ -51,15 +54,53 @@ func checkStaging(ctx context.Context, c *check, before, after *v1alpha1.Placeme
 	if before == nil {
 		return nil
 	}
-	if was && !is && after != nil && meta.IsStatusConditionFalse(before.Status.Conditions, v1alpha1.ConditionReleased) {
-		c.warn("this Placement has unreleased changes. Without spec.release, they reach all of its clusters immediately")
+	if was && after != nil && before.Status.Release != nil && meta.IsStatusConditionFalse(before.Status.Conditions, v1alpha1.ConditionReleased) {
+		checkUnreleased(c, before, after)
 	}
-	for _, number := range before.Status.Release.RevisionsInUse() {
+	for _, number := range revision.Deployable(before.Status.Release) {
 		if _, err := requireRevision(ctx, c, before, number); err != nil {
 			return err
 		}
 	}
 	return checkReleaseRequest(ctx, c, before, after)
+}
+
+// checkUnreleased checks the change of a placement that has unreleased changes.
+func checkUnreleased(c *check, before, after *v1alpha1.Placement) {
+	switch {
+	case after.Spec.Release == nil && after.Annotations[revision.AnnotationDeployUnreleased] != "true":
+		c.refuseAlways("spec.release cannot be removed, because the Placement's unreleased changes would reach all clusters at once. "+
+			"Revert those changes, or release them with `tripodctl release start %s/%s`. To deploy them at once, annotate the Placement with %s=true",
+			after.Namespace, after.Name, revision.AnnotationDeployUnreleased)
+	case !reflect.DeepEqual(before.Spec.Resources, after.Spec.Resources):
+		c.warn("this Placement has unreleased changes. If another Placement takes over an object, that object's changes reach all clusters at once")
+	}
+}
+
+// checkNewDestinations checks the revisions in use with their own overrides if a change lets them reach another cluster.
+func checkNewDestinations(ctx context.Context, c *check, before, after *v1alpha1.Placement) error {
+	if before == nil || after.Spec.Release == nil {
+		return nil
+	}
+	had := destinations(c, before)
+	if !slices.ContainsFunc(destinations(c, after), func(next placement.Cluster) bool {
+		return !slices.ContainsFunc(had, func(old placement.Cluster) bool { return old.Name == next.Name })
+	}) {
+		return nil
+	}
+	var errs []error
+	for _, number := range revision.Deployable(before.Status.Release) {
+		content, err := requireRevision(ctx, c, before, number)
+		if errs = append(errs, err); content == nil {
+			continue
+		}
+		released := after.DeepCopy()
+		released.Spec.Overrides = content.Overrides
+		for _, template := range content.Templates {
+			errs = append(errs, checkManifests(ctx, c, released, template))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // checkReleaseRequest requires the permissions for writing the requested revision's templates today.
@@ -78,7 +119,7 @@ func checkReleaseRequest(ctx context.Context, c *check, before, after *v1alpha1.
 	for _, selector := range after.Spec.Resources {
 		err = errors.Join(err, requireTemplates(ctx, c, after, selector))
 	}
-	for _, number := range before.Status.Release.RevisionsInUse() { // the release may delete their objects
+	for _, number := range revision.Deployable(before.Status.Release) { // the release may delete their objects
 		_, unreadable := requireRevision(ctx, c, before, number)
 		err = errors.Join(err, unreadable)
 	}

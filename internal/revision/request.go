@@ -8,6 +8,13 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
+// AnnotationDeployUnreleased with the value "true" allows the removal of spec.release from a Placement that has
+// unreleased changes.
+const AnnotationDeployUnreleased = "tripod.dev/deploy-unreleased"
+
+// ReasonReleaseBlocked means that an error in spec.resources prevents releases and rollbacks.
+const ReasonReleaseBlocked = "ReleaseBlocked"
+
 // Request is the value of v1alpha1.AnnotationReleaseRequest.
 type Request struct {
 	// ID must differ from that of the previous request.

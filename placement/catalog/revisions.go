@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"strings"
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
@@ -78,8 +79,18 @@ func (c *Catalog) Content(namespace string, r *v1alpha1.PlacementRevision) *Cont
 	return nil
 }
 
-func (c *Catalog) assignedTo(p *v1alpha1.Placement, cluster string) *Content {
-	return c.Content(p.Namespace, p.Status.Release.Revision(p.Status.Release.AssignedTo(cluster)))
+// ExclusionKey returns an object's key in status.release.excluded.
+func ExclusionKey(id delta.ID) string {
+	return strings.TrimSuffix(id.Kind+"."+id.Group, ".") + "/" + id.Name
+}
+
+// ContentFor returns the content that decides about an object under a revision. That is the object's baseline if the
+// revision excludes the object. The result is nil if the catalog does not have the content.
+func (c *Catalog) ContentFor(s *v1alpha1.ReleaseStatus, number int64, id delta.ID) *Content {
+	if number == 0 {
+		return nil
+	}
+	return c.Content(id.Namespace, s.Revision(max(number, s.Excluded[ExclusionKey(id)]+1)))
 }
 
 // Omits reports whether an entry is staged, and the cluster's revision is known not to contain its template.
@@ -87,7 +98,7 @@ func (c *Catalog) Omits(p *v1alpha1.Placement, entry v1alpha1.PlacedTemplate, cl
 	if entry.StagedVersion == 0 {
 		return false
 	}
-	content := c.assignedTo(p, cluster)
+	content := c.ContentFor(p.Status.Release, p.Status.Release.AssignedTo(cluster), IDOf(entry.TemplateReference))
 	return content != nil && content.Templates[IDOf(entry.TemplateReference)] == nil
 }
 
@@ -95,14 +106,14 @@ func (c *Catalog) Omits(p *v1alpha1.Placement, entry v1alpha1.PlacedTemplate, cl
 // cluster's revision, and that revision's template with the current replica count. The template is nil if the
 // revision is not loaded or omits it.
 func (c *Catalog) Released(p *v1alpha1.Placement, entry v1alpha1.PlacedTemplate, cluster string) (*v1alpha1.Placement, *unstructured.Unstructured) {
-	content := c.assignedTo(p, cluster)
+	content := c.ContentFor(p.Status.Release, p.Status.Release.AssignedTo(cluster), IDOf(entry.TemplateReference))
 	if content == nil {
 		return p, nil
 	}
 	released, template := *p, content.Templates[IDOf(entry.TemplateReference)]
 	released.Spec.Overrides = content.Overrides
 	if template != nil && entry.Scaled {
-		template = render.WithReplicas(template, entry.Replicas)
+		template = render.WithReplicas(template, entry.Replicas, entry.ReplicasDefaulted)
 	}
 	return &released, template
 }

@@ -147,14 +147,14 @@ func (n *namespace) updateEntry(b *placementState, p *v1alpha1.Placement, id del
 	had, _ := b.placed.get(id)
 	entry := had
 	entry.TemplateReference, entry.UID, entry.Replicas = placement.ReferenceOf(template), template.GetUID(), placement.DividedReplicas(b.p, template)
-	if entry.StagedVersion, entry.Scaled = 0, false; b.isStaged(id) {
+	if entry.StagedVersion, entry.Scaled, entry.ReplicasDefaulted = 0, false, false; b.isStaged(id) {
 		entry.StagedVersion = n.stagedVersion(had, entry.TemplateReference, revision)
-		entry.Replicas, entry.Scaled = b.currentReplicas(id)
+		entry.Replicas, entry.Scaled, entry.ReplicasDefaulted = b.currentReplicas(id)
 		if had.StagedVersion != 0 { // a higher version alone does not change the rendered objects
 			had.StagedVersion = entry.StagedVersion
 		}
 	}
-	if had.UID != "" && had.UID != entry.UID {
+	if had.UID != "" && (had.UID != entry.UID || b.isStaged(id) && b.staging.replaced.Has(id)) {
 		entry.Replaces = placement.FateOf(b.p.Spec.WhenRemoved, had.TemplateReference, had.WhenRemoved).Stays == ""
 	}
 	pruned := false

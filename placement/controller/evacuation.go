@@ -64,6 +64,10 @@ func partOfDatabase(d *v1alpha1.Dataset, id delta.ID) bool {
 	for _, m := range d.Spec.Members {
 		names = slices.AppendSeq(names, maps.Values(m.Parameters))
 	}
-	budget := id.Kind == "PodDisruptionBudget" && d.RunsOn("StatefulSet", id.Name)
-	return d.RunsOn(id.Kind, id.Name) || budget || v1alpha1.IsCustomGroup(id.Group) && slices.Contains(names, id.Name)
+	return operatedByDriver(d, id) || d.RunsOn(id.Kind, id.Name) || v1alpha1.IsCustomGroup(id.Group) && slices.Contains(names, id.Name)
+}
+
+// operatedByDriver is true for a dataset's StatefulSet, Service, credentials and PodDisruptionBudget.
+func operatedByDriver(d *v1alpha1.Dataset, id delta.ID) bool {
+	return !v1alpha1.IsCustomGroup(id.Group) && (d.RunsOn(id.Kind, id.Name) || id.Kind == "PodDisruptionBudget" && d.RunsOn("StatefulSet", id.Name))
 }

@@ -14,12 +14,18 @@ import (
 	"tripod.dev/tripod/placement"
 	"tripod.dev/tripod/placement/catalog"
 	"tripod.dev/tripod/placement/internal/release"
+	"tripod.dev/tripod/proto/agent/delta"
 )
 
 // stage computes a staged placement's next release status and selection. It runs before scheduling.
 func (n *namespace) stage(ctx context.Context, b *placementState) error {
 	s, committed := b.staging, b.p.Status.Release
-	if s == nil || b.err != nil || b.blocker != nil {
+	if s == nil || b.err != nil {
+		return nil
+	}
+	if b.blocker != nil {
+		s.timers, b.undescribed = release.Timers{}, true
+		s.released.Reason, s.released.Message = revision.ReasonReleaseBlocked, "releases and rollbacks are blocked, because "+b.blocker.message
 		return nil
 	}
 	if _, err := n.revisionsInUse(b, committed); err != nil {
@@ -44,18 +50,17 @@ func (n *namespace) stage(ctx context.Context, b *placementState) error {
 		s.released, b.undecided = released, true
 		n.queue.AddAfter(n.name, debounce) // the next step evaluates what this one commits
 	}
-	inUse, err := n.revisionsInUse(b, s.next)
-	if err == nil && b.undecided {
-		n.selectReleased(b, inUse)
+	if !b.undecided {
+		return nil
 	}
-	return err
+	return n.selectReleased(b)
 }
 
 func (n *namespace) revisionsInUse(b *placementState, status *v1alpha1.ReleaseStatus) (contents []*catalog.Content, _ error) {
 	if status != nil && (status.Revision(status.LatestRevision) == nil || status.Revision(status.TargetRevision) == nil) {
 		return nil, fmt.Errorf("placement %s is not updated, because its status.release was edited and is invalid. Remove spec.release to reset it", b.key())
 	}
-	for _, number := range status.RevisionsInUse() {
+	for _, number := range revision.Deployable(status) {
 		content := n.catalog.Content(n.name, status.Revision(number))
 		if content == nil {
 			return nil, fmt.Errorf("placement %s is not updated, because the Secret of its revision %d is not loaded. "+
@@ -125,9 +130,7 @@ func (n *namespace) releaseStep(b *placementState, decision placement.Previous) 
 		case c.Lease != placement.LeaseHeld:
 			cluster.Unavailable = "is disconnected"
 		case !hasShare:
-			cluster.Unavailable = "has received no updates since its replicas were moved during an outage"
-		case !n.reports.hasReported(c.Name):
-			cluster.Unavailable = "has not reported its objects yet"
+			cluster.Unavailable, cluster.Idle = "has no share", true
 		}
 		step.Fleet = append(step.Fleet, cluster)
 	}
@@ -146,11 +149,19 @@ func (n *namespace) unhealthyObject(b *placementState, cluster string) string {
 			failures = append(failures, counter.refused[id])
 		case o.GetPlacement() != b.key() || !isCurrent(o, b.key(), &b.p.Status, b.p.Status.RevisionOf(entry, cluster), 0):
 			unreported = append(unreported, fmt.Sprintf("The cluster has not confirmed the update of %s %s", id.Kind, id.Name))
-		case !o.GetApplied() || !o.GetHealthy():
+		case !o.GetApplied() || !o.GetHealthy() && !n.ignoresHealth(b.p.Status.Release, id):
 			failures = append(failures, describeFailure(o))
 		}
 	}
 	slices.Sort(failures)
 	slices.Sort(unreported)
 	return cmp.Or(append(failures, unreported...)...)
+}
+
+// ignoresHealth is true for an unchanged Job, which does not run again, and for every unchanged object during a rollback.
+// Other unchanged objects count, because a new revision can break them.
+func (n *namespace) ignoresHealth(s *v1alpha1.ReleaseStatus, id delta.ID) bool {
+	stable, target := n.catalog.ContentFor(s, s.StableRevision, id), n.catalog.ContentFor(s, s.TargetRevision, id)
+	unchanged := stable != nil && target != nil && stable.Fingerprints[id] == target.Fingerprints[id]
+	return unchanged && (s.TargetRevision < s.StableRevision || id.Group == "batch" && id.Kind == "Job")
 }

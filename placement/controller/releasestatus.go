@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/revision"
 	"tripod.dev/tripod/placement/mirror"
 	"tripod.dev/tripod/proto/agent/delta"
 )
@@ -17,13 +18,11 @@ import (
 // These are the reasons of the condition Released.
 const (
 	reasonReleased           = "Released"
-	reasonCollectingChanges  = "CollectingChanges"
 	reasonAwaitingRelease    = "AwaitingRelease"
 	reasonReleaseProgressing = "ReleaseProgressing"
 	reasonReleasePaused      = "ReleasePaused"
 	reasonReleaseFailed      = "ReleaseFailed"
 	reasonReleaseRolledBack  = "ReleaseRolledBack"
-	reasonRevisionRefused    = "RevisionRefused"
 )
 
 // releasedCondition returns the reason and the message of the condition Released. recorded is true if the latest
@@ -34,15 +33,16 @@ func (b *placementState) releasedCondition(recorded bool) metav1.Condition {
 	}
 	switch s, refused := b.staging.next, b.staging.refused; {
 	case s == nil && refused != nil:
-		return condition(reasonRevisionRefused, "changes still reach all clusters at once, because %v", refused)
+		return condition(v1alpha1.ReasonRevisionRefused, "changes still reach all clusters at once, because %v", refused)
 	case s == nil && len(b.staging.draft.Templates) == 0:
 		return condition(reasonReleased, "the Placement selects no objects that need a release")
 	case s == nil:
-		return condition(reasonCollectingChanges, "the hub is storing the Placement's first revision. Until then, changes reach all clusters at once")
+		return condition(v1alpha1.ReasonCollectingChanges, "the hub is storing the Placement's first revision. Until then, changes reach all clusters at once")
 	case !recorded && refused != nil:
-		return condition(reasonRevisionRefused, "the latest changes cannot be released, because %v", refused)
+		return condition(v1alpha1.ReasonRevisionRefused, "the latest changes cannot be released, because %v", refused)
 	case !recorded:
-		return condition(reasonCollectingChanges, "the Placement's objects have changed. The hub stores them as a revision after %d seconds without further changes",
+		return condition(v1alpha1.ReasonCollectingChanges,
+			"the Placement's objects have changed. The hub stores them as a revision after %d seconds without further changes",
 			b.p.Spec.Release.DebounceSeconds)
 	case s.Phase == v1alpha1.ReleaseProgressing:
 		return condition(reasonReleaseProgressing, "%s", s.Message)
@@ -62,7 +62,8 @@ func (b *placementState) releasedCondition(recorded bool) metav1.Condition {
 
 // stalled reports whether the current templates will not be released unless a user intervenes.
 func (s *staging) stalled() bool {
-	return slices.Contains([]string{reasonReleaseFailed, reasonReleaseRolledBack, reasonRevisionRefused}, s.released.Reason)
+	reasons := []string{reasonReleaseFailed, reasonReleaseRolledBack, v1alpha1.ReasonRevisionRefused, revision.ReasonReleaseBlocked}
+	return slices.Contains(reasons, s.released.Reason)
 }
 
 // describeRelease sets the conditions Released, Reconciling and Stalled.
@@ -88,9 +89,9 @@ func (n *namespace) describeRelease(b *placementState, p *v1alpha1.Placement) {
 
 // recordReleaseEvents writes an Event for each new revision, stage and phase.
 func (t *term) recordReleaseEvents(before, p *v1alpha1.Placement) {
-	if now := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionReleased); now != nil && now.Reason == reasonRevisionRefused {
+	if now := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionReleased); now != nil && now.Reason == v1alpha1.ReasonRevisionRefused {
 		if had := meta.FindStatusCondition(before.Status.Conditions, now.Type); had == nil || had.Reason != now.Reason {
-			t.recordEvent(p, corev1.EventTypeWarning, reasonRevisionRefused, now.Message)
+			t.recordEvent(p, corev1.EventTypeWarning, v1alpha1.ReasonRevisionRefused, now.Message)
 		}
 	}
 	had, now := before.Status.Release, p.Status.Release

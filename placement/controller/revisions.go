@@ -54,11 +54,11 @@ func (n *namespace) recordDraft(ctx context.Context, b *placementState) bool {
 	}
 	stable := n.catalog.Content(n.name, s.next.Revision(s.next.StableRevision))
 	switch {
-	case sameContent(&s.draft, n.catalog.Content(n.name, s.next.Revision(s.next.LatestRevision))):
+	case n.matchesDraft(b, s.next.LatestRevision):
 		s.stored = nil
 	case !n.debounced(b):
 		return false
-	case sameContent(&s.draft, stable):
+	case n.matchesDraft(b, s.next.StableRevision):
 		s.next.LatestRevision = s.next.StableRevision
 	case n.storeDraft(ctx, b):
 		s.stored.Changes, s.stored.Warning = describeChanges(stable, &s.draft)

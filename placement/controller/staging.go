@@ -41,6 +41,10 @@ type staging struct {
 	released metav1.Condition
 	// staged are the selected templates that come from revisions.
 	staged sets.Set[delta.ID]
+	// replaced are the staged templates whose UID differs between the revisions in use.
+	replaced sets.Set[delta.ID]
+	// datasets is the last list of the namespace's Datasets that could be read.
+	datasets *v1alpha1.DatasetList
 }
 
 // switchStaging rebuilds the selection when a placement becomes staged or unstaged.
@@ -84,12 +88,14 @@ func (b *placementState) setLive(id delta.ID, template *unstructured.Unstructure
 // currentDraft returns the live templates whose changes need a release.
 func (n *namespace) currentDraft(ctx context.Context, b *placementState) (catalog.Content, error) {
 	var datasets v1alpha1.DatasetList
-	if err := n.client.List(ctx, &datasets, client.InNamespace(n.name)); err != nil {
+	if err := n.client.List(ctx, &datasets, client.InNamespace(n.name)); err == nil {
+		b.staging.datasets = &datasets
+	} else if n.failed = true; b.staging.datasets == nil {
 		return catalog.Content{}, fmt.Errorf("cannot list the datasets for the release of placement %s: %w", b.key(), err)
 	}
 	draft := catalog.Content{Templates: maps.Clone(b.staging.live), Fingerprints: maps.Clone(b.staging.fingerprints), Overrides: b.p.Spec.Overrides}
-	for id, template := range b.staging.live {
-		if neverStaged(id, template) || slices.ContainsFunc(datasets.Items, func(d v1alpha1.Dataset) bool { return partOfDatabase(&d, id) }) {
+	for id := range b.staging.live {
+		if n.isExempt(b, id) {
 			delete(draft.Templates, id)
 			delete(draft.Fingerprints, id)
 		}
@@ -97,62 +103,66 @@ func (n *namespace) currentDraft(ctx context.Context, b *placementState) (catalo
 	return draft, nil
 }
 
-// neverStaged is true for templates that a rollback must not restore or remove: objects that namespaces share,
-// permissions, deployment hooks such as migrations, and what `tripodctl protect` has created.
-func neverStaged(id delta.ID, template *unstructured.Unstructured) bool {
-	annotations := template.GetAnnotations()
-	return id.Namespace == "" || id.Group == v1alpha1.GroupRights || annotations["tripod.dev/created-by"] == "protect" ||
-		annotations["helm.sh/hook"] != "" || annotations["argocd.argoproj.io/hook"] != ""
-}
-
 // selectReleased rebuilds the selection from the revisions in use, and from the live templates that are not staged.
-func (n *namespace) selectReleased(b *placementState, inUse []*catalog.Content) {
-	s, conflicts := b.staging, b.conflicts
-	b.selection, s.staged = newSelection(), sets.New[delta.ID]()
+func (n *namespace) selectReleased(b *placementState) error {
+	s, conflicts, unstaged := b.staging, b.conflicts, n.updateExclusions(b)
+	inUse, err := n.revisionsInUse(b, s.next)
+	if err != nil {
+		return err
+	}
+	b.selection, s.staged, s.replaced = newSelection(), sets.New[delta.ID](), sets.New[delta.ID]()
 	b.conflicts, b.changed = conflicts, sets.KeySet(b.placed.entries)
 	for id, template := range s.live {
-		// An object that already runs unstaged must not be deleted because a revision predates it.
-		missing := slices.ContainsFunc(inUse, func(c *catalog.Content) bool { return c.Templates[id] == nil })
-		if s.next == nil || s.draft.Templates[id] == nil || missing && n.runsUnstaged(b, id) {
+		if s.draft.Templates[id] == nil || unstaged.Has(id) {
 			b.setSelected(id, template)
 		}
 	}
+	numbers := s.next.RevisionsInUse()
 	for _, content := range slices.Backward(inUse) {
 		for id, template := range content.Templates {
-			if b.selected[id] != nil || slices.ContainsFunc(n.placements, func(other *placementState) bool { return other != b && other.templates()[id] != nil }) {
-				continue
-			}
-			if replicas, scaled := b.currentReplicas(id); scaled {
-				template = render.WithReplicas(template, replicas)
-			}
-			// It gets no entry in b.contents, because the decision's revision identifies its content.
-			b.selected[id] = template
-			s.staged.Insert(id)
-			b.touch(id)
-			if required, has := requirementOf(template); has {
-				b.requirements[id] = required
+			if slices.ContainsFunc(numbers, func(number int64) bool { return n.catalog.ContentFor(s.next, number, id) == content }) {
+				b.selectStaged(id, template)
 			}
 		}
 	}
 	maps.Copy(b.unmirrored, sets.KeySet(s.live))
+	return nil
 }
 
-// runsUnstaged reports whether an object is placed, but not from one of b's revisions.
-func (n *namespace) runsUnstaged(b *placementState, id delta.ID) bool {
-	return slices.ContainsFunc(n.placements, func(other *placementState) bool {
-		entry, placed := other.placed.get(id)
-		return placed && (other != b || entry.StagedVersion == 0)
-	})
+// selectStaged selects a revision's template, unless that of a newer revision is already selected.
+func (b *placementState) selectStaged(id delta.ID, template *unstructured.Unstructured) {
+	if newer := b.selected[id]; newer != nil {
+		if newer.GetUID() != template.GetUID() {
+			b.staging.replaced.Insert(id)
+		}
+		return
+	}
+	if replicas, scaled, defaulted := b.currentReplicas(id); scaled {
+		template = render.WithReplicas(template, replicas, defaulted)
+	}
+	// It gets no entry in b.contents, because the decision's revision identifies its content.
+	b.selected[id] = template
+	b.staging.staged.Insert(id)
+	b.touch(id)
+	if required, has := requirementOf(template); has {
+		b.requirements[id] = required
+	}
 }
 
 // currentReplicas returns the replica count of the live template, or the last count of a removed one.
-func (b *placementState) currentReplicas(id delta.ID) (replicas int32, scaled bool) {
+func (b *placementState) currentReplicas(id delta.ID) (replicas int32, scaled, defaulted bool) {
 	if live := b.staging.live[id]; live != nil {
-		count, scaled, _ := unstructured.NestedInt64(live.Object, "spec", "replicas")
-		return int32(count), scaled
+		return render.Replicas(live)
 	}
 	entry, _ := b.placed.get(id)
-	return entry.Replicas, entry.Scaled
+	return entry.Replicas, entry.Scaled, entry.ReplicasDefaulted
+}
+
+// mustKeepData is true for a staged object, unless its template was removed and the cluster moves to a newer revision.
+func (b *placementState) mustKeepData(o *dropped, cluster string) bool {
+	entry, _ := b.placed.get(catalog.IDOf(o.Object))
+	return b.staging != nil && entry.StagedVersion != 0 &&
+		(matches(b.p, o.template) || b.staging.next.AssignedTo(cluster) <= b.p.Status.Release.AssignedTo(cluster))
 }
 
 // stagedVersion never falls, and never exceeds the resource version of the template or of a later one with its name.

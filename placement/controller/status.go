@@ -47,6 +47,7 @@ func (n *namespace) writeStatus(ctx context.Context, b *placementState, p *v1alp
 	p.Status.ObservedGeneration = p.Generation
 	if b.blocker != nil {
 		n.setScheduled(p, b.blocker.reason, b.blocker.message)
+		n.describeRelease(b, p)
 	}
 	n.count(b, p)
 	n.describeConflicts(b, p)

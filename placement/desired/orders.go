@@ -114,6 +114,10 @@ func (o *orders) of(id delta.ID) (order delta.Order, sure bool) {
 	}
 	about := o.catalog.About(id)
 	entry, decided := o.newest(about.Entries)
+	if entry != nil && entry.StagedVersion != 0 { // a stage's tombstones wait until the stage is committed
+		owner := entry.Placement.Namespace + "/" + entry.Placement.Name
+		about.Tombstones = slices.DeleteFunc(slices.Clone(about.Tombstones), func(t *v1alpha1.Tombstone) bool { return t.Spec.Placement == owner })
+	}
 	if burial := o.burial(about.Tombstones); burial != nil && burial.Revision >= decided {
 		o.graves[id] = burial.Revision
 		return burial, true

@@ -50,6 +50,7 @@ func TestAccess(t *testing.T) {
 	t.Run("a KeySpace protects its slots", f.keySpaceProtectsSlots)
 	t.Run("overrides are judged", f.overridesAreJudged)
 	t.Run("revisions grant no permission", f.revisionsGrantNothing)
+	t.Run("revisions are checked for new clusters", f.revisionsAreCheckedForNewClusters)
 	t.Run("a namespace must be lent", f.namespaceMustBeLent)
 	t.Run("bindings mean what was judged", f.bindingsMeanWhatWasJudged)
 	t.Run("a forged revision holds nothing", f.forgedRevision)

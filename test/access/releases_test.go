@@ -61,3 +61,19 @@ func (f *fleet) revisionsGrantNothing(t *testing.T) {
 	f.north.awaits(t, "ConfigMap staged/app", gone)
 	f.root.awaits(t, stored, gone)
 }
+
+func (f *fleet) revisionsAreCheckedForNewClusters(t *testing.T) {
+	const placement = "Placement widened/app"
+	f.root.creates(t, manifest("Namespace widened", ""), manifest("ConfigMap widened/widened", ""),
+		manifest("ValidatingAdmissionPolicy widened", `spec: {
+		matchConstraints: {resourceRules: [{apiGroups: [""], apiVersions: [v1], resources: [configmaps], resourceNames: [widened], operations: [CREATE]}]},
+		validations: [{expression: "!has(object.data)", message: this data is forbidden}]}`),
+		manifest("ValidatingAdmissionPolicyBinding widened", "spec: {policyName: widened, validationActions: [Deny]}"),
+		manifest(placement, placing("ConfigMap", "widened", "clusters: {names: [north-1]}", "release: {trigger: Manual, debounceSeconds: 1}",
+			"overrides: [{clusters: {names: [south-1]}, patches: [{kind: ConfigMap, jsonPatch: [{op: add, path: /data, value: {a: b}}]}]}]")))
+	f.root.awaits(t, placement, "revision 1 is released")
+	isRefused(t, "this data is forbidden", func(ctx context.Context) error {
+		return f.root.onTrial().patch(ctx, placement, "spec: {overrides: null, clusters: {names: [north-1, south-1]}}")
+	})
+	must(t, f.root.delete(t.Context(), placement))
+}

@@ -107,7 +107,10 @@ func (f *fleet) manualReleaseAndRollback(t *testing.T) {
 	f.hub.shows(t, kubectl+" get placement all -o jsonpath={.status.leftBehind}", "holds data")
 	f.hub.shows(t, release("history"), "Aborted", "north,south", "changed Secret/login")
 
-	f.hub.does(t, kubectl+` patch placement all --type=merge -p {"spec":{"release":null}}`)
+	unstage := kubectl + ` patch placement all --type=merge -p {"spec":{"release":null}}`
+	f.hub.fails(t, unstage, "tripodctl release start")
+	f.hub.does(t, kubectl+" annotate placement all tripod.dev/deploy-unreleased=true")
+	f.hub.does(t, unstage)
 	f.north.shows(t, everything, "name: added", encoded("new-password"))
 	f.hub.shows(t, kubectl+" get deployment web -o jsonpath={.status}", "NewReplicaSetAvailable")
 	must(t, <-f.hub.waits(t, kubectl+" rollout status deployment/web").ended)

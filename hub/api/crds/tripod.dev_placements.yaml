@@ -822,6 +822,10 @@ spec:
                         the shares were computed, if replicas are divided.
                       format: int32
                       type: integer
+                    replicasDefaulted:
+                      description: ReplicasDefaulted is true if a staged template
+                        omits its replica count, so that an autoscaler can set it.
+                      type: boolean
                     scaled:
                       description: Scaled is true if the field replicas replaces the
                         replica count in the revisions, so that scaling needs no release.
@@ -897,6 +901,14 @@ spec:
                       - revision
                       type: object
                     type: array
+                  excluded:
+                    additionalProperties:
+                      format: int64
+                      type: integer
+                    description: |-
+                      Excluded lists the objects that have run unstaged or under another Placement, as KIND.GROUP/NAME with a revision
+                      number. The revisions up to that number neither restore nor delete the object.
+                    type: object
                   latestRevision:
                     description: LatestRevision is the revision that most recently
                       matched the templates in the hub.

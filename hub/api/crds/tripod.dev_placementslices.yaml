@@ -76,6 +76,10 @@ spec:
                         the shares were computed, if replicas are divided.
                       format: int32
                       type: integer
+                    replicasDefaulted:
+                      description: ReplicasDefaulted is true if a staged template
+                        omits its replica count, so that an autoscaler can set it.
+                      type: boolean
                     scaled:
                       description: Scaled is true if the field replicas replaces the
                         replica count in the revisions, so that scaling needs no release.

@@ -32,6 +32,8 @@ type PlacedTemplate struct {
 	StagedVersion int64 `json:"stagedVersion,omitempty"`
 	// Scaled is true if the field replicas replaces the replica count in the revisions, so that scaling needs no release.
 	Scaled bool `json:"scaled,omitempty"`
+	// ReplicasDefaulted is true if a staged template omits its replica count, so that an autoscaler can set it.
+	ReplicasDefaulted bool `json:"replicasDefaulted,omitempty"`
 }
 
 // DecisionBasis identifies the version of the Placement from which its objects are rendered.

@@ -20,6 +20,15 @@ const (
 	ConditionStalled = "Stalled"
 )
 
+// Reasons of the condition Released on which clients act.
+const (
+	ReasonCollectingChanges = "CollectingChanges"
+	ReasonRevisionRefused   = "RevisionRefused"
+)
+
+// AnnotationCreatedBy names the tripodctl command that created an object.
+const AnnotationCreatedBy = "tripod.dev/created-by"
+
 // ReleaseTrigger is Automatic or Manual.
 // +kubebuilder:validation:Enum=Automatic;Manual
 type ReleaseTrigger string
@@ -97,6 +106,9 @@ type ReleaseStatus struct {
 	Stages []ReleaseStage `json:"stages,omitempty"`
 	// Revisions lists the stored revisions, oldest first.
 	Revisions []PlacementRevision `json:"revisions,omitempty"`
+	// Excluded lists the objects that have run unstaged or under another Placement, as KIND.GROUP/NAME with a revision
+	// number. The revisions up to that number neither restore nor delete the object.
+	Excluded map[string]int64 `json:"excluded,omitempty"`
 }
 
 // ClusterRevision assigns a revision to a cluster.

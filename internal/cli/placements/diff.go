@@ -40,7 +40,12 @@ func showDiff(cmd *cobra.Command, conn *hubconn.Connection, key client.ObjectKey
 			return err
 		}
 	}
-	result := r.Preview()
+	result, unchanged := r.Preview(), "nothing would change in any cluster"
+	if r.Before.Spec.Release != nil {
+		unchanged = "nothing would change, apart from any unreleased edits"
+		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: placement %s is staged, and this preview assumes that all of its edits are released. "+
+			"`tripodctl release diff %[1]s` shows the unreleased edits\n", key)
+	}
 	if format == "json" {
 		return output.JSON(cmd.OutOrStdout(), result)
 	}
@@ -49,7 +54,7 @@ func showDiff(cmd *cobra.Command, conn *hubconn.Connection, key client.ObjectKey
 		rows = append(rows, []string{e.Kind + "/" + e.Name, e.Cluster, e.Would, output.OneLine(e.Detail)})
 	}
 	if fmt.Fprintln(cmd.OutOrStdout(), result.Decision); len(rows) == 0 {
-		fmt.Fprintln(cmd.OutOrStdout(), "nothing would change in any cluster")
+		fmt.Fprintln(cmd.OutOrStdout(), unchanged)
 		return nil
 	}
 	return output.Table(cmd.OutOrStdout(), []string{"OBJECT", "CLUSTER", "WOULD BE", "DETAIL"}, rows)

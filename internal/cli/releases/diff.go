@@ -64,9 +64,9 @@ func (p *staged) awaitLatest(ctx context.Context) error {
 	timeout := time.Duration(p.Spec.Release.DebounceSeconds)*time.Second + time.Minute
 	err := wait.PollUntilContextTimeout(ctx, time.Second, timeout, false, func(ctx context.Context) (bool, error) {
 		err := cmp.Or(p.read(ctx), p.checkStaged())
-		return p.released().Reason != "CollectingChanges", err
+		return p.released().Reason != v1alpha1.ReasonCollectingChanges, err
 	})
-	if wait.Interrupted(err) || p.released().Reason == "RevisionRefused" {
+	if wait.Interrupted(err) || p.released().Reason == v1alpha1.ReasonRevisionRefused {
 		return fmt.Errorf("cannot compare the current objects of placement %s: %s", p.key, p.released().Message)
 	}
 	return err

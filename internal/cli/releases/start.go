@@ -43,7 +43,8 @@ func newStartCommand(conn *hubconn.Connection) *cobra.Command {
 		Long: `Release a placement's current objects, and wait for the result.
 
 If their release is already in progress, the command follows it. If it has failed, the command
-tries again. The exit code is 0 only if the revision has reached all clusters.`,
+tries again. The exit code is 0 only if the revision is now the stable revision. The command does
+not wait for skipped clusters, or for clusters that return to the stable revision.`,
 		Example: "  tripodctl release start shop/shop\n  tripodctl release start shop -n shop --revision 7",
 	}
 	c.Flags().Int64Var(&r.Revision, "revision", 0, "release this revision instead of the current objects")
@@ -118,10 +119,13 @@ func (r *request) run(cmd *cobra.Command, p *staged) error {
 // result reports whether the requested release has ended, and returns an error unless it has succeeded.
 func (r *request) result(p *staged) (done bool, _ error) {
 	s := p.Status.Release
+	if released := p.released(); released.Reason == revision.ReasonReleaseBlocked && released.ObservedGeneration == p.Generation {
+		return true, fmt.Errorf("%s. The hub executes the request after that correction", released.Message)
+	}
 	if current, _ := revision.RequestOf(p.Placement); s.ObservedRequest != current.ID && current.ID != "" {
 		return false, nil
 	}
-	if released := p.released(); r.Revision == 0 && released.Reason == "RevisionRefused" {
+	if released := p.released(); r.Revision == 0 && released.Reason == v1alpha1.ReasonRevisionRefused {
 		return true, fmt.Errorf("placement %s: %s", p.key, released.Message)
 	}
 	switch r.Revision = cmp.Or(r.Revision, s.LatestRevision); {

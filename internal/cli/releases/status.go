@@ -29,6 +29,11 @@ func newStatusCommand(conn *hubconn.Connection) *cobra.Command {
 		if r := s.Revision(s.LatestRevision); r.Warning != "" {
 			fmt.Fprintf(out, "Warning: in revision %d, %s\n", r.Number, r.Warning)
 		}
+		for _, entry := range p.Status.Placed {
+			if entry.StagedVersion == 0 {
+				fmt.Fprintf(out, "%s %s is not staged, so its changes reach all clusters immediately\n", entry.Kind, entry.Name)
+			}
+		}
 		fmt.Fprintln(out)
 		return output.Table(out, []string{"CLUSTER", "REVISION", "HEALTHY", "STAGE", "PHASE"}, p.clusterRows())
 	})

@@ -49,7 +49,7 @@ func (t *Takeover) ownBudget(ctx context.Context, cluster string, pod labels.Set
 	var budgets policyv1.PodDisruptionBudgetList
 	_ = t.clusters[cluster].List(ctx, &budgets, client.InNamespace(t.Set.Namespace)) // what the caller may not read is not checked
 	for _, b := range budgets.Items {
-		if b.Annotations[annotationCreatedBy] == "protect" {
+		if b.Annotations[v1alpha1.AnnotationCreatedBy] == "protect" {
 			continue // an earlier attempt has placed it
 		}
 		if selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector); b.Name == t.Set.Name || err == nil && selector.Matches(pod) {

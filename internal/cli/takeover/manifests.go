@@ -58,7 +58,7 @@ func (r Request) manifests(set *appsv1.StatefulSet, s survey, members []v1alpha1
 	}
 	objects = append(append(objects, budget...), app)
 	for _, o := range objects[1:] { // a rollback keeps the namespace
-		annotations := map[string]string{annotationCreatedBy: "protect"}
+		annotations := map[string]string{v1alpha1.AnnotationCreatedBy: "protect"}
 		maps.Copy(annotations, o.GetAnnotations())
 		o.SetAnnotations(annotations)
 	}
@@ -78,12 +78,9 @@ func (r Request) objectives(members []v1alpha1.DatasetMember) v1alpha1.Objective
 	return v1alpha1.Objectives{RTOSeconds: wholeSeconds(r.RTO), RPOSeconds: &rpo}
 }
 
-// annotationCreatedBy marks the hub's objects that a rollback may delete.
-const annotationCreatedBy = "tripod.dev/created-by"
-
 // CreatedByProtect is true for an object of the hub that a takeover has created.
 func CreatedByProtect(o metav1.Object) bool {
-	return o.GetAnnotations()[annotationCreatedBy] == "protect"
+	return o.GetAnnotations()[v1alpha1.AnnotationCreatedBy] == "protect"
 }
 
 // placed are the objects that every cluster of the Dataset gets.

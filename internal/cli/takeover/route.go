@@ -22,7 +22,7 @@ import (
 // globalService routes to the members. Without --host it has no DNS driver, and its host only identifies it.
 func (r Request) globalService(members []v1alpha1.DatasetMember) *v1alpha1.GlobalService {
 	g := &v1alpha1.GlobalService{ObjectMeta: r.named(r.Set.Name), Spec: v1alpha1.GlobalServiceSpec{Host: r.Host}}
-	g.Annotations = map[string]string{annotationCreatedBy: "protect"}
+	g.Annotations = map[string]string{v1alpha1.AnnotationCreatedBy: "protect"}
 	if r.Host == "" {
 		g.Spec.Host, g.Spec.Drivers = r.Set.Name+"."+r.Set.Namespace+".svc", []string{v1alpha1.TrafficService}
 	}

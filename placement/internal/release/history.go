@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/revision"
 )
 
 const (
@@ -23,11 +24,14 @@ func First(r v1alpha1.PlacementRevision) *v1alpha1.ReleaseStatus {
 }
 
 // Record adds the latest revision under the next number. It drops the revisions that were never released, and the
-// oldest unused ones beyond the limit.
+// oldest unused ones beyond the limit. It keeps the baselines of excluded objects.
 func Record(s *v1alpha1.ReleaseStatus, r v1alpha1.PlacementRevision) {
 	r.Number, r.Phase = s.Revisions[len(s.Revisions)-1].Number+1, v1alpha1.ReleasePending
-	released := slices.DeleteFunc(s.Revisions, func(old v1alpha1.PlacementRevision) bool { return old.Phase == v1alpha1.ReleasePending })
-	needed, excess := append(s.RevisionsInUse(), s.TargetRevision, s.PreviousRevision), len(released)+1-historyLimit
+	needed := append(revision.Deployable(s), s.TargetRevision, s.PreviousRevision)
+	released := slices.DeleteFunc(s.Revisions, func(old v1alpha1.PlacementRevision) bool {
+		return old.Phase == v1alpha1.ReleasePending && !slices.Contains(needed, old.Number)
+	})
+	excess := len(released) + 1 - historyLimit
 	s.Revisions = nil
 	for _, old := range released {
 		if excess > 0 && !slices.Contains(needed, old.Number) {

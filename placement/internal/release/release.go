@@ -20,6 +20,8 @@ type Cluster struct {
 	Unavailable string
 	// Unhealthy names an object that is not healthy in the cluster's committed revision. It is empty if there is none.
 	Unhealthy string
+	// Idle is true for an unavailable cluster that no release waits for, because other clusters have replaced it.
+	Idle bool
 }
 
 // Timers measure the current stage. They exist only in the leader's memory, so a new leader never counts time that
@@ -28,6 +30,8 @@ type Timers struct {
 	stage string
 	// unhealthySince moves forward by each healthy period, so the deadline limits the total unhealthy time.
 	unhealthySince, healthySince time.Time
+	// verifiedSince is like healthySince, but a pause also resets it.
+	verifiedSince time.Time
 }
 
 // Step changes a copy of the committed status. Call either Start or Advance, and then Assign.
@@ -41,7 +45,7 @@ type Step struct {
 // Start begins the release of a stored revision, and replaces a release that is in progress. Starting the stable
 // revision returns all clusters to it immediately.
 func (s Step) Start(revision int64, skipUnavailable bool) {
-	s.SkipUnavailable = skipUnavailable
+	s.SkipUnavailable = skipUnavailable || s.SkipUnavailable && s.InProgress() && revision == s.TargetRevision
 	switch {
 	case s.InProgress() && revision == s.TargetRevision:
 		return
@@ -53,7 +57,10 @@ func (s Step) Start(revision int64, skipUnavailable bool) {
 	}
 	s.TargetRevision, s.Stages = revision, nil
 	if revision != s.StableRevision {
-		s.groupClusters()
+		if s.groupClusters(); len(s.Stages) == 0 { // Assign adds the stages after scheduling
+			s.set(v1alpha1.ReleaseProgressing, "the hub is choosing the clusters for revision %d")
+			return
+		}
 	}
 	s.startNextStage()
 }
@@ -61,31 +68,45 @@ func (s Step) Start(revision int64, skipUnavailable bool) {
 // Advance evaluates the current stage. It returns after how long it must be called again, or 0 if only an event can
 // change the result.
 func (s Step) Advance(timers *Timers) time.Duration {
-	stage := s.stageIn(v1alpha1.ReleaseProgressing)
-	if stage == nil {
-		if *timers = (Timers{}); s.InProgress() {
-			s.startNextStage()
-		}
-		return 0
-	}
-	own := slices.DeleteFunc(slices.Clone(s.Fleet), func(c Cluster) bool { return !slices.Contains(stage.Clusters, c.Name) })
-	if s.pauseFor(own) {
+	if !s.InProgress() {
 		*timers = Timers{}
 		return 0
 	}
-	if !slices.ContainsFunc(own, func(c Cluster) bool { return c.Unavailable == "" }) {
-		stage.Phase = v1alpha1.ReleaseSkipped
-		s.startNextStage()
-		return 0
+	stage, awaited, key := s.stageIn(v1alpha1.ReleaseProgressing), s.Fleet, fmt.Sprint(s.TargetRevision)
+	if stage != nil {
+		awaited = slices.DeleteFunc(slices.Clone(s.Fleet), func(c Cluster) bool { return !slices.Contains(stage.Clusters, c.Name) })
+		key = fmt.Sprint(s.TargetRevision, stage.Clusters, stage.StartedAt.ProtoTime().Seconds)
 	}
-	if key := fmt.Sprint(s.TargetRevision, stage.Clusters, stage.StartedAt.ProtoTime().Seconds); timers.stage != key {
+	if timers.stage != key {
 		*timers = Timers{stage: key, unhealthySince: s.Now}
 	}
-	return s.checkHealth(stage, timers)
+	// A pause prevents success and the next stage, but not a rollback.
+	rest := s.checkHealth(timers)
+	if !s.InProgress() {
+		return 0
+	}
+	if s.pauseFor(awaited) || rest > 0 {
+		timers.verifiedSince = time.Time{}
+		return rest
+	}
+	switch timers.verifiedSince = cmp.Or(timers.verifiedSince, s.Now); {
+	case stage == nil:
+	case !slices.ContainsFunc(awaited, func(c Cluster) bool { return c.Unavailable == "" }):
+		stage.Phase = v1alpha1.ReleaseSkipped
+	default:
+		if rest = s.remaining(timers.verifiedSince, s.Policy.MinHealthySeconds); rest > 0 {
+			s.set(v1alpha1.ReleaseProgressing, "revision %d is healthy in data center %s, and must stay healthy for %d seconds", stage.Name, s.Policy.MinHealthySeconds)
+			return rest
+		}
+		stage.Phase = v1alpha1.ReleaseSucceeded
+	}
+	s.startNextStage()
+	return 0
 }
 
-// checkHealth covers the clusters of earlier stages too, because a fault may appear late.
-func (s Step) checkHealth(stage *v1alpha1.ReleaseStage, timers *Timers) time.Duration {
+// checkHealth returns the time until the deadline if an updated cluster is unhealthy, and fails the release after it.
+// It covers the clusters of earlier stages too, because a fault may appear late.
+func (s Step) checkHealth(timers *Timers) time.Duration {
 	for _, c := range s.Fleet {
 		if c.Unavailable != "" || c.Unhealthy == "" || s.AssignedTo(c.Name) != s.TargetRevision {
 			continue
@@ -102,12 +123,6 @@ func (s Step) checkHealth(stage *v1alpha1.ReleaseStage, timers *Timers) time.Dur
 		return 0
 	}
 	timers.healthySince = cmp.Or(timers.healthySince, s.Now)
-	if rest := s.remaining(timers.healthySince, s.Policy.MinHealthySeconds); rest > 0 {
-		s.set(v1alpha1.ReleaseProgressing, "revision %d is healthy in data center %s, and must stay healthy for %d seconds", stage.Name, s.Policy.MinHealthySeconds)
-		return rest
-	}
-	stage.Phase = v1alpha1.ReleaseSucceeded
-	s.startNextStage()
 	return 0
 }
 
@@ -131,7 +146,7 @@ func (s Step) startNextStage() {
 // pauseFor pauses the release if it must wait for one of the clusters.
 func (s Step) pauseFor(clusters []Cluster) bool {
 	for _, c := range clusters {
-		if c.Unavailable != "" && !s.SkipUnavailable {
+		if c.Unavailable != "" && !c.Idle && !s.SkipUnavailable {
 			s.set(v1alpha1.ReleasePaused, "the release of revision %d is paused, because cluster %s %s. "+
 				"It resumes when the cluster is available, or with `tripodctl release start --skip-unavailable`", c.Name, c.Unavailable)
 			return true

@@ -40,9 +40,30 @@ func TestInterruptions(t *testing.T) {
 			s.Fleet[2].Unhealthy, s.Fleet[2].Unavailable = "not applied", "is disconnected"
 			s.Advance(&Timers{})
 		}, "Paused [{a 2} {b 2} {c 2}]"},
+		"a paused stage still fails": {func(s Step) {
+			s.Fleet[0].Unhealthy, s.Fleet[2].Unavailable = "crashing", "is disconnected"
+			s.Advance(&Timers{})
+		}, "Failed [{a 1} {b 1} {c 1}]"},
+		"a release that is paused between stages still fails": {func(s Step) {
+			s.Stages[2].Phase, s.Fleet[0].Unhealthy, s.Fleet[2].Unavailable = v1alpha1.ReleasePending, "crashing", "is under maintenance"
+			s.Advance(&Timers{})
+		}, "Failed [{a 1} {b 1} {c 1}]"},
+		"a replaced cluster does not pause the release": {func(s Step) {
+			s.Fleet[2].Unavailable, s.Fleet[2].Idle = "has no share", true
+			s.Advance(&Timers{})
+		}, "Succeeded [{a 2} {b 2} {c 2}]"},
+		"a release that starts without clusters gets its stages after scheduling": {func(s Step) {
+			s.Start(1, false)
+			unscheduled := Step{ReleaseStatus: s.ReleaseStatus}
+			unscheduled.Start(2, false)
+			unscheduled.Assign()
+			s.Assign()
+			s.Advance(&Timers{})
+		}, "Progressing [{a 2} {b 1} {c 1}]"},
 		"a lost cluster is skipped on request": {func(s Step) {
 			s.Fleet[2].Unavailable = "is disconnected"
 			s.Start(2, true)
+			s.Start(2, false) // following the release keeps the option
 			s.Advance(&Timers{})
 		}, "Succeeded [{a 2} {b 2} {c 2}]"},
 	} {

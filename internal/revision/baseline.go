@@ -1,0 +1,25 @@
+package revision
+
+import (
+	"slices"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// Baselines returns the stored revisions that supply an object in place of the older revisions that exclude it.
+func Baselines(s *v1alpha1.ReleaseStatus) (numbers []int64) {
+	if s == nil {
+		return nil
+	}
+	for _, last := range s.Excluded {
+		if s.Revision(last+1) != nil {
+			numbers = append(numbers, last+1)
+		}
+	}
+	return numbers
+}
+
+// Deployable returns the revisions from which clusters can get objects without another release, in ascending order.
+func Deployable(s *v1alpha1.ReleaseStatus) []int64 {
+	return slices.Compact(slices.Sorted(slices.Values(append(s.RevisionsInUse(), Baselines(s)...))))
+}

@@ -1,0 +1,97 @@
+package controller
+
+import (
+	"maps"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/placement/catalog"
+	"tripod.dev/tripod/proto/agent/delta"
+)
+
+// isExempt is true for live templates that a rollback must not restore or remove: objects that namespaces share,
+// permissions, databases, and templates with an exempting annotation.
+func (n *namespace) isExempt(b *placementState, id delta.ID) bool {
+	if id.Namespace == "" || id.Group == v1alpha1.GroupRights ||
+		slices.ContainsFunc(b.staging.datasets.Items, func(d v1alpha1.Dataset) bool { return operatedByDriver(&d, id) }) {
+		return true
+	}
+	// Adding the annotation to a staged object needs a release, as any other edit does.
+	if entry, _ := b.placed.get(id); entry.StagedVersion != 0 && b.p.Status.Release != nil {
+		stable := n.catalog.ContentFor(b.p.Status.Release, b.p.Status.Release.StableRevision, id)
+		if stable == nil || !hasExemptingAnnotation(stable.Templates[id]) {
+			return false
+		}
+	}
+	return hasExemptingAnnotation(b.staging.live[id])
+}
+
+// hasExemptingAnnotation is true for deployment hooks such as migrations, and for what `tripodctl protect` has created.
+func hasExemptingAnnotation(template *unstructured.Unstructured) bool {
+	if template == nil {
+		return false
+	}
+	annotations := template.GetAnnotations()
+	return annotations[v1alpha1.AnnotationCreatedBy] == "protect" || annotations["helm.sh/hook"] != "" || annotations["argocd.argoproj.io/hook"] != ""
+}
+
+// updateExclusions implements invariant P12: while an object runs outside the placement's revisions, the stored
+// revisions lose their authority over it. It returns the objects that have no baseline yet.
+func (n *namespace) updateExclusions(b *placementState) sets.Set[delta.ID] {
+	s, ids := b.staging, sets.KeySet(b.staging.draft.Templates)
+	if s.next == nil {
+		return ids
+	}
+	var newest *catalog.Content
+	var number int64
+	for _, r := range s.next.Revisions {
+		if newest, number = n.catalog.Content(n.name, &r), r.Number; newest != nil {
+			maps.Copy(ids, sets.KeySet(newest.Templates))
+		}
+	}
+	unstaged, excluded, recorded := sets.New[delta.ID](), map[string]int64{}, sameContent(&s.draft, newest)
+	maps.Copy(excluded, s.next.Excluded)
+	for id := range ids {
+		switch {
+		case !n.runsOutsideRevisions(b, id):
+		case recorded && s.draft.Templates[id] != nil:
+			excluded[catalog.ExclusionKey(id)] = number - 1
+		default:
+			excluded[catalog.ExclusionKey(id)] = number
+			unstaged.Insert(id)
+		}
+	}
+	maps.DeleteFunc(excluded, func(_ string, last int64) bool { return last < s.next.Revisions[0].Number })
+	if !maps.Equal(excluded, s.next.Excluded) {
+		s.next.Excluded = excluded
+		n.queue.AddAfter(n.name, debounce) // the next step may have to record a baseline
+	}
+	return unstaged
+}
+
+// runsOutsideRevisions reports whether an object is exempt, runs unstaged, or belongs to another placement.
+func (n *namespace) runsOutsideRevisions(b *placementState, id delta.ID) bool {
+	s := b.staging
+	entry, placed := b.placed.get(id)
+	staged := entry.StagedVersion != 0 && n.catalog.ContentFor(s.next, s.next.StableRevision, id) != nil
+	return placed && !staged || s.live[id] != nil && s.draft.Templates[id] == nil ||
+		slices.ContainsFunc(n.placements, func(other *placementState) bool {
+			_, placedByOther := other.placed.get(id)
+			return other != b && (other.templates()[id] != nil || placedByOther && !staged)
+		})
+}
+
+// matchesDraft reports whether a release of a revision would deploy exactly the draft.
+func (n *namespace) matchesDraft(b *placementState, number int64) bool {
+	s := b.staging
+	for id := range sets.KeySet(s.draft.Templates).Union(sets.KeySet(b.placed.entries)) {
+		entry, _ := b.placed.get(id)
+		if (entry.StagedVersion != 0 || s.draft.Templates[id] != nil) && s.next.Excluded[catalog.ExclusionKey(id)] >= number {
+			return false
+		}
+	}
+	return sameContent(&s.draft, n.catalog.Content(n.name, s.next.Revision(number)))
+}

@@ -1,0 +1,19 @@
+package controller
+
+import (
+	"testing"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/proto/agent/delta"
+)
+
+func TestACustomResourceWithADatasetsNameIsStaged(t *testing.T) {
+	d := v1alpha1.Dataset{Spec: v1alpha1.DatasetSpec{Members: []v1alpha1.DatasetMember{{}}}}
+	d.Name = "shop"
+	b := &placementState{staging: &staging{datasets: &v1alpha1.DatasetList{Items: []v1alpha1.Dataset{d}}}}
+	for group, want := range map[string]bool{"": true, "serving.knative.dev": false} {
+		if got := new(namespace).isExempt(b, delta.ID{Group: group, Kind: "Service", Namespace: "pay", Name: "shop"}); got != want {
+			t.Errorf("the Service of group %q is exempt: %t, want %t", group, got, want)
+		}
+	}
+}
