@@ -16,4 +16,10 @@ func TestACustomResourceWithADatasetsNameIsStaged(t *testing.T) {
 			t.Errorf("the Service of group %q is exempt: %t, want %t", group, got, want)
 		}
 	}
+	for name, want := range map[string]bool{"shop": true, "other": false} {
+		fate := b.staging.keepingData(v1alpha1.TemplateReference{APIVersion: "postgresql.cnpg.io/v1", Kind: "Cluster", Namespace: "pay", Name: name})
+		if kept := fate.Stays != ""; kept != want {
+			t.Errorf("a rollback keeps the custom resource %s: %t, want %t", name, kept, want)
+		}
+	}
 }

@@ -56,9 +56,9 @@ func (n *namespace) prune(ctx context.Context, b *placementState) (left []v1alph
 		}
 		for _, cluster := range n.withoutSuccessor(b, o) {
 			fate := b.retentionOf(o)
-			if fate.Data && b.mustKeepData(o, cluster) && (!slices.Contains(losers, cluster) || b.selected[catalog.IDOf(o.Object)] == nil) {
+			if fate.Stays == "" && b.mustKeepData(o, cluster) && (!slices.Contains(losers, cluster) || b.selected[catalog.IDOf(o.Object)] == nil) {
 				// A rollback deletes no data, even if it leaves the cluster without a share.
-				fate = placement.FateOf(v1alpha1.WhenRemovedKeepData, o.Object, "")
+				fate = b.staging.keepingData(o.Object)
 			}
 			if fate.Stays == "" {
 				tombstones = append(tombstones, n.tombstoneOf(b, o, fate, cluster))

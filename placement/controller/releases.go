@@ -162,6 +162,6 @@ func (n *namespace) unhealthyObject(b *placementState, cluster string) string {
 // Other unchanged objects count, because a new revision can break them.
 func (n *namespace) ignoresHealth(s *v1alpha1.ReleaseStatus, id delta.ID) bool {
 	stable, target := n.catalog.ContentFor(s, s.StableRevision, id), n.catalog.ContentFor(s, s.TargetRevision, id)
-	unchanged := stable != nil && target != nil && stable.Fingerprints[id] == target.Fingerprints[id]
+	unchanged := stable != nil && target != nil && stable.Fingerprints[id] == target.Fingerprints[id] && sameOverrides(stable, target)
 	return unchanged && (s.TargetRevision < s.StableRevision || id.Group == "batch" && id.Kind == "Job")
 }

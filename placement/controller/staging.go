@@ -159,10 +159,20 @@ func (b *placementState) currentReplicas(id delta.ID) (replicas int32, scaled, d
 }
 
 // mustKeepData is true for a staged object, unless its template was removed and the cluster moves to a newer revision.
+// The return to the stable revision after a failed rollback does not count as such a move.
 func (b *placementState) mustKeepData(o *dropped, cluster string) bool {
 	entry, _ := b.placed.get(catalog.IDOf(o.Object))
-	return b.staging != nil && entry.StagedVersion != 0 &&
-		(matches(b.p, o.template) || b.staging.next.AssignedTo(cluster) <= b.p.Status.Release.AssignedTo(cluster))
+	committed := b.p.Status.Release
+	return b.staging != nil && committed != nil && entry.StagedVersion != 0 &&
+		(matches(b.p, o.template) || b.staging.next.AssignedTo(cluster) <= max(committed.AssignedTo(cluster), committed.StableRevision))
+}
+
+// keepingData returns the fate of an object in a rollback. Deleting an operator's custom resource would delete its claims.
+func (s *staging) keepingData(object v1alpha1.TemplateReference) placement.Fate {
+	if s.datasets != nil && slices.ContainsFunc(s.datasets.Items, func(d v1alpha1.Dataset) bool { return partOfDatabase(&d, catalog.IDOf(object)) }) {
+		return placement.Fate{Stays: "may belong to a database"}
+	}
+	return placement.FateOf(v1alpha1.WhenRemovedKeepData, object, "")
 }
 
 // stagedVersion never falls, and never exceeds the resource version of the template or of a later one with its name.
