@@ -155,7 +155,7 @@ func badTokens(t *testing.T, f *Fleet) {
 		refusal        []string
 	}{
 		"stale": {fresh, stale, []string{
-			`does not accept the join token of cluster "bad-input-1"`, "expired", "tripodctl join-token bad-input-1"}},
+			`does not accept the join token of cluster "bad-input-1"`, "until it expires", "tripodctl join-token bad-input-1"}},
 		"used before": {"south-1", string(used), []string{"south-1", "used", "tripodctl join-token south-1"}},
 		"malformed": {"south-1", "south-1.cut-off", []string{
 			"join token is malformed", "the token has 2 parts instead of 4", "tripodctl join-token south-1"}},
@@ -213,7 +213,7 @@ func memberWithoutToken(t *testing.T, f *Fleet) {
 	if err := os.WriteFile(stranger.token, []byte(strings.Repeat("f", 64)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	said := stranger.run(t, f, stranger.members(f), false, "refused")
+	said := stranger.run(t, f, stranger.members(f), false, "cannot join the hub")
 	says(t, said, "hub-north-1", `the hub token of member "hub-south-1" differs from that of member`, "give every member the same token file")
 	healthyHub(t, f)
 }
