@@ -21,7 +21,7 @@ var components = []component.Component{
 func (m *Member) componentMember() component.Member {
 	return component.Member{
 		RESTConfig: m.apiserver.Loopback(), Client: m.client, Feed: m.apiserver.Feeds().Of, WriteStatus: m.apiserver.Statuses().Update,
-		Catalog: m.services.catalog, Clusters: m.clusters, Metrics: m.metrics, Log: m.logger,
+		Catalog: m.services.catalog, Clusters: m.clusters, Metrics: m.metrics, Log: m.logger, VerifyLeader: m.store.VerifyLeader,
 	}
 }
 

@@ -46,6 +46,8 @@ type Member struct {
 	Clusters    *clustercache.Cache
 	Metrics     prometheus.Registerer
 	Log         *slog.Logger
+	// VerifyLeader fails unless a majority confirms that this member is still the leader.
+	VerifyLeader func(context.Context) error
 }
 
 // Catalog is the member's cache of clusters and namespaces.

@@ -101,6 +101,7 @@ func (c *controller) syncCluster(ctx context.Context, cluster string, exports *r
 	defer c.synced.DeleteLabelValues(cluster)
 	s := &clusterSyncer{
 		cluster: cluster, catalog: c.member.Catalog, registry: exports, log: c.member.Log.With("cluster", cluster), synced: c.synced.WithLabelValues(cluster),
+		verifyLeader: c.member.VerifyLeader,
 	}
 	api, err := newClient(c.member.Clusters.RESTConfig(cluster))
 	if err == nil {

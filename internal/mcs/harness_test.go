@@ -201,7 +201,8 @@ func startHub(t *testing.T) *testHub {
 	h.setCluster("west")
 	h.clusters.Add(&v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "without-crds", Labels: map[string]string{labelParticipation: "enabled"}}})
 	run, err := Component.NewController(component.Member{
-		Catalog: h, Metrics: prometheus.NewRegistry(), Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
+		VerifyLeader: context.Cause,
+		Catalog:      h, Metrics: prometheus.NewRegistry(), Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
 		Feed: func(client.Object) (cache.ListerWatcher, error) { return h.clusters, nil },
 		Clusters: clustercache.New(func(_ context.Context, name string) (net.Conn, error) {
 			if c := map[string]*testCluster{"east": h.east, "west": h.west}[name]; c != nil {

@@ -32,6 +32,8 @@ type clusterSyncer struct {
 	writer   writer
 	synced   prometheus.Gauge
 	log      *slog.Logger
+
+	verifyLeader func(context.Context) error
 	// Publishing has its own queue, so that slow writes to this cluster delay no other cluster.
 	toPublish, toReconcile *workloop.Queue[cache.ObjectName]
 }
@@ -106,6 +108,10 @@ func (s *clusterSyncer) publish(_ context.Context, service cache.ObjectName) err
 }
 
 func (s *clusterSyncer) reconcile(ctx context.Context, service cache.ObjectName) error {
+	// A leader that resumes after a stall replays old watch events, and would remove endpoints that are ready again.
+	if err := s.verifyLeader(ctx); err != nil {
+		return err
+	}
 	p := plan.New(s.read(service), s.registry.fleet(service))
 	return errors.Join(s.apply(ctx, service, p.ImportWrites, p.ImportStatus), s.apply(ctx, service, p.ExportWrites, p.ExportStatus))
 }
