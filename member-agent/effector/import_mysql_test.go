@@ -24,6 +24,7 @@ func TestMySQLImportUnderLoad(t *testing.T) {
 		"CREATE TRIGGER ledger.audited AFTER INSERT ON ledger.transfer FOR EACH ROW INSERT INTO ledger.audit (id) VALUES (NEW.id)",
 		"CREATE PROCEDURE ledger.report() BEGIN -- a comment\r\n\n  /* another */ SELECT 'é;'; END",
 		"CREATE EVENT ledger.tick ON SCHEDULE EVERY 1 SECOND STARTS '2020-01-01' DO INSERT INTO ledger.ticks VALUES (@@GLOBAL.server_id)"))
+	r.inSourceSession(tagTransactions("before"), "INSERT INTO ledger.ticks VALUES (0)")()
 	r.load()
 	r.fails(r.start(), "ALTER EVENT `ledger`.`tick` DISABLE")
 	r.onSource("ALTER EVENT ledger.tick DISABLE")
@@ -46,6 +47,7 @@ func TestMySQLImportUnderLoad(t *testing.T) {
 		"CREATE TABLE tripod.awaited (a int)", "INSERT INTO tripod.awaited VALUES (1)", "CREATE VIEW tripod.v AS SELECT 1",
 		"ALTER VIEW ledger.total AS SELECT count(*) AS audited FROM ledger.audit",
 		"DROP DATABASE tripod", "CREATE FUNCTION ledger.one() RETURNS int RETURN 1")
+	r.inSourceSession(tagTransactions("during"), "INSERT INTO ledger.ticks VALUES (0)")()
 	r.inSourceSession("USE ledger", "CREATE USER tripod_replication, tripod_monitor, extra", "ALTER USER tripod_replication IDENTIFIED BY 'x' ACCOUNT LOCK",
 		"SET PASSWORD FOR tripod_monitor = 'y'", "GRANT SUPER, BACKUP_ADMIN ON *.* TO tripod_monitor", "GRANT SELECT ON ledger.x TO tripod_monitor",
 		"GRANT EXECUTE ON FUNCTION ledger.one TO extra", "CREATE ROLE clerk", "GRANT clerk TO extra", "SET DEFAULT ROLE clerk TO extra",

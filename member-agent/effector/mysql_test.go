@@ -27,6 +27,11 @@ func newMySQLs(t *testing.T, names ...string) *mariadbs {
 	return newSemisyncFleet(t, "mysql", *mysqlPrograms, names)
 }
 
+// tagTransactions returns a statement that tags a session's GTIDs. It has no effect on MySQL 8.0.
+func tagTransactions(tag string) string {
+	return "SET gtid_next = 'AUTOMATIC' /*!80400 ':" + tag + "' */"
+}
+
 func (f *mariadbs) guardLog(name string) string {
 	log, _ := os.ReadFile(filepath.Join(f.centers[name].dir, "log"))
 	return string(log)

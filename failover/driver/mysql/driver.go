@@ -9,8 +9,8 @@ import (
 	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/failover/driver/internal/semisync"
 	"tripod.dev/tripod/failover/driver/mariadb/server"
-	"tripod.dev/tripod/failover/internal/gtidset"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
+	"tripod.dev/tripod/internal/gtidset"
 )
 
 // Entry is the driver's line in failover/driver/builtin.
@@ -41,7 +41,7 @@ func readState(ctx context.Context, c *server.Client) (semisync.State, error) {
 
 // positionOf counts transactions. Each start of a primary adds a UUID, and so begins a timeline.
 func positionOf(s gtidset.Set) driver.Position {
-	return driver.Position{Text: s.Position(), Bytes: s.Count(), Timeline: int64(len(s))}
+	return driver.Position{Text: s.Position(), Bytes: s.Count(), Timeline: s.Servers()}
 }
 
 func versionCheck(version string) driver.Check {

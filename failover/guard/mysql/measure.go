@@ -12,8 +12,8 @@ import (
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/mysql/internal/binlog"
-	"tripod.dev/tripod/failover/internal/gtidset"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
+	"tripod.dev/tripod/internal/gtidset"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -67,7 +67,7 @@ func (p place) readContents(ctx context.Context) (contents, error) {
 	if err := errors.Join(readErr, err); err != nil {
 		return contents{}, err
 	}
-	collect := func(t binlog.Transaction) { found.Add(t.UUID, t.Number, t.Number) }
+	collect := func(t binlog.Transaction) { found.Add(t.Source, t.Number, t.Number) }
 	last, err := p.readBinlog(ctx, collect, func(gtidset.Set) bool { return true })
 	if err != nil {
 		return contents{}, err
@@ -79,7 +79,7 @@ func (p place) readContents(ctx context.Context) (contents, error) {
 // Position covers the binlog and the relay log of the stopped server.
 func (c copier) Position(ctx context.Context) (position string, branch int64, err error) {
 	own, err := c.readContents(ctx)
-	return own.all.Position(), int64(len(own.all)), err
+	return own.all.Position(), own.all.Servers(), err
 }
 
 // Measure finds the errant transactions in the files, and starts no server. If the files cannot be
@@ -111,8 +111,8 @@ func (c copier) Measure(ctx context.Context, source *agentv1.SourceFacts) (*agen
 func (c copier) sizeOutside(ctx context.Context, known gtidset.Set) (size int64) {
 	counted := known.Union(nil)
 	count := func(t binlog.Transaction) {
-		if !counted.Has(t.UUID, t.Number) {
-			counted.Add(t.UUID, t.Number, t.Number)
+		if !counted.Has(t.Source, t.Number) {
+			counted.Add(t.Source, t.Number, t.Number)
 			size += t.Bytes
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/volume"
+	"tripod.dev/tripod/internal/gtidset"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -74,6 +75,24 @@ func TestErrantTransactionsAreFoundAndNotClonedOver(t *testing.T) {
 			if err := stopped.Copy(t.Context(), source, 2, false); !strings.Contains(fmt.Sprint(err), "requires an approval") {
 				t.Errorf("%s, %s: a clone without an approval returned %v", version, name, err)
 			}
+		}
+	}
+}
+
+// MySQL 8.4.2 wrote five transactions to the first file, and their set to the header of the second.
+func TestTaggedGTIDsAreRead(t *testing.T) {
+	executed, err := gtidset.Parse("d1e16156-03ee-11f2-8357-02fc00000001:1-2:batch_1:1-2,\nffeeddcc-0000-1111-8080-0123456789ab:_other:9223372036854775000")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"binlog.000001", "binlog.000002"} {
+		content, err := os.ReadFile(filepath.Join("testdata", "tagged", name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		own, err := stoppedServer(t, map[string][]byte{name: content}).readContents(t.Context())
+		if err != nil || own.all.String() != executed.String() {
+			t.Errorf("%s holds %s (%v), want %s", name, own.all, err, executed)
 		}
 	}
 }

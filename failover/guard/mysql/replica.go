@@ -10,8 +10,8 @@ import (
 
 	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
-	"tripod.dev/tripod/failover/internal/gtidset"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
+	"tripod.dev/tripod/internal/gtidset"
 )
 
 const statePoll = 10 * time.Millisecond

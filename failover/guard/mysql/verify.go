@@ -13,8 +13,8 @@ import (
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/mysql/internal/binlog"
-	"tripod.dev/tripod/failover/internal/gtidset"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
+	"tripod.dev/tripod/internal/gtidset"
 )
 
 const (
@@ -152,8 +152,8 @@ func (s *snapshot) applyExactly(ctx context.Context, wanted gtidset.Set) error {
 		return err
 	}
 	possible := gtidset.Set{}
-	for _, uuid := range append(slices.Collect(maps.Keys(wanted)), status["Source_UUID"]) {
-		possible.Add(uuid, 1, math.MaxInt64-1)
+	for _, source := range append(slices.Collect(maps.Keys(wanted)), status["Source_UUID"]) {
+		possible.Add(source, 1, math.MaxInt64-1)
 	}
 	if err := s.control("START REPLICA SQL_THREAD UNTIL SQL_BEFORE_GTIDS = ?", possible.Subtract(wanted).String()); err != nil {
 		return err
@@ -182,7 +182,7 @@ func (s *snapshot) Close() {
 func (s *snapshot) checkNoDDL(ctx context.Context, table string) error {
 	changed := false
 	oldest, err := s.place.readBinlog(ctx, func(t binlog.Transaction) {
-		changed = changed || !s.visible.Has(t.UUID, t.Number) &&
+		changed = changed || !s.visible.Has(t.Source, t.Number) &&
 			slices.ContainsFunc(t.Statements, func(statement string) bool { return mysqlfamily.MayRedefine(statement, table) })
 	}, s.visible.Contains)
 	if err == nil && (changed || !s.visible.Contains(oldest.Previous)) {

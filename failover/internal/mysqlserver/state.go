@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/driver/mariadb/server"
-	"tripod.dev/tripod/failover/internal/gtidset"
+	"tripod.dev/tripod/internal/gtidset"
 	"tripod.dev/tripod/internal/mysqlversion"
 )
 
@@ -42,7 +42,7 @@ func Committing(ctx context.Context, c *server.Client) (gtidset.Set, error) {
 	if err != nil {
 		return nil, err
 	}
-	return gtidset.Parse(row["owned"])
+	return gtidset.ParseOwned(row["owned"])
 }
 
 // Logged returns every transaction that a primary can have sent before the call. gtid_executed alone
@@ -92,7 +92,7 @@ func ReadReplica(ctx context.Context, c *server.Client) (r Replica, err error) {
 // OnDisk returns the primary's transactions that the replica would hold after a power loss. Only the
 // synchronous standby flushes its relay log.
 func (r Replica) OnDisk() gtidset.Set {
-	durable := r.Executed.Subtract(gtidset.Set{r.UUID: r.Executed[r.UUID]})
+	durable := r.Executed.Subtract(r.Executed.OfServer(r.UUID))
 	if r.Threads.Confirms {
 		return durable.Union(r.Retrieved)
 	}

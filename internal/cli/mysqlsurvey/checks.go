@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"path"
-	"regexp"
 	"strings"
 
 	"tripod.dev/tripod/failover/driver/mariadb/server"
@@ -31,8 +30,6 @@ func examples(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-var taggedGTID = regexp.MustCompile(`:[a-z_]`)
-
 func (s *Survey) checkFacts() {
 	for _, check := range []struct{ fact, problem string }{
 		{"engine", "a restart or a failover would lose the rows of these tables: %s. Run ALTER TABLE ... ENGINE = InnoDB for each"},
@@ -50,9 +47,6 @@ func (s *Survey) checkFacts() {
 	}
 	if accounts := s.facts["x509"]; len(accounts) > 0 && !path.IsAbs(s.variables.first("ssl_ca")) {
 		s.refuse("these accounts need client certificates, whose CA the standbys would lack: %s. Mount the CA from a Secret, and set ssl_ca", examples(accounts))
-	}
-	if taggedGTID.MatchString(s.facts.first("gtids")) {
-		s.refuse("gtid_executed contains tagged GTIDs, which Tripod does not support. Take a backup, and run RESET BINARY LOGS AND GTIDS")
 	}
 	if strings.HasPrefix(s.User, "0:") {
 		s.refuse("the database's files belong to root, and Tripod does not run %s as root: change their owner to the database's user", s.Product)

@@ -65,7 +65,6 @@ SELECT 'passwordless', ` + accountName + ` FROM mysql.user WHERE ` + remoteAccou
 	AND authentication_string = '' AND plugin LIKE '%password' AND account_locked = 'N';
 SELECT 'encrypted', name FROM information_schema.INNODB_TABLESPACES WHERE encryption = 'Y';
 SELECT 'external', path FROM information_schema.INNODB_DATAFILES WHERE path LIKE '/%';
-SELECT 'gtids', @@GLOBAL.gtid_executed;
 SHOW GLOBAL STATUS LIKE 'Innodb_redo_log_capacity_resized';
 SELECT 'persisted', variable_name FROM performance_schema.persisted_variables;
 SELECT 'persisted', variable_name FROM performance_schema.variables_info WHERE variable_source = 'PERSISTED'`

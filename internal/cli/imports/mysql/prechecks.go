@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/internal/cli/imports/workflow"
+	"tripod.dev/tripod/internal/gtidset"
 )
 
 var versionPattern = regexp.MustCompile(`^8\.([04])\.(\d+)`)
@@ -140,12 +141,12 @@ func (c checker) compatibility(ctx context.Context) (problems []string, err erro
 			source["lowercase"]))
 	}
 	// The applier would skip a new transaction whose GTID the target already has.
-	unused := fmt.Sprintf("GTID_SUBTRACT(%s, %s)", literal(source["uuid"]+":1-9223372036854775806"), literal(source["executed"]))
-	distinct, err := c.source.isTrue(ctx, fmt.Sprintf("GTID_SUBSET(%[1]s, GTID_SUBTRACT(%[1]s, %s))", literal(target["executed"]), unused))
-	if !distinct {
+	received, receivedErr := gtidset.Parse(target["executed"])
+	kept, err := gtidset.Parse(source["executed"])
+	if !kept.Contains(received.OfServer(source["uuid"])) {
 		problems = append(problems, "the source has lost transactions that the Dataset received from it, and would reuse their GTIDs. Import into a new Dataset")
 	}
-	return problems, cmp.Or(targetErr, sourceErr, err)
+	return problems, cmp.Or(targetErr, sourceErr, receivedErr, err)
 }
 
 func (c checker) continuity(ctx context.Context) ([]string, error) {

@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"tripod.dev/tripod/internal/cli/imports/workflow"
+	"tripod.dev/tripod/internal/gtidset"
 )
 
 const (
@@ -20,10 +20,7 @@ const (
 	lockAttempts = 3
 )
 
-var (
-	errTablesBusy = errors.New("a long transaction is using the source's tables. Find it in information_schema.INNODB_TRX, and let it end")
-	gtidOwner     = regexp.MustCompile(`#\d+`)
-)
+var errTablesBusy = errors.New("a long transaction is using the source's tables. Find it in information_schema.INNODB_TRX, and let it end")
 
 // position is a place in the binlog of one server.
 type position struct {
@@ -51,9 +48,10 @@ func (s *server) position(ctx context.Context) (position, error) {
 	// A logged transaction of another database moves from gtid_owned to gtid_executed, so this order misses none.
 	owned, ownedErr := s.value(ctx, "@@GLOBAL.gtid_owned")
 	state, stateErr := s.row(ctx, "SELECT @@server_uuid AS uuid, @@GLOBAL.gtid_executed AS executed")
+	committing, parseErr := gtidset.ParseOwned(owned)
 	offset, err := strconv.ParseUint(status["Position"], 10, 64)
-	return position{ServerUUID: state["uuid"], File: status["File"], Offset: offset, GTIDs: state["executed"] + "," + gtidOwner.ReplaceAllString(owned, "")},
-		cmp.Or(statusErr, ownedErr, stateErr, err)
+	return position{ServerUUID: state["uuid"], File: status["File"], Offset: offset, GTIDs: state["executed"] + "," + committing.String()},
+		cmp.Or(statusErr, ownedErr, stateErr, parseErr, err)
 }
 
 // withTablesLocked runs work at most once. If it returns nil, no client has changed the source's tables during work.

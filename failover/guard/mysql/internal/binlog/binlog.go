@@ -13,7 +13,7 @@ import (
 	"os"
 	"slices"
 
-	"tripod.dev/tripod/failover/internal/gtidset"
+	"tripod.dev/tripod/internal/gtidset"
 )
 
 // Event types.
@@ -37,13 +37,14 @@ const (
 )
 
 var (
-	errCorrupt     = errors.New("the event is corrupt")
-	errUnsupported = errors.New("anonymous transactions and tagged GTIDs are not supported")
+	errCorrupt   = errors.New("the event is corrupt")
+	errAnonymous = errors.New("the transaction has no GTID")
 )
 
 // Transaction is a transaction whose events are all in the files.
 type Transaction struct {
-	UUID          string
+	// Source is a key of a gtidset.Set.
+	Source        string
 	Number, Bytes int64
 	// Statements holds the text of its query events.
 	Statements []string
@@ -146,13 +147,16 @@ func (r *Reader) interpret(file *File) error {
 	switch r.event[typeOffset] {
 	case stopEvent, rotateEvent, formatEvent:
 		return nil
-	case anonymousEvent, taggedEvent:
-		return errUnsupported
+	case anonymousEvent:
+		return errAnonymous
 	case previousEvent:
 		file.Previous = body.set()
 		return body.err
 	case gtidEvent:
 		r.current = body.transaction()
+		r.missing = r.current.Bytes
+	case taggedEvent:
+		r.current = body.taggedTransaction()
 		r.missing = r.current.Bytes
 	case queryEvent:
 		r.current.Statements = append(r.current.Statements, body.statement())

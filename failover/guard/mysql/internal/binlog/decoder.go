@@ -2,8 +2,9 @@ package binlog
 
 import (
 	"fmt"
+	"math/bits"
 
-	"tripod.dev/tripod/failover/internal/gtidset"
+	"tripod.dev/tripod/internal/gtidset"
 )
 
 // decoder reads the body of an event. Past the end it returns zeros and sets err.
@@ -42,29 +43,88 @@ func (d *decoder) packedInteger() int64 {
 	}
 }
 
-func (d *decoder) uuid() string {
-	b := d.take(16)
+// varint reads an integer of MySQL's serialization library. The trailing ones of the first byte count the further bytes.
+func (d *decoder) varint() uint64 {
+	first := d.take(1)[0]
+	more := bits.TrailingZeros8(^first)
+	high := uint64(d.integer(int64(more)))
+	if more == 8 {
+		return high
+	}
+	return (high<<8 | uint64(first)) >> (more + 1)
+}
+
+const uuidSize = 16
+
+func formatUUID(b []byte) string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
-func (d *decoder) set() gtidset.Set {
-	s, servers := gtidset.Set{}, d.integer(8)
-	if servers>>56 != 0 { // the highest byte is the format
-		d.err = errUnsupported
+func (d *decoder) uuid() string { return formatUUID(d.take(uuidSize)) }
+
+func (d *decoder) tag() string {
+	const maxTagSize = 32
+	size := d.varint()
+	if size > maxTagSize {
+		d.err = errCorrupt
+		return ""
 	}
-	for ; servers > 0 && d.err == nil; servers-- {
-		uuid := d.uuid()
+	return string(d.take(int64(size)))
+}
+
+func (d *decoder) set() gtidset.Set {
+	const taggedFormat = 1
+	s, sources := gtidset.Set{}, d.integer(8)
+	format := uint64(sources) >> 56
+	if format > taggedFormat {
+		d.err = fmt.Errorf("the GTID set has the unknown format %d", format)
+	} else if format == taggedFormat { // the lowest byte repeats the format
+		sources = sources >> 8 & (1<<48 - 1)
+	}
+	for ; sources > 0 && d.err == nil; sources-- {
+		source := d.uuid()
+		if format == taggedFormat {
+			source = gtidset.Source(source, d.tag())
+		}
 		for intervals := d.integer(8); intervals > 0 && d.err == nil; intervals-- {
-			s.Add(uuid, d.integer(8), d.integer(8)-1)
+			s.Add(source, d.integer(8), d.integer(8)-1)
 		}
 	}
 	return s
 }
 
+// taggedTransaction reads numbered fields, which come in ascending order, up to the transaction's length.
+func (d *decoder) taggedTransaction() (t Transaction) {
+	const uuidField, numberField, tagField, lengthField = 1, 2, 3, 8
+	for range 3 { // the format's version, the size, and the last mandatory field
+		d.varint()
+	}
+	for d.err == nil {
+		switch d.varint() {
+		case uuidField:
+			uuid := make([]byte, uuidSize)
+			for i := range uuid {
+				uuid[i] = byte(d.varint())
+			}
+			t.Source = formatUUID(uuid)
+		case numberField:
+			t.Number = int64(d.varint() >> 1) // the lowest bit is the sign
+		case tagField:
+			t.Source = gtidset.Source(t.Source, d.tag())
+		case lengthField:
+			t.Bytes = int64(d.varint())
+			return t
+		default:
+			d.varint()
+		}
+	}
+	return t
+}
+
 func (d *decoder) transaction() (t Transaction) {
 	const flagsSize, logicalClockSize, timestampSize, originalTimestampFollows = 1, 17, 7, 1 << 55
 	d.take(flagsSize)
-	t.UUID, t.Number = d.uuid(), d.integer(8)
+	t.Source, t.Number = d.uuid(), d.integer(8)
 	d.take(logicalClockSize)
 	if d.integer(timestampSize)&originalTimestampFollows != 0 {
 		d.take(timestampSize)

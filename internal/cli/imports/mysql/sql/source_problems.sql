@@ -2,8 +2,6 @@
 SELECT CAST('the source writes no binlog. Enable log_bin' AS BINARY) AS problem WHERE NOT @@log_bin
 UNION ALL SELECT 'the source does not use GTIDs. Set enforce_gtid_consistency = ON and gtid_mode = ON' WHERE @@gtid_mode <> 'ON'
 UNION ALL SELECT 'the source logs statements. Set binlog_format = ROW, and reconnect its clients' WHERE @@GLOBAL.binlog_format <> 'ROW'
-UNION ALL SELECT 'the source uses tagged GTIDs, which Tripod does not support. Stop the writes, and load a dump instead'
-WHERE @@GLOBAL.gtid_executed REGEXP ':[a-z_]'
 UNION ALL SELECT 'the source has read_only = ON. Use the address of the primary' WHERE @@read_only
 UNION ALL SELECT concat('the source has ', variable_name, ' = ', variable_value, ', so other servers accept writes too. Switch it to a single primary')
 FROM performance_schema.global_variables WHERE (variable_name, variable_value) IN (('group_replication_single_primary_mode', 'OFF'), ('wsrep_on', 'ON'))

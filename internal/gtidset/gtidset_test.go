@@ -48,11 +48,23 @@ func TestSetsAgreeWithABitmap(t *testing.T) {
 	}
 }
 
-func TestParse(t *testing.T) {
-	if s, err := Parse(uuid + ":4#9:3#8,\n" + uuid + ":1-2"); err != nil || s.String() != uuid+":1-4" {
-		t.Errorf("owned and executed GTIDs were read as %s (%v)", s, err)
+// The text is from MySQL 8.4.2, while six sessions owned a GTID.
+func TestParseOwned(t *testing.T) {
+	const a, b = "11eeddcc-0000-1111-8080-0123456789ab", "22eeddcc-0000-1111-8080-0123456789ab"
+	s, err := ParseOwned(a + ":1#12:2#11" + a + ":a:1#13:2#10" + a + ":b:1#9" + b + ":1#8")
+	if err != nil || s.String() != a+":1-2,"+a+":a:1-2,"+a+":b:1,"+b+":1" {
+		t.Errorf("the owned GTIDs were read as %s (%v)", s, err)
 	}
-	for _, text := range []string{"0-1-2", uuid, uuid + ":0", uuid + ":3-2", uuid + ":tag:1", uuid + ":99999999999999999999"} {
+	if s.Servers() != 2 || s.OfServer(a).Count() != 5 {
+		t.Errorf("the set has %d servers, and the first one has %s", s.Servers(), s.OfServer(a))
+	}
+}
+
+func TestParse(t *testing.T) {
+	if s, err := Parse(uuid + ":3-4:batch:1:7,\n" + uuid + ":1-2"); err != nil || s.String() != uuid+":1-4,"+uuid+":batch:1:7" {
+		t.Errorf("the GTIDs were read as %s (%v)", s, err)
+	}
+	for _, text := range []string{"0-1-2", uuid, uuid + ":0", uuid + ":3-2", uuid + ":1:tag", uuid + "::1", uuid + ":99999999999999999999"} {
 		if _, err := Parse(text); err == nil {
 			t.Errorf("%q was accepted", text)
 		}

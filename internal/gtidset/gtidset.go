@@ -1,4 +1,4 @@
-// Package gtidset is the arithmetic of MySQL's GTID sets. It does not support the tags of MySQL 8.4.
+// Package gtidset is the arithmetic of MySQL's GTID sets.
 package gtidset
 
 import (
@@ -10,36 +10,52 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
-// Set maps a server's UUID to the numbers of its transactions. The intervals of a UUID are sorted,
-// and neither overlap nor touch. Only Add modifies a set.
+// Set maps a source to the numbers of its transactions. A source is a server's UUID, or UUID:TAG since MySQL 8.4.
+// The intervals of a source are sorted, and neither overlap nor touch. Only Add modifies a set.
 type Set map[string][]interval
 
 type interval struct{ first, last int64 }
 
+const uuidPattern = `[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`
+
 var (
 	// owner matches the thread ID that follows each transaction in @@gtid_owned.
 	owner   = regexp.MustCompile(`#\d+`)
-	element = regexp.MustCompile(`^[0-9a-f-]{36}(:\d+(-\d+)?)+$`)
+	anyUUID = regexp.MustCompile(uuidPattern)
+	element = regexp.MustCompile(`^` + uuidPattern + `((:[a-z_][a-z0-9_]*)?:\d+(-\d+)?)+$`)
 )
 
-// Parse reads MySQL's text form, including that of @@gtid_owned.
+// Source returns the key of a Set. The tag may be empty.
+func Source(uuid, tag string) string { return strings.TrimSuffix(uuid+":"+tag, ":") }
+
+// ParseOwned reads @@gtid_owned, in which no separator stands between a thread ID and the next UUID.
+func ParseOwned(text string) (Set, error) {
+	return Parse(owner.ReplaceAllString(anyUUID.ReplaceAllString(text, ",$0"), ""))
+}
+
+// Parse reads MySQL's text form.
 func Parse(text string) (Set, error) {
 	s := Set{}
-	for word := range strings.FieldsSeq(strings.ReplaceAll(owner.ReplaceAllString(text, ""), ",", " ")) {
+	for word := range strings.FieldsSeq(strings.ReplaceAll(text, ",", " ")) {
 		if !element.MatchString(word) {
-			return nil, fmt.Errorf("%.100q is not of the form UUID:FIRST-LAST; tagged GTIDs are not supported", word)
+			return nil, fmt.Errorf("%.100q is not of the form UUID[:TAG]:FIRST-LAST", word)
 		}
-		parts := strings.Split(word, ":")
+		parts, tag := strings.Split(word, ":"), ""
 		for _, part := range parts[1:] {
+			if !unicode.IsDigit(rune(part[0])) {
+				tag = part
+				continue
+			}
 			from, to, _ := strings.Cut(part, "-")
 			first, firstErr := strconv.ParseInt(from, 10, 64)
 			last, lastErr := strconv.ParseInt(cmp.Or(to, from), 10, 64)
 			if firstErr != nil || lastErr != nil || first < 1 || last < first {
 				return nil, fmt.Errorf("%.100q is not a valid GTID interval", part)
 			}
-			s.Add(parts[0], first, last)
+			s.Add(Source(parts[0], tag), first, last)
 		}
 	}
 	return s, nil
@@ -48,9 +64,9 @@ func Parse(text string) (Set, error) {
 // String returns MySQL's text form.
 func (s Set) String() string {
 	var text []byte
-	for _, uuid := range slices.Sorted(maps.Keys(s)) {
-		text = fmt.Append(text, ",", uuid)
-		for _, i := range s[uuid] {
+	for _, source := range slices.Sorted(maps.Keys(s)) {
+		text = fmt.Append(text, ",", source)
+		for _, i := range s[source] {
 			if text = fmt.Appendf(text, ":%d", i.first); i.last > i.first {
 				text = fmt.Appendf(text, "-%d", i.last)
 			}
@@ -60,8 +76,8 @@ func (s Set) String() string {
 }
 
 // Add inserts the transactions from first to last, inclusive.
-func (s Set) Add(uuid string, first, last int64) {
-	intervals, from := s[uuid], 0
+func (s Set) Add(source string, first, last int64) {
+	intervals, from := s[source], 0
 	for from < len(intervals) && intervals[from].last < first-1 {
 		from++
 	}
@@ -69,21 +85,21 @@ func (s Set) Add(uuid string, first, last int64) {
 	for ; to < len(intervals) && intervals[to].first-1 <= last; to++ {
 		first, last = min(first, intervals[to].first), max(last, intervals[to].last)
 	}
-	s[uuid] = slices.Replace(intervals, from, to, interval{first, last})
+	s[source] = slices.Replace(intervals, from, to, interval{first, last})
 }
 
 // Has reports whether one transaction is in the set.
-func (s Set) Has(uuid string, number int64) bool {
-	return slices.ContainsFunc(s[uuid], func(i interval) bool { return i.first <= number && number <= i.last })
+func (s Set) Has(source string, number int64) bool {
+	return slices.ContainsFunc(s[source], func(i interval) bool { return i.first <= number && number <= i.last })
 }
 
 // Union returns the transactions that are in either set.
 func (s Set) Union(other Set) Set {
 	union := Set{}
 	for _, set := range []Set{s, other} {
-		for uuid, intervals := range set {
+		for source, intervals := range set {
 			for _, i := range intervals {
-				union.Add(uuid, i.first, i.last)
+				union.Add(source, i.first, i.last)
 			}
 		}
 	}
@@ -93,21 +109,42 @@ func (s Set) Union(other Set) Set {
 // Subtract returns the transactions of s that other lacks.
 func (s Set) Subtract(other Set) Set {
 	rest := Set{}
-	for uuid, intervals := range s {
+	for source, intervals := range s {
 		for _, i := range intervals {
 			handled := i.first - 1
-			for _, hole := range other[uuid] {
+			for _, hole := range other[source] {
 				if end := min(i.last, hole.first-1); end > handled {
-					rest.Add(uuid, handled+1, end)
+					rest.Add(source, handled+1, end)
 				}
 				handled = max(handled, hole.last)
 			}
 			if handled < i.last {
-				rest.Add(uuid, handled+1, i.last)
+				rest.Add(source, handled+1, i.last)
 			}
 		}
 	}
 	return rest
+}
+
+// OfServer returns the transactions with a server's UUID, whatever their tags.
+func (s Set) OfServer(uuid string) Set {
+	own := s.Union(nil)
+	maps.DeleteFunc(own, func(source string, _ []interval) bool { return serverOf(source) != uuid })
+	return own
+}
+
+// Servers counts the distinct UUIDs.
+func (s Set) Servers() int64 {
+	servers := map[string]bool{}
+	for source := range s {
+		servers[serverOf(source)] = true
+	}
+	return int64(len(servers))
+}
+
+func serverOf(source string) string {
+	uuid, _, _ := strings.Cut(source, ":")
+	return uuid
 }
 
 // Contains reports whether s has every transaction of other.
