@@ -40,6 +40,8 @@ type Parts struct {
 	Verifier Verifier
 	// Cell executes the commands of a KeySpace.
 	Cell Cell
+	// SemisyncQuorum is true if Engine implements quorum commit with semi-synchronous replication.
+	SemisyncQuorum bool
 }
 
 // Guard runs one database. Its methods other than Run are called by the
@@ -300,6 +302,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 		ClientsAwait: awaits, Progress: g.progress, Settings: settings, VolumeBytes: g.size, FreeBytes: g.free,
 		CopyId: m.CopyID, CanVerify: g.parts.Verifier != nil, Verifying: g.cancelVerify != nil,
 		Health: g.health.report(g.cfg.Clock(), g.cfg.Tick), SupportsQuorum: true, CanOwnSlots: g.parts.Cell != nil,
+		SupportsSemisyncQuorum: g.parts.SemisyncQuorum,
 	}
 	if len(m.Alternates) > 0 {
 		status.WaitsFor, status.Quorum = nil, slices.Concat(m.WaitsFor, m.Alternates)

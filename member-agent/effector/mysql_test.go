@@ -1,6 +1,7 @@
 package effector_test
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -169,6 +170,21 @@ func TestMySQLWaitsForItsStandbyAlone(t *testing.T) {
 	f.agree("south-1")
 }
 
+// writeAsAdministrator runs one endless write statement, and makes transfers over sessions that reconnect.
+func (f *mariadbs) writeAsAdministrator(name string) (stop func()) {
+	ctx, cancel := context.WithCancel(f.t.Context())
+	var sessions sync.WaitGroup
+	root := f.root(name)
+	sessions.Go(func() { _ = root.Exec(ctx, "INSERT INTO ledger.transfer SELECT -1 - SLEEP(3600)") })
+	sessions.Go(func() {
+		for tick := time.Tick(5 * time.Millisecond); ctx.Err() == nil; <-tick {
+			_ = f.transfer(ctx, root, "")
+		}
+	})
+	f.awaitValue(name, "SELECT count(*) FROM information_schema.PROCESSLIST WHERE state = 'User sleep'", "1")
+	return func() { cancel(); sessions.Wait() }
+}
+
 func TestMySQLPlannedOperations(t *testing.T) {
 	t.Parallel()
 	f := newMySQLs(t, "north-1", "north-2").form()
@@ -187,10 +203,12 @@ func TestMySQLPlannedOperations(t *testing.T) {
 	f.awaitValue("north-2", "@@max_connections", "50")
 	for _, move := range [][2]string{{"north-1", "north-2"}, {"north-2", "north-1"}} {
 		t.Log("switchover to", move[1])
-		ended := f.busy(move[0])
+		ended, stop := f.busy(move[0]), f.writeAsAdministrator(move[0])
 		f.switchOver(move[0], move[1])
 		ended()
+		stop()
 		f.agree(move[1], move[0])
+		f.awaitValue(move[0], "SELECT count(*) FROM tripod.awaited", "0")
 		f.awaitValue(move[1], "SELECT group_concat(DISTINCT event) FROM ledger.runs WHERE server = @@GLOBAL.server_id", "on")
 	}
 	t.Log("preflight checks and password rotation")
@@ -213,6 +231,7 @@ func TestMySQLIsVerifiedDrilledAndDiagnosed(t *testing.T) {
 	f := newMySQLs(t, "north-1", "north-2")
 	f.setParameters(map[string]string{"replica_parallel_workers": "16"})
 	f.form()
+	must(t, f.root("north-1").All(t.Context(), tagTransactions("verified"), server.Mark))
 	admin := newSemisyncFamily(f, workload.MySQL).admin
 	r := &verifyRig{fleet: f.fleet, mariadb: true, db: admin("north-1")}
 	defer r.db.Close()

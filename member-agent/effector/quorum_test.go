@@ -15,15 +15,20 @@ func formedQuorum(t *testing.T) *fleet {
 	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
+	f.enterQuorum()
+	return f
+}
+
+func (f *fleet) enterQuorum() {
+	f.t.Helper()
 	f.commit(func() { f.syncSet = []string{"north-1"} })
 	o := f.must("north-1", agentv1.Verb_VERB_SET_SYNC_SET, func(d *agentv1.Directive) {
 		d.Role.SyncSet, d.Role.Alternates = []string{"north-1", "north-2"}, []string{"south-1"}
 	}).GetObservation()
 	if !o.GetSupportsQuorum() || len(o.GetAcknowledges())+len(o.GetHeldSyncSet()) > 0 {
-		t.Fatalf("the primary of a quorum reports %v", o)
+		f.t.Fatalf("the primary of a quorum reports %v", o)
 	}
 	f.hasQuorum("north-1")
-	return f
 }
 
 func (f *fleet) hasQuorum(primary string) {

@@ -23,8 +23,12 @@ func Observation(s *agentv1.GuardStatus) driver.Observation {
 	switch s.GetMode() {
 	case Primary:
 		o.Role, o.State, o.Epoch = driver.RolePrimary, driver.StateRunning, s.GetHeldEpoch()
+		conjunction := ", "
+		if len(s.GetQuorum()) > 0 {
+			conjunction = " or "
+		}
 		if o.ClientsAwait = s.GetClientsAwait(); len(o.ClientsAwait) > 0 {
-			o.Message = "client connections are refused until standby " + strings.Join(o.ClientsAwait, ", ") + " has received everything that this primary " +
+			o.Message = "client connections are refused until standby " + strings.Join(o.ClientsAwait, conjunction) + " has received everything that this primary " +
 				"wrote before it restarted"
 		}
 	case Replica:

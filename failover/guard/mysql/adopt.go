@@ -24,7 +24,7 @@ func (c copier) PlainServer(directory string) process.Spec {
 
 // PrepareAdopted keeps the GTIDs that the database already has. Without any, the dataset's history begins here.
 func (c copier) PrepareAdopted(ctx context.Context, options map[string]string) error {
-	d, err := c.launch(ctx, c.Data(), options, slices.Concat(mysqlfamily.KeepBufferPoolDump, []string{"--skip-networking", "--super-read-only=OFF"})...)
+	d, err := c.launch(ctx, c.Data(), options, slices.Concat(mysqlfamily.KeepBufferPoolDump, []string{"--skip-networking", "--super-read-only=OFF"}))
 	if err != nil {
 		return err
 	}

@@ -75,7 +75,7 @@ func (c copier) clone(ctx context.Context, address string) error {
 	if err := errors.Join(removeBuild(target), os.RemoveAll(temporary), c.MakeDirectory(temporary), c.initialize(ctx, data)); err != nil {
 		return err
 	}
-	recipient, err := c.launch(ctx, data, options, slices.Concat(isolated, []string{fmt.Sprintf("--clone-valid-donor-list=%s:%d", host, port)})...)
+	recipient, err := c.launch(ctx, data, options, slices.Concat(isolated, []string{fmt.Sprintf("--clone-valid-donor-list=%s:%d", host, port)}))
 	if err != nil {
 		return err
 	}

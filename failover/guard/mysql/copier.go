@@ -85,7 +85,7 @@ func (c copier) loadTimeZones(ctx context.Context) {
 // complete runs prepare on the new data directory, makes that directory durable, and marks it as complete.
 func (c copier) complete(ctx context.Context, options map[string]string, prepare func(*server.Client) error) error {
 	directory := c.Volume.Path(mysqlfamily.NewData)
-	d, err := c.launch(ctx, directory, options, isolated...)
+	d, err := c.launch(ctx, directory, options, isolated)
 	if err != nil {
 		return err
 	}

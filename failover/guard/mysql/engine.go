@@ -39,7 +39,11 @@ type engine struct {
 type instance struct {
 	*mysqlfamily.Daemon
 	writable atomic.Bool
-	// gate names the standby that clients wait for. It is nil when they are admitted.
+	// primary is set once the server was told to accept writes. Only the guard's worker uses it.
+	primary bool
+	// admitted are the standbys that have accounts, or nil after an interrupted change. The engine's semisync lock protects it.
+	admitted []string
+	// gate names the standbys of which clients wait for one. It is nil when they are admitted.
 	gate atomic.Pointer[[]string]
 	// These functions stop a background task and wait for it. Only the guard's worker uses them.
 	stopFollowing, stopPasswords, stopEvents func()
@@ -56,7 +60,12 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err != nil {
 		return err
 	}
-	d, err := e.launch(ctx, e.Data(), options, network...)
+	var setup []string
+	if mode != agentv1.DatabaseMode_DATABASE_MODE_PRIMARY {
+		// The rows are left from a clone or from a time as the primary. A replica that fetches from this one would act on them.
+		setup = []string{"DELETE FROM tripod.awaited"}
+	}
+	d, err := e.launch(ctx, e.Data(), options, network, setup...)
 	if err != nil {
 		return err
 	}
@@ -79,7 +88,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 		return err
 	}
 	if mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY {
-		return e.startPrimary(ctx, in, s.GetWaitFor())
+		return e.startPrimary(ctx, in, s)
 	}
 	e.keepPasswords(in, true)
 	e.follow(in, s.GetPrimaryAddress())
@@ -123,11 +132,12 @@ func (e *engine) keepPasswords(in *instance, readOnly bool) {
 
 // startPrimary refuses clients until the standby has the whole binlog, because crash recovery has
 // also committed the transactions that were waiting.
-func (e *engine) startPrimary(ctx context.Context, in *instance, standbys []string) error {
+func (e *engine) startPrimary(ctx context.Context, in *instance, s *agentv1.DatabaseSettings) error {
+	standbys := acknowledgers(s)
 	if len(standbys) > 0 {
 		in.gate.Store(&standbys)
 	}
-	if err := e.acceptWrites(ctx, in, standbys); err != nil {
+	if err := e.acceptWrites(ctx, in, s); err != nil {
 		return err
 	}
 	if len(standbys) == 0 {
@@ -156,15 +166,17 @@ func (e *engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error
 	if err := (replica{in.Client}).detach(ctx); err != nil {
 		return err
 	}
-	return e.acceptWrites(ctx, in, s.GetWaitFor())
+	return e.acceptWrites(ctx, in, s)
 }
 
 // acceptWrites sets the standby before clients can write, and starts the tasks of a primary.
-func (e *engine) acceptWrites(ctx context.Context, in *instance, standbys []string) error {
-	if err := in.Exec(ctx, "SET GLOBAL super_read_only = OFF"); err != nil {
+func (e *engine) acceptWrites(ctx context.Context, in *instance, s *agentv1.DatabaseSettings) error {
+	in.primary = true
+	// Administrators can write as soon as the guard can, so commits wait from that moment.
+	if err := in.All(ctx, fmt.Sprint("SET GLOBAL rpl_semi_sync_source_enabled = ", len(s.GetWaitFor()) > 0), "SET GLOBAL super_read_only = OFF"); err != nil {
 		return err
 	}
-	if err := e.waitFor(ctx, in.Client, standbys, 0); err != nil {
+	if err := e.waitFor(ctx, in, s, 0); err != nil {
 		return err
 	}
 	in.Go(&e.goroutines, func(ctx context.Context) { e.resolveDeadlocks(ctx, in.Child) })
@@ -182,14 +194,18 @@ func (e *engine) acceptWrites(ctx context.Context, in *instance, standbys []stri
 	return nil
 }
 
-// Configure makes a replica follow another address, or a primary wait for another standby.
+// Configure makes a primary wait for other standbys, or a replica follow another address or none.
 func (e *engine) Configure(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	in := e.current.Load()
-	if s.GetPrimaryAddress() != "" {
-		e.follow(in, s.GetPrimaryAddress())
+	if in.primary {
+		return e.waitFor(ctx, in, s, standbyGrace)
+	}
+	if e.follow(in, s.GetPrimaryAddress()); s.GetPrimaryAddress() != "" {
 		return nil
 	}
-	return e.waitFor(ctx, in.Client, s.GetWaitFor(), standbyGrace)
+	defer in.Go(&e.goroutines, in.interruptConnecting)()
+	defer e.Replay.Preempt()()
+	return replica{in.Client}.stopReceiver(ctx)
 }
 
 // Stop shuts the server down cleanly, and fails if it has exited in another way.
@@ -224,7 +240,7 @@ func (in *instance) finishCommits(ctx context.Context) error {
 	if err := in.All(ctx, "SET GLOBAL event_scheduler = OFF", "SET GLOBAL offline_mode = ON"); err != nil {
 		return err
 	}
-	if err := in.stopImport(ctx); err != nil {
+	if err := in.stopPrivilegedWriters(ctx); err != nil {
 		return err
 	}
 	deadline := time.Now().Add(sendTimeout)
@@ -235,12 +251,27 @@ func (in *instance) finishCommits(ctx context.Context) error {
 	})
 }
 
-// stopImport ends the writers of `tripodctl import`, which offline mode does not disconnect. They would
-// otherwise commit during the shutdown, when the standby no longer receives the binlog.
-func (in *instance) stopImport(ctx context.Context) error {
-	err := killSessions(ctx, in.Client, `SELECT id AS id FROM performance_schema.processlist
-		WHERE id IN (IS_USED_LOCK('tripod_import'), IS_USED_LOCK('tripod_import_worker'))`)
-	return errors.Join(err, replica{in.Client}.killApplier(ctx))
+// stopPrivilegedWriters stops administrators and replication threads, which offline mode does not affect.
+// They would otherwise commit during the shutdown, when the standby no longer receives the binlog.
+func (in *instance) stopPrivilegedWriters(ctx context.Context) error {
+	// super_read_only waits for running write statements, which hold this lock.
+	const writers = `SELECT processlist_id AS id FROM performance_schema.metadata_locks JOIN performance_schema.threads ON thread_id = owner_thread_id
+		WHERE object_type = 'GLOBAL' AND lock_type = 'INTENTION_EXCLUSIVE' AND lock_status = 'GRANTED' AND processlist_id > 0`
+	if err := (replica{in.Client}).killApplier(ctx); err != nil {
+		return err
+	}
+	readOnly := make(chan error, 1)
+	go func() { readOnly <- in.Exec(ctx, "SET GLOBAL super_read_only = ON") }()
+	for {
+		select {
+		case err := <-readOnly:
+			return err
+		case <-time.After(mysqlfamily.PollInterval):
+			if err := killSessions(ctx, in.Client, writers); err != nil {
+				return err
+			}
+		}
+	}
 }
 
 // Writable returns the result of the last poll.
@@ -249,7 +280,7 @@ func (e *engine) Writable() (bool, error) {
 	return in != nil && !in.Ended() && in.writable.Load(), nil
 }
 
-// Awaits names the standby that must have the binlog before clients are admitted.
+// Awaits names the standbys of which one must have the binlog before clients are admitted.
 func (e *engine) Awaits() []string {
 	if in := e.current.Load(); in != nil && !in.Ended() {
 		if standbys := in.gate.Load(); standbys != nil {

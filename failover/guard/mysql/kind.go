@@ -38,7 +38,7 @@ func open(at guard.Place) (guard.Database, error) {
 	return guard.Database{
 		Releaser: adopter,
 		Parts: guard.Parts{Engine: e, Copier: adopter, Probe: p.Listening, Waits: e.early, Gate: e, Tuner: e.options,
-			Gauge: &mysqlfamily.Gauge{Place: shared}, Vacant: adopter.Vacant, Verifier: newVerifier(e)},
+			Gauge: &mysqlfamily.Gauge{Place: shared}, Vacant: adopter.Vacant, Verifier: newVerifier(e), SemisyncQuorum: true},
 		Wait: e.goroutines.Wait, Rehearse: mysqlfamily.Rehearsal{Place: shared, Engine: e, Copier: adopter}.Run,
 	}, nil
 }

@@ -97,14 +97,14 @@ func (p place) checkVersion(ctx context.Context) error {
 }
 
 // launch starts a server with a new UUID, so that a volume that was restored from a snapshot never reuses a GTID.
-func (p place) launch(ctx context.Context, directory string, options map[string]string, extra ...string) (*mysqlfamily.Daemon, error) {
+func (p place) launch(ctx context.Context, directory string, options map[string]string, extra []string, setup ...string) (*mysqlfamily.Daemon, error) {
 	args, err := optionArguments(options)
 	// In a new PID namespace, the PID in the socket's lock file may belong to another process.
 	if err := errors.Join(err, os.RemoveAll(filepath.Join(directory, "auto.cnf")), os.RemoveAll(p.Socket()+".lock")); err != nil {
 		return nil, err
 	}
 	args = append(args, fmt.Sprint("--server-id=", 1+rand.Uint32N(math.MaxUint32)), "--socket="+p.Socket(), "--pid-file="+p.Volume.Path("run", "mysql.pid"))
-	return mysqlfamily.Launch(ctx, p.Place, p.mysqld(directory, slices.Concat(args, required, extra)...))
+	return mysqlfamily.Launch(ctx, p.Place, p.mysqld(directory, slices.Concat(args, required, extra)...), setup...)
 }
 
 // shutDown returns when the server has exited.

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -14,10 +16,12 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 // MySQL accepts the acknowledgement of any replica. So a replica acknowledges only while it uses an
-// account of its own, and the primary has such an account only for the synchronous standby.
+// account of its own, and the primary has such an account only for the synchronous standby, or for
+// each standby of a quorum.
 
 const (
 	// standbyGrace is how long a new standby may take to log in before commits wait for it.
@@ -35,54 +39,54 @@ func standbyAccount(cluster string) string {
 	return server.StandbyPrefix + hex.EncodeToString(sum[:8])
 }
 
-// waitFor makes every later commit wait for the standby, or for none.
-func (e *engine) waitFor(ctx context.Context, db *server.Client, standbys []string, grace time.Duration) error {
-	e.semisync.Lock()
-	defer e.semisync.Unlock()
-	switch len(standbys) {
-	case 0:
-		e.early.Pause(ctx, db)
-		if err := db.All(ctx, "SET GLOBAL rpl_semi_sync_source_enabled = OFF", "DELETE FROM tripod.awaited"); err != nil {
-			return err
-		}
-		return dropStandbys(ctx, db, "")
-	case 1:
-		return e.waitForOne(ctx, db, standbys[0], grace)
-	}
-	return fmt.Errorf("the driver mysql supports only one synchronous standby, but the standbys %v were requested", standbys)
+// acknowledgers returns the standbys of which any one may acknowledge a commit.
+func acknowledgers(s *agentv1.DatabaseSettings) []string {
+	return slices.Concat(s.GetWaitFor(), s.GetAlternates())
 }
 
-func (e *engine) waitForOne(ctx context.Context, db *server.Client, standby string, grace time.Duration) error {
-	awaited, err := db.Row(ctx, "SELECT cluster FROM tripod.awaited WHERE @@rpl_semi_sync_source_enabled")
-	if err != nil || awaited["cluster"] == standby {
+// waitFor makes every later commit wait for one of the acknowledgers, if there are any.
+func (e *engine) waitFor(ctx context.Context, in *instance, s *agentv1.DatabaseSettings, grace time.Duration) error {
+	e.semisync.Lock()
+	defer e.semisync.Unlock()
+	switch len(s.GetWaitFor()) {
+	case 0:
+		e.early.Pause(ctx, in.Client)
+		if err := in.Exec(ctx, "SET GLOBAL rpl_semi_sync_source_enabled = OFF"); err != nil {
+			return err
+		}
+		return in.admitStandbys(ctx, nil)
+	case 1:
+		return e.waitForAny(ctx, in, acknowledgers(s), grace)
+	}
+	return fmt.Errorf("the driver mysql supports only one synchronous standby, but the standbys %v were requested", s.GetWaitFor())
+}
+
+func (e *engine) waitForAny(ctx context.Context, in *instance, standbys []string, grace time.Duration) error {
+	// Account statements may block behind a waiting commit, so they run only if something changes.
+	enabled, err := in.Row(ctx, "SELECT 1 WHERE @@rpl_semi_sync_source_enabled")
+	if err != nil || enabled != nil && slices.Equal(in.admitted, standbys) {
 		return err
 	}
-	account := standbyAccount(standby)
-	if err := dropStandbys(ctx, db, account); err != nil {
-		return err
-	}
-	if err := createStandby(ctx, db, account); err != nil {
-		return fmt.Errorf("cannot create the account of standby %s: %w", standby, err)
-	}
-	if err := db.Exec(ctx, "REPLACE INTO tripod.awaited VALUES (1, ?)", standby); err != nil {
+	if err := in.admitStandbys(ctx, standbys); err != nil {
 		return err
 	}
 	waiting, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
 	_ = mysqlfamily.Every(waiting, statePoll, func() (bool, error) { // commits also wait for a standby that connects later
-		row, err := db.Row(ctx, "SELECT 1 FROM performance_schema.processlist WHERE user = ? AND command LIKE 'Binlog Dump%'", account)
+		row, err := in.Row(ctx, "SELECT 1 FROM performance_schema.processlist WHERE LOCATE(?, user) = 1 AND command LIKE 'Binlog Dump%'", server.StandbyPrefix)
 		return row != nil, err
 	})
-	if err := e.early.Resume(ctx, db); err != nil {
+	if err := e.early.Resume(ctx, in.Client); err != nil {
 		return err
 	}
-	return db.Exec(ctx, "SET GLOBAL rpl_semi_sync_source_enabled = ON")
+	return in.Exec(ctx, "SET GLOBAL rpl_semi_sync_source_enabled = ON")
 }
 
 // withCommitsHeld runs work while each commit stops between its binlog write and its InnoDB commit,
 // because it waits for more acknowledgements than it can get. This takes no lock on any table.
 func (e *engine) withCommitsHeld(ctx context.Context, work func() error) error {
 	const configure = "SET GLOBAL rpl_semi_sync_source_wait_for_replica_count = ?, GLOBAL rpl_semi_sync_source_enabled = ?"
+	const unreachable = 4 // a quorum has two standbys, and the guard may acknowledge for them
 	e.semisync.Lock()
 	defer e.semisync.Unlock()
 	in := e.current.Load()
@@ -91,12 +95,38 @@ func (e *engine) withCommitsHeld(ctx context.Context, work func() error) error {
 		return err
 	}
 	ctx = context.WithoutCancel(ctx) // a canceled statement could take effect after the release
-	if err = in.Exec(ctx, configure, 2, 1); err == nil {
+	if err = in.Exec(ctx, configure, unreachable, 1); err == nil {
 		err = work()
 	}
 	return errors.Join(err, mysqlfamily.Every(ctx, statePoll, func() (bool, error) {
 		return in.Exec(ctx, configure, 1, before.Int("enabled")) == nil || in.Ended(), nil
 	}))
+}
+
+// admitStandbys gives an account to exactly these standbys, and then lists them in tripod.awaited.
+// A standby that stays is listed throughout, so it keeps its connection.
+func (in *instance) admitStandbys(ctx context.Context, standbys []string) error {
+	in.admitted = nil
+	var accounts []string
+	for _, standby := range standbys {
+		accounts = append(accounts, standbyAccount(standby))
+	}
+	if err := dropStandbys(ctx, in.Client, accounts); err != nil {
+		return err
+	}
+	for i, standby := range slices.Backward(standbys) {
+		if err := createStandby(ctx, in.Client, accounts[i]); err != nil {
+			return fmt.Errorf("cannot create the account of standby %s: %w", standby, err)
+		}
+		if err := in.Exec(ctx, "REPLACE INTO tripod.awaited VALUES (?, ?)", i+1, standby); err != nil {
+			return err
+		}
+	}
+	err := in.Exec(ctx, "DELETE FROM tripod.awaited WHERE id > ?", len(standbys))
+	if err == nil {
+		in.admitted = standbys
+	}
+	return err
 }
 
 func createStandby(ctx context.Context, db *server.Client, account string) error {
@@ -106,9 +136,10 @@ func createStandby(ctx context.Context, db *server.Client, account string) error
 	return errors.Join(syncStandbyAccounts(ctx, db), db.Exec(ctx, "GRANT REPLICATION SLAVE, CONNECTION_ADMIN ON *.* TO ?", account))
 }
 
-// dropStandbys removes the standby accounts except one, and ends their sessions.
-func dropStandbys(ctx context.Context, db *server.Client, except string) error {
-	const others = " WHERE LOCATE(?, user) = 1 AND user <> ?"
+// dropStandbys removes the standby accounts except those to keep, and ends their sessions.
+func dropStandbys(ctx context.Context, db *server.Client, keep []string) error {
+	const others = " WHERE LOCATE(?, user) = 1 AND NOT FIND_IN_SET(user, ?)"
+	except := strings.Join(keep, ",")
 	accounts, err := db.Rows(ctx, "SELECT user AS name FROM mysql.user"+others, server.StandbyPrefix, except)
 	for _, account := range accounts {
 		err = errors.Join(err, db.Exec(ctx, "DROP USER ?", account["name"]))
@@ -119,7 +150,7 @@ func dropStandbys(ctx context.Context, db *server.Client, except string) error {
 	return killSessions(ctx, db, "SELECT id AS id FROM performance_schema.processlist"+others, server.StandbyPrefix, except)
 }
 
-// canCommit is true if the synchronous standby is connected, or if there is none.
+// canCommit is true if a synchronous standby is connected, or if there is none.
 func canCommit(ctx context.Context, db *server.Client) bool {
 	row, _ := db.Row(ctx, `SELECT 1 FROM performance_schema.global_status
 		WHERE variable_name = 'Rpl_semi_sync_source_clients' AND (variable_value > 0 OR NOT @@rpl_semi_sync_source_enabled)`)

@@ -84,8 +84,8 @@ func (x fencing) fetch(d *v1alpha1.Dataset, ends map[string]snapshot.Result) (wa
 			return fmt.Sprintf("the run is waiting for the failover target, cluster %s, to fetch its missing WAL up to position %s from the standby in cluster %s%s",
 				target, end.Position, ahead, x.LastError(snapshot.StepFetch, d.Name))
 		}
-		x.Finish(snapshot.StepFetch, target, d.Name, fmt.Sprintf("the failover target fetched %d bytes of missing WAL from the standby in cluster %s",
-			end.PositionBytes-ends[target].PositionBytes, ahead))
+		x.Finish(snapshot.StepFetch, target, d.Name, fmt.Sprintf("the failover target fetched the WAL or binlog between %s and %s from the standby in cluster %s",
+			ends[target].Position, end.Position, ahead))
 	}
 	text := fmt.Sprintf("the failover target, cluster %s, has all the WAL that any synchronous standby received (up to position %s)",
 		target, end.Position)

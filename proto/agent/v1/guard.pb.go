@@ -653,8 +653,11 @@ type GuardStatus struct {
 	// supports_quorum is true if the guard understands alternates, and stops following when a
 	// running replica is started without a primary's address.
 	SupportsQuorum bool `protobuf:"varint,45,opt,name=supports_quorum,json=supportsQuorum,proto3" json:"supports_quorum,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// supports_semisync_quorum replaces supports_quorum for MariaDB and MySQL, whose guards may set
+	// that field and yet ignore alternates.
+	SupportsSemisyncQuorum bool `protobuf:"varint,47,opt,name=supports_semisync_quorum,json=supportsSemisyncQuorum,proto3" json:"supports_semisync_quorum,omitempty"`
+	unknownFields          protoimpl.UnknownFields
+	sizeCache              protoimpl.SizeCache
 }
 
 func (x *GuardStatus) Reset() {
@@ -921,6 +924,13 @@ func (x *GuardStatus) GetQuorum() []string {
 func (x *GuardStatus) GetSupportsQuorum() bool {
 	if x != nil {
 		return x.SupportsQuorum
+	}
+	return false
+}
+
+func (x *GuardStatus) GetSupportsSemisyncQuorum() bool {
+	if x != nil {
+		return x.SupportsSemisyncQuorum
 	}
 	return false
 }
@@ -2699,7 +2709,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12.\n" +
 	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\x12)\n" +
-	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\xd0\t\n" +
+	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\x8a\n" +
+	"\n" +
 	"\vGuardStatus\x121\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x1d.tripod.agent.v1.DatabaseModeR\x04mode\x12\x16\n" +
 	"\x06formed\x18\x02 \x01(\bR\x06formed\x12\x12\n" +
@@ -2738,7 +2749,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\rcan_own_slots\x18. \x01(\bR\vcanOwnSlots\x127\n" +
 	"\x06health\x18+ \x01(\v2\x1f.tripod.agent.v1.DatabaseHealthR\x06health\x12\x16\n" +
 	"\x06quorum\x18, \x03(\tR\x06quorum\x12'\n" +
-	"\x0fsupports_quorum\x18- \x01(\bR\x0esupportsQuorum\x1a:\n" +
+	"\x0fsupports_quorum\x18- \x01(\bR\x0esupportsQuorum\x128\n" +
+	"\x18supports_semisync_quorum\x18/ \x01(\bR\x16supportsSemisyncQuorum\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf0\x01\n" +

@@ -128,7 +128,8 @@ func (f *Fleet) AwaitQuorum(ctx context.Context) error {
 			declared := d.Member(m.Cluster)
 			return m.State == v1alpha1.StateStreaming && declared != nil && declared.Link == v1alpha1.LinkAsynchronous
 		})
-		due := remote && d.Spec.Driver == "postgresql" && d.Spec.Protection == v1alpha1.ZeroLoss && d.Spec.StandIn != v1alpha1.StandInNever
+		supported := d.Spec.Driver == "postgresql" || d.Spec.Driver == "mysql"
+		due := remote && supported && d.Spec.Protection == v1alpha1.ZeroLoss && d.Spec.StandIn != v1alpha1.StandInNever
 		told := slices.ContainsFunc(d.Status.Members, func(m v1alpha1.DatasetMemberStatus) bool {
 			return m.Cluster == d.Status.Primary && len(m.Acknowledges) == 0
 		})

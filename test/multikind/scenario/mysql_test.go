@@ -84,6 +84,13 @@ func TestS142MySQLLosesItsStandby(t *testing.T) {
 	audit(t, b)
 }
 
+func TestS142MySQLFetchesFromTheRemoteStandby(t *testing.T) {
+	b := mariadbBusiness(t, mysqlFleet(t), true)
+	from, to := b.losesLinkAndThenPrimary(t)
+	b.fleet.rejoinsMySQL(t, from, to)
+	b.rejoins(t, from, to)
+}
+
 func TestS143MySQLHangs(t *testing.T) {
 	f := mysqlFleet(t)
 	b := mariadbBusiness(t, f, true)

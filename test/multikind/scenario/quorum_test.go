@@ -13,8 +13,14 @@ import (
 
 func TestS91TheNearStandbyFetchesFromTheRemoteOne(t *testing.T) {
 	b := business(t, fleet(t))
+	primary, standby := b.losesLinkAndThenPrimary(t)
+	b.rejoins(t, primary, standby)
+}
+
+// losesLinkAndThenPrimary expects a failover that fetches from the remote standby, and then repairs the lab.
+func (b *Business) losesLinkAndThenPrimary(t *testing.T) (primary, standby string) {
 	f := b.fleet
-	primary, standby, _ := f.pair(t)
+	primary, standby, _ = f.pair(t)
 	noError(t, f.LeadFrom(t.Context(), standby))
 	_, err := b.surviveFailure(t.Context(), primary, func() (fault.Effect, error) {
 		cut := f.cut(t, [2]string{primary, standby})
@@ -36,7 +42,7 @@ func TestS91TheNearStandbyFetchesFromTheRemoteOne(t *testing.T) {
 	f.heal(t)
 	f.inject(t, fault.Fault{Kind: fault.PowerOn, Center: primary})
 	noError(t, f.Repair(t.Context()))
-	b.rejoins(t, primary, standby)
+	return primary, standby
 }
 
 func TestS91TheRemoteStandbyLeavesTheQuorum(t *testing.T) {

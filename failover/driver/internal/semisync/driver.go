@@ -1,5 +1,5 @@
-// Package semisync is the driver logic that MariaDB and MySQL share: replication by GTID with one
-// semi-synchronous standby. The guard does what needs the files or the process. The driver queries
+// Package semisync is the driver logic that MariaDB and MySQL share: replication by GTID with
+// semi-synchronous commits. The guard does what needs the files or the process. The driver queries
 // the database over TLS and makes the decisions.
 package semisync
 
@@ -26,6 +26,8 @@ type Driver struct {
 	findings sync.Map
 	// inspections hold the last inspection for each dataset's key.
 	inspections sync.Map
+	// backlogs hold the standbys' backlogs for the key of each dataset whose primary is here.
+	backlogs sync.Map
 }
 
 // finding is what the last promotion or resynchronisation has left for later observations.

@@ -24,14 +24,17 @@ const (
 // standbysQuery lists the standbys whose guards have lately reported that they receive the log.
 const standbysQuery = "SELECT cluster, received FROM tripod.standbys WHERE at > UTC_TIMESTAMP(6) - INTERVAL 3 SECOND ORDER BY cluster"
 
-// awaited names the standby for which commits wait now, or is empty.
-func (f *Flavor) awaited(ctx context.Context, c *server.Client) (string, error) {
+// awaited returns the standbys of which commits now wait for any one.
+func (f *Flavor) awaited(ctx context.Context, c *server.Client) (standbys []string, err error) {
 	status, err := c.Status(ctx, f.SourcePrefix+"status")
 	if err != nil || status["Value"] != "ON" {
-		return "", err
+		return nil, err
 	}
-	row, err := c.Row(ctx, "SELECT cluster FROM tripod.awaited WHERE @@"+f.SourcePrefix+"enabled")
-	return row["cluster"], err
+	rows, err := c.Rows(ctx, "SELECT cluster FROM tripod.awaited WHERE @@"+f.SourcePrefix+"enabled ORDER BY id")
+	for _, row := range rows {
+		standbys = append(standbys, row["cluster"])
+	}
+	return standbys, err
 }
 
 // Observe asks the guard's status and then the database itself.
@@ -43,6 +46,7 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Obse
 	switch {
 	case o.Role == driver.RoleNone:
 		d.keep(set.Key(), monitor{})
+		d.backlogs.Delete(set.Key())
 		return o
 	case strings.HasPrefix(status.GetBusy(), "Start"):
 		o.State, o.Message = driver.StateStopped, "the database is starting"
@@ -50,7 +54,7 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Obse
 	}
 	ctx, cancel := context.WithTimeout(ctx, observationTimeout)
 	defer cancel()
-	if err := d.ask(ctx, set, address, func(c *server.Client) error { return d.flavor.observe(ctx, c, &o, status.GetVerifying()) }); err != nil {
+	if err := d.ask(ctx, set, address, func(c *server.Client) error { return d.observe(ctx, c, set, status, &o) }); err != nil {
 		o.State, o.Message = driver.StateUnknown, err.Error()
 	}
 	return o
@@ -59,44 +63,57 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Obse
 func (f *Flavor) fromStatus(s *agentv1.GuardStatus) driver.Observation {
 	o := guardclient.Observation(s)
 	o.Position.Bytes = f.Transactions(o.Position.Text)
+	o.SupportsQuorum = s.GetSupportsSemisyncQuorum()
 	return o
 }
 
-func (f *Flavor) observe(ctx context.Context, c *server.Client, o *driver.Observation, verifying bool) error {
-	state, err := f.ReadState(ctx, c)
+func (d *Driver) observe(ctx context.Context, c *server.Client, set driver.Dataset, status *agentv1.GuardStatus, o *driver.Observation) error {
+	state, err := d.flavor.ReadState(ctx, c)
 	if err != nil {
 		return err
 	}
 	if state.Writable {
 		o.Role, o.State, o.Position = driver.RolePrimary, driver.StateRunning, state.Position
-		return f.observeStandbys(ctx, c, o)
+		return d.observeStandbys(ctx, c, set, status, o)
+	}
+	if status.GetMode() == guardclient.Primary && status.GetBusy() == "Close" {
+		return errors.New("the database is shutting down")
 	}
 	r := state.Replication
 	o.Role, o.Position, o.LagSeconds = driver.RoleReplica, state.Position, r.Behind
 	if r.Behind != nil {
 		o.Replay = new(time.Duration(*r.Behind) * time.Second)
 	}
-	paused := verifying && r.Error == "" // a verification stops the SQL thread briefly
+	paused := status.GetVerifying() && r.Error == "" // a verification stops the SQL thread briefly
 	if o.State = driver.StateStreaming; !r.Receives || !r.Applies && !paused {
 		o.State, o.Message = driver.StateDetached, cmp.Or(r.Error, "the replica is not receiving the binlog")
 	}
 	return nil
 }
 
-func (f *Flavor) observeStandbys(ctx context.Context, c *server.Client, o *driver.Observation) error {
-	waitsFor, err := f.awaited(ctx, c)
-	if err != nil {
+func (d *Driver) observeStandbys(ctx context.Context, c *server.Client, set driver.Dataset, status *agentv1.GuardStatus, o *driver.Observation) error {
+	switch waitsFor, err := d.flavor.awaited(ctx, c); {
+	case err != nil:
 		return err
-	}
-	if slices.Contains(o.HeldSyncSet, waitsFor) {
-		o.Acknowledges = []string{waitsFor}
+	case len(waitsFor) == 1 && slices.Contains(o.HeldSyncSet, waitsFor[0]):
+		o.Acknowledges = waitsFor
+	case slices.Equal(waitsFor, status.GetQuorum()):
+		o.Quorum = waitsFor
 	}
 	standbys, err := c.Rows(ctx, standbysQuery)
+	received := map[string]int64{}
 	for _, standby := range standbys {
-		o.Streaming = append(o.Streaming, standby["cluster"])
-		if standby.Int("received") >= o.Position.Bytes-caughtUpTransactions {
-			o.CaughtUp = append(o.CaughtUp, standby["cluster"])
+		name := standby["cluster"]
+		o.Streaming, received[name] = append(o.Streaming, name), standby.Int("received")
+		if received[name] >= o.Position.Bytes-caughtUpTransactions {
+			o.CaughtUp = append(o.CaughtUp, name)
 		}
+	}
+	if err == nil && o.SupportsQuorum {
+		stored, _ := d.backlogs.Load(set.Key())
+		open, _ := stored.(backlogs)
+		open, o.Stalled = open.next(received, time.Now())
+		d.backlogs.Store(set.Key(), open)
 	}
 	return err
 }

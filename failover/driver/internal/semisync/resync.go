@@ -55,6 +55,10 @@ func (r *resync) run(ctx context.Context) error {
 	if err := r.readSource(ctx); err != nil {
 		return err
 	}
+	if r.reattach(ctx) {
+		r.result.Method = driver.MethodAttach
+		return nil
+	}
 	if err := r.mend(ctx); err != nil {
 		return err
 	}
@@ -64,6 +68,14 @@ func (r *resync) run(ctx context.Context) error {
 	// It was measured that the copy holds nothing of its own.
 	r.result.Method = driver.MethodCopy
 	return r.clone(ctx, false)
+}
+
+// reattach points a standby that a failover has detached at the new primary. That saves a restart, during
+// which the primary would commit alone. The guard does not connect a replica with errant transactions.
+func (r *resync) reattach(ctx context.Context) bool {
+	s := r.copy.Status
+	return s.GetSupportsSemisyncQuorum() && s.GetMode() == guardclient.Replica && s.GetFollows() == "" &&
+		r.copy.Follow(ctx, nil) == nil && r.streams(ctx, r.copy.Call.Dataset)
 }
 
 // clone replaces the copy by a clone of the source, and starts it as a replica.

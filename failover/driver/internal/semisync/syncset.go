@@ -32,6 +32,7 @@ func choose(wanted, present, ready []string) []string {
 
 // SetSyncSet makes this primary wait for one standby of the call's sync set, or for none if the
 // set has none. The observation's Acknowledges names it, and the hub commits no other.
+// With alternates, any one of that standby and the alternates may acknowledge a commit.
 func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observation, error) {
 	g, err := guardclient.Begin(d.guards, c)
 	if err != nil {
@@ -41,15 +42,27 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 		return driver.Observation{}, fmt.Errorf("dataset %s: the synchronous standbys cannot be changed here, "+
 			"because this replica is not the running primary", c.Dataset.Key())
 	}
-	if kept := choose(g.Standbys(), g.Status.GetWaitsFor(), nil); len(kept) > 0 || len(g.Standbys()) == 0 {
-		err = g.WaitFor(ctx, kept, true)
-	} else if err = d.grow(ctx, g); err != nil {
-		err = fmt.Errorf("dataset %s: cannot set the synchronous standbys to %v: %w", c.Dataset.Key(), g.Standbys(), err)
-	}
-	if err != nil {
-		return driver.Observation{}, err
+	if err := d.setSyncSet(ctx, g); err != nil {
+		return driver.Observation{}, fmt.Errorf("dataset %s: cannot set the synchronous standbys to %v: %w",
+			c.Dataset.Key(), slices.Concat(g.Standbys(), c.Alternates), err)
 	}
 	return d.Observe(ctx, c.Dataset), nil
+}
+
+func (d *Driver) setSyncSet(ctx context.Context, g *guardclient.Copy) (err error) {
+	switch kept := choose(g.Standbys(), g.Status.GetWaitsFor(), nil); {
+	case keepsQuorum(g):
+	case len(g.Status.GetQuorum()) > 0:
+		err = d.leaveQuorum(ctx, g)
+	case len(kept) > 0 || len(g.Standbys()) == 0:
+		err = g.WaitFor(ctx, kept, true)
+	default:
+		err = d.grow(ctx, g)
+	}
+	if err != nil || len(g.Call.Alternates) == 0 {
+		return err
+	}
+	return d.enterQuorum(ctx, g)
 }
 
 // grow leaves no gap: a standby has caught up; the primary waits for it; it has confirmed a write
@@ -65,7 +78,7 @@ func (d *Driver) grow(ctx context.Context, g *guardclient.Copy) error {
 			"A standby must catch up before it can become synchronous",
 			caughtUpTransactions)
 	}
-	var before string
+	var before []string
 	if err := d.ask(ctx, g.Call.Dataset, g.Address, func(c *server.Client) (err error) {
 		before, err = d.flavor.awaited(ctx, c)
 		return err
@@ -79,7 +92,7 @@ func (d *Driver) grow(ctx context.Context, g *guardclient.Copy) error {
 	if err == nil {
 		return g.WaitFor(ctx, standby, true)
 	}
-	if before != "" {
+	if len(before) > 0 {
 		return err // commits have waited for a standby so far, and only the hub may end that
 	}
 	// Nothing has relied on the standby yet, and writes must not wait for one that does not come.
@@ -115,7 +128,7 @@ func (d *Driver) confirm(ctx context.Context, g *guardclient.Copy, standby strin
 	}
 	// A primary that has restarted meanwhile has answered without waiting.
 	waitsFor, err := d.flavor.awaited(ctx, c)
-	if err == nil && waitsFor != standby {
+	if err == nil && !slices.Equal(waitsFor, []string{standby}) {
 		err = fmt.Errorf("semi-synchronous replication to standby %s is not active on the primary, which may have restarted during the change", standby)
 	}
 	return err

@@ -8,7 +8,7 @@ import (
 	"tripod.dev/tripod/failover/driver/mariadb/server"
 )
 
-// AcknowledgeReceived ends the wait of a primary's commits if the synchronous standby has reported the
+// AcknowledgeReceived ends the wait of a primary's commits if a synchronous standby has reported the
 // whole binlog as on its disk. countLogged counts the primary's transactions, including those that wait.
 func (p *Place) AcknowledgeReceived(ctx context.Context, c *server.Client, binlog string, countLogged func() (int64, error)) error {
 	files, err := p.Series(binlog)

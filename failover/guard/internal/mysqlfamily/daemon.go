@@ -5,12 +5,14 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/process"
+	"tripod.dev/tripod/internal/durable"
 )
 
 // Daemon is one server process, and the guard's client of it.
@@ -19,14 +21,24 @@ type Daemon struct {
 	Child *process.Process
 }
 
+// initFileArguments writes the init file, if there are statements for it.
+func (p *Place) initFileArguments(statements []string) ([]string, error) {
+	if len(statements) == 0 {
+		return nil, nil
+	}
+	file, script := p.Volume.Path("tripod", "init.sql"), "SET sql_log_bin = 0;\n"+strings.Join(statements, ";\n")+";\nCOMMIT;\n"
+	return []string{"--init-file=" + file}, errors.Join(durable.WriteFile(file, []byte(script), 0o600), p.Own(file))
+}
+
 // Launch returns when the server has recovered and answers. After an error it has ended.
-func Launch(ctx context.Context, p *Place, spec process.Spec) (*Daemon, error) {
+// The server runs the setup statements outside the binlog, before it becomes read-only or accepts a connection.
+func Launch(ctx context.Context, p *Place, spec process.Spec, setup ...string) (*Daemon, error) {
 	fixed, unread := p.FixedArguments()
-	account, err := p.guardAccountArguments()
+	initFile, err := p.initFileArguments(slices.Concat(p.guardAccountStatements(), setup))
 	if err := errors.Join(unread, err); err != nil {
 		return nil, err
 	}
-	spec.Args = slices.Concat(spec.Args, fixed, account)
+	spec.Args = slices.Concat(spec.Args, fixed, initFile)
 	spec.Files[1], spec.Files[2] = os.Stderr, os.Stderr
 	child, err := p.Processes.Start(ctx, spec)
 	if err != nil {

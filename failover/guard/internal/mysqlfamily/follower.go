@@ -67,16 +67,21 @@ func (f *Follower) step(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	awaited, err := f.primary.Row(asking, "SELECT cluster FROM tripod.awaited")
+	// read_only is a word from MariaDB 12 on.
+	source, err := f.primary.Row(asking, "SELECT concat(@@read_only) IN ('0', 'OFF') AS writable, count(*) AS awaited FROM tripod.awaited WHERE cluster = ?",
+		f.Cluster)
 	if err != nil {
 		return fmt.Errorf("cannot query the primary: %w", err)
 	}
 	account := server.ReplicationUser
-	if awaited["cluster"] == f.Cluster {
+	if source.Int("awaited") > 0 {
 		account = f.StandbyAccount
 	}
 	if account != f.account {
 		return f.connect(ctx, account)
+	}
+	if source.Int("writable") == 0 { // during a failover, the source may be another replica
+		return nil
 	}
 	return f.report(asking)
 }

@@ -20,7 +20,6 @@ const (
 	startOver   = "Run `tripodctl import abort`, and start again"
 
 	// The command's main session on the target holds commandLock, and any other session that writes there holds workerLock.
-	// The guard ends both sessions before it stops a primary.
 	commandLock = "tripod_import"
 	workerLock  = "tripod_import_worker"
 )
