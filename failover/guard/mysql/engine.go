@@ -119,8 +119,12 @@ func (e *engine) watch(ctx context.Context, in *instance) {
 
 func (e *engine) follow(in *instance, address string) {
 	if in.stopFollowing(); address != "" {
-		f := &mysqlfamily.Follower{Place: e.Place, Replica: replica{in.Client}, Address: address, StandbyAccount: standbyAccount(e.Cluster)}
-		in.stopFollowing = in.Go(&e.goroutines, f.Run)
+		l := &link{replica: replica{in.Client}, place: e.place}
+		f := &mysqlfamily.Follower{Place: e.Place, Replica: l, Address: address, StandbyAccount: standbyAccount(e.Cluster)}
+		in.stopFollowing = in.Go(&e.goroutines, func(ctx context.Context) {
+			defer l.closeProxy()
+			f.Run(ctx)
+		})
 	}
 }
 
@@ -205,7 +209,7 @@ func (e *engine) Configure(ctx context.Context, s *agentv1.DatabaseSettings) err
 	}
 	defer in.Go(&e.goroutines, in.interruptConnecting)()
 	defer e.Replay.Preempt()()
-	return replica{in.Client}.stopReceiver(ctx)
+	return errors.Join(replica{in.Client}.stopReceiver(ctx), e.newRelayLog().Flush())
 }
 
 // Stop shuts the server down cleanly, and fails if it has exited in another way.

@@ -18,41 +18,8 @@ const statePoll = 10 * time.Millisecond
 
 var errApplierStopped = errors.New("the replication SQL thread has stopped")
 
-// replica implements mysqlfamily.Replica.
+// replica controls the replication threads of a running server.
 type replica struct{ db *server.Client }
-
-// Connect changes the account, the acknowledgements and the flushing of the relay log together. It
-// applies the old relay log first, because that log may hold acknowledged transactions or may not be flushed.
-func (r replica) Connect(ctx context.Context, primary *server.Client, login server.Login) error {
-	host, port, err := splitAddress(login.Address)
-	if err != nil {
-		return err
-	}
-	if _, err := r.checkedState(ctx, primary); err != nil {
-		return err
-	}
-	if err := r.detach(ctx); err != nil {
-		return err
-	}
-	// A canceled statement continues in the server, and could take effect after a promotion.
-	ctx = context.WithoutCancel(ctx)
-	err = r.db.Exec(ctx, `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_USER = ?, SOURCE_PASSWORD = ?, SOURCE_SSL = 1,
-		SOURCE_AUTO_POSITION = 1, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 1000000000, SOURCE_HEARTBEAT_PERIOD = 1`,
-		host, port, login.User, login.Password)
-	if err != nil {
-		return err
-	}
-	synchronous := login.User != server.ReplicationUser
-	return r.db.All(ctx, fmt.Sprintf("SET GLOBAL sync_relay_log = %[1]t, GLOBAL rpl_semi_sync_replica_enabled = %[1]t", synchronous), "START REPLICA")
-}
-
-func (r replica) OnDisk(ctx context.Context, primary *server.Client) (transactions int64, receiving bool, err error) {
-	state, err := r.checkedState(ctx, primary)
-	if state.Threads.Denied {
-		err = fmt.Errorf("%w: %s", mysqlfamily.ErrDenied, state.Threads.Error)
-	}
-	return state.OnDisk().Count(), state.Threads.Receives, err
-}
 
 // checkedState stops the receiver of a replica with errant transactions, which MySQL itself would
 // keep running. The agent then measures the replica, and reports it as Diverged.

@@ -64,6 +64,8 @@ type Replica struct {
 	Threads server.Replication
 	// Retrieved holds the complete transactions in the relay log.
 	Retrieved gtidset.Set
+	// detached is true if the receiver neither runs nor tries to connect.
+	detached bool
 }
 
 // ReadReplica reads the threads first, so Executed is final if the applier has stopped.
@@ -79,6 +81,7 @@ func ReadReplica(ctx context.Context, c *server.Client) (r Replica, err error) {
 		Confirms: strings.HasPrefix(row["Source_User"], server.StandbyPrefix), Error: cmp.Or(row["Last_SQL_Error"], row["Last_IO_Error"]),
 		LogGone: row.Int("Last_IO_Errno") == sourceCannotSendBinlog, Denied: row.Int("Last_IO_Errno") == accessDenied,
 	}
+	r.detached = row["Replica_IO_Running"] == "No"
 	if row["Seconds_Behind_Source"] != "" {
 		r.Threads.Behind = new(row.Int("Seconds_Behind_Source"))
 	}
@@ -89,11 +92,11 @@ func ReadReplica(ctx context.Context, c *server.Client) (r Replica, err error) {
 	return r, err
 }
 
-// OnDisk returns the primary's transactions that the replica would hold after a power loss. Only the
-// synchronous standby flushes its relay log.
+// OnDisk returns the primary's transactions that the replica surely holds after a power loss. The end of
+// the relay log may not be flushed, until the guard detaches a standby.
 func (r Replica) OnDisk() gtidset.Set {
 	durable := r.Executed.Subtract(r.Executed.OfServer(r.UUID))
-	if r.Threads.Confirms {
+	if r.Threads.Confirms && r.detached {
 		return durable.Union(r.Retrieved)
 	}
 	return durable
