@@ -46,20 +46,48 @@ func (c Config) selectsMySQL() bool {
 	return c.Only.MatchString(mysqlCommits) || len(c.mysqlFailures()) > 0
 }
 
-// compareMySQL measures all selected MySQL rows in one lab, which it creates and removes.
-func compareMySQL(ctx context.Context, config Config) (err error) {
+// errPeerStuck means that Group Replication has not recovered from a fault, not even after the repair.
+var errPeerStuck = errors.New("the replication group has not recovered")
+
+// mysqlRound measures some rows.
+type mysqlRound struct {
+	name    string
+	measure func(*mysqlComparison, context.Context) error
+}
+
+// compareMySQL measures all selected MySQL rows. If the peer is stuck, it repeats that round in a new lab.
+func compareMySQL(ctx context.Context, config Config) error {
 	if config.MySQL == "" {
 		return errors.New("the MySQL rows need MySQL: set TRIPOD_MYSQL to the directory that `test/mysql/programs.sh 8.4.2` prints")
 	}
+	var rounds []mysqlRound
+	if config.Only.MatchString(mysqlCommits) {
+		rounds = append(rounds, mysqlRound{mysqlCommits, (*mysqlComparison).measureCommits})
+	}
+	for _, failure := range config.mysqlFailures() {
+		rounds = append(rounds, mysqlRound{mysqlPrefix + failure.Name, func(c *mysqlComparison, ctx context.Context) error { return c.measureFailure(ctx, failure) }})
+	}
+	for {
+		done, err := measureInOneLab(ctx, config, rounds)
+		if done == 0 || !errors.Is(err, errPeerStuck) || ctx.Err() != nil {
+			return err
+		}
+		fmt.Fprintf(config.Tell, "%v; repeating the round in a new lab\n", err)
+		rounds = rounds[done:]
+	}
+}
+
+// measureInOneLab creates and removes a lab, and returns how many rounds it has completed.
+func measureInOneLab(ctx context.Context, config Config, rounds []mysqlRound) (done int, err error) {
 	if err := removeLab(ctx, config.Lab); err != nil {
-		return err
+		return 0, err
 	}
 	defer func() { err = errors.Join(err, removeLab(ctx, config.Lab)) }()
 	defer priority.Raise()()
 	start := time.Now()
 	c := &mysqlComparison{out: config.Out, tell: func(line string) { fmt.Fprintf(config.Tell, "%6.1fs  %s\n", time.Since(start).Seconds(), line) }}
 	if err := c.install(ctx, config.Lab, config.MySQL); err != nil {
-		return err
+		return 0, err
 	}
 	routing, stop := context.WithCancel(ctx)
 	var routers sync.WaitGroup
@@ -67,20 +95,15 @@ func compareMySQL(ctx context.Context, config Config) (err error) {
 	for n := range c.routers {
 		routers.Go(func() { c.routers[n].run(routing) })
 		if err := retry(ctx, time.Minute, traffic.New(c.routers[n].clients()).Open); err != nil {
-			return err
+			return 0, err
 		}
 	}
-	if config.Only.MatchString(mysqlCommits) {
-		if err := c.measureCommits(ctx); err != nil {
-			return fmt.Errorf("measure %s: %w", mysqlCommits, err)
+	for done, round := range rounds {
+		if err := round.measure(c, ctx); err != nil {
+			return done, fmt.Errorf("measure %s: %w", round.name, err)
 		}
 	}
-	for _, failure := range config.mysqlFailures() {
-		if err := c.measureFailure(ctx, failure); err != nil {
-			return fmt.Errorf("measure %s: %w", mysqlPrefix+failure.Name, err)
-		}
-	}
-	return nil
+	return len(rounds), nil
 }
 
 func (c *mysqlComparison) install(ctx context.Context, config lab.Config, installation string) (err error) {

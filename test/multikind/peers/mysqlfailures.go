@@ -33,6 +33,8 @@ type outage struct {
 	audit         validate.Report
 }
 
+func (o *outage) lost() float64 { return float64(o.audit.Lost + o.audit.FoundLost) }
+
 // measureFailure injects one fault while both systems have clients, and prints its rows.
 func (c *mysqlComparison) measureFailure(ctx context.Context, failure scenario.MySQLFailure) error {
 	primary, standby, err := c.prepare(ctx, failure)
@@ -71,6 +73,10 @@ func (c *mysqlComparison) measureFailure(ctx context.Context, failure scenario.M
 		o := &outages[n]
 		o.resumed = writing[n]
 		if err := retry(ctx, time.Minute, func(ctx context.Context) error { return o.read(ctx, l.Config(), began, ended) }); err != nil {
+			// A round in which Tripod failed is never repeated.
+			if c.routers[n].system == groupReplication && outages[0].resumed && outages[0].lost() == 0 {
+				return fmt.Errorf("%w: %w", errPeerStuck, err)
+			}
 			return err
 		}
 		c.tell(fmt.Sprintf("%s: %s acknowledged %d transfers; writes resumed: %t", failure.Name, c.routers[n].system, o.audit.Acknowledged, o.resumed))
@@ -122,8 +128,7 @@ func (o *outage) read(ctx context.Context, clients traffic.Config, began, ended 
 func outageRows(name string, ours, theirs outage) (pause, lost report.Row) {
 	pause = mysqlRow(name+"/without-writes", "s", ours.withoutWrites.Seconds(), theirs.withoutWrites.Seconds())
 	pause.Incomplete = !ours.resumed
-	count := func(o outage) float64 { return float64(o.audit.Lost + o.audit.FoundLost) }
-	lost = mysqlRow(name+"/lost", "transfers", count(ours), count(theirs))
+	lost = mysqlRow(name+"/lost", "transfers", ours.lost(), theirs.lost())
 	lost.Goal, lost.GoalIsZero = 0, true
 	return pause, lost
 }

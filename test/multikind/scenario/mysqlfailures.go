@@ -80,6 +80,16 @@ func (x MySQLFailure) AwaitRoles(ctx context.Context, f *Fleet) (primary, standb
 	if err := f.awaitReplicasWithApproval(ctx); err != nil {
 		return "", "", err
 	}
+	// AwaitQuorum expects no quorum while the remote replica reconnects, as it does when it ceases to be the stand-in.
+	if err := f.await(ctx, 3*time.Minute, "the ledger has a quorum", func(ctx context.Context) (string, error) {
+		d, err := f.Dataset(ctx)
+		if err != nil || d.Status.Quorum != nil && !d.Status.Quorum.Ending {
+			return "", err
+		}
+		return "the members are: " + states(d), nil
+	}); err != nil {
+		return "", "", err
+	}
 	r, err := x.awaitRoles(ctx, f)
 	return r.primary, r.standby, err
 }
