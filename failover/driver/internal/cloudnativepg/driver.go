@@ -11,10 +11,11 @@ import (
 	"tripod.dev/tripod/internal/cnpg"
 )
 
-// Driver serves every CloudNativePG dataset of one agent. It keeps no state in memory.
+// Driver serves every CloudNativePG dataset of one agent. Its durable state is in the Clusters.
 type Driver struct {
 	api            *claims.Cluster
 	agentNamespace string
+	primaries      *positionCache
 }
 
 var _ interface {

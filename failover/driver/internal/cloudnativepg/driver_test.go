@@ -17,7 +17,7 @@ import (
 	"tripod.dev/tripod/internal/cnpg"
 )
 
-// These tests cover what needs no running instance. Scenarios S146 and S147 use the real operator.
+// These tests cover what needs no running instance. Scenarios S146, S147 and S150 use the real operator.
 func newPrimary() (*Driver, *member) {
 	m := &member{Cluster: cnpg.New(orders.Namespace, orders.Name)}
 	m.Set(orders.Cluster, "spec", "replica", "self")

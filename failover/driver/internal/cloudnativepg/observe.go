@@ -10,7 +10,7 @@ import (
 	"tripod.dev/tripod/internal/cnpg"
 )
 
-// Observe implements driver.Driver. It contacts no other cluster; the hub derives the lag from the members' positions.
+// Observe implements driver.Driver. It waits for no other cluster.
 func (d *Driver) Observe(ctx context.Context, set driver.Dataset) driver.Observation {
 	ctx, cancel := context.WithTimeout(ctx, sessionTimeout)
 	defer cancel()
@@ -28,6 +28,10 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) driver.Observa
 	}
 	if s, err := m.inspect(ctx); err == nil {
 		describeServer(&o, m.state, s)
+		if o.State == driver.StateStreaming {
+			key := fmt.Sprintf("%s/%d/%s", m.GetUID(), m.state.Epoch, m.state.Source)
+			m.describeLag(&o, s, d.primaries.get(ctx, key, m.sourcePosition))
+		}
 	} else if !m.IsFenced() {
 		o.Message = err.Error()
 	} else {

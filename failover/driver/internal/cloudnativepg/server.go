@@ -17,21 +17,21 @@ type server struct {
 	endpoint
 	systemID              string
 	history               wal.History
-	flushed               wal.LSN
+	flushed, replayed     wal.LSN
 	inRecovery, receiving bool
 	// replicas are the members that stream from the server.
 	replicas []string
 }
 
 // The replication user cannot read the details in pg_stat_replication, but it sees its own sessions in pg_stat_activity.
-const statusQuery = `SELECT pg_is_in_recovery(), EXISTS (SELECT FROM pg_stat_wal_receiver),
+const statusQuery = `SELECT pg_is_in_recovery(), EXISTS (SELECT FROM pg_stat_wal_receiver), coalesce(pg_last_wal_replay_lsn(), '0/0'),
 	(SELECT string_agg(DISTINCT application_name, ',') FROM pg_stat_activity WHERE state = 'active' AND query LIKE 'START_REPLICATION%')`
 
 func (e endpoint) inspect(ctx context.Context) (server, error) {
 	s := server{endpoint: e}
-	var inRecovery, receiving, applications, timeline, flushed, history string
+	var inRecovery, receiving, replayed, applications, timeline, flushed, history string
 	err := e.session(ctx, func(query queryFunc) error {
-		if err := query(statusQuery, &inRecovery, &receiving, &applications); err != nil {
+		if err := query(statusQuery, &inRecovery, &receiving, &replayed, &applications); err != nil {
 			return err
 		}
 		if err := query("IDENTIFY_SYSTEM", &s.systemID, &timeline, &flushed); err != nil || timeline == "1" {
@@ -50,6 +50,9 @@ func (e endpoint) inspect(ctx context.Context) (server, error) {
 	}
 	position, err := parsePosition(timeline, flushed)
 	if err != nil {
+		return s, err
+	}
+	if s.replayed, err = wal.ParseLSN(replayed); err != nil {
 		return s, err
 	}
 	s.flushed = wal.LSN(position.Bytes)

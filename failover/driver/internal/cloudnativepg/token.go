@@ -33,7 +33,7 @@ func finalPosition(token string) (driver.Position, error) {
 // promotionToken fails until this member has replayed all WAL of the demoted source. The operator then accepts the token at once,
 // which matters because the switchover can no longer roll back when the token is used.
 func (m *member) promotionToken(ctx context.Context, sourceName string) (string, error) {
-	if m.Text("spec", "replica", "minApplyDelay") != "" {
+	if m.isDelayed() {
 		return "", refuse(delayedReplica)
 	}
 	local, source, err := m.inspectWith(ctx, sourceName)
