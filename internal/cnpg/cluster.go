@@ -70,6 +70,11 @@ func (c Cluster) Selector() metav1.ListOptions {
 	return metav1.ListOptions{LabelSelector: LabelCluster + "=" + c.GetName()}
 }
 
+// PrimarySelector selects the pod of a Cluster's primary instance.
+func PrimarySelector(cluster string) map[string]string {
+	return map[string]string{LabelCluster: cluster, "cnpg.io/instanceRole": "primary"}
+}
+
 // Self is the Cluster's name in the distributed topology.
 func (c Cluster) Self() string { return c.Text("spec", "replica", "self") }
 

@@ -29,7 +29,7 @@ func (p *plan) address(member string) string { return net.JoinHostPort(p.hosts[m
 func (p *plan) nodePort() *corev1.Service {
 	return &corev1.Service{ObjectMeta: p.named(p.Set.Name + "-tripod"), Spec: corev1.ServiceSpec{
 		Type: corev1.ServiceTypeNodePort, PublishNotReadyAddresses: true,
-		Selector: map[string]string{cnpg.LabelCluster: p.Set.Name, "cnpg.io/instanceRole": "primary"},
+		Selector: cnpg.PrimarySelector(p.Set.Name),
 		Ports:    []corev1.ServicePort{{Name: "postgresql", Port: cnpg.Port, NodePort: p.Port}}}}
 }
 
@@ -65,6 +65,7 @@ func (p *plan) hubObjects() []client.Object {
 	dataset := &v1alpha1.Dataset{ObjectMeta: p.named(name), Spec: v1alpha1.DatasetSpec{Driver: cnpg.Driver, Protection: v1alpha1.Asynchronous}}
 	app := &v1alpha1.Application{ObjectMeta: p.named(name), Spec: v1alpha1.ApplicationSpec{Datasets: []string{name}, Services: []string{name},
 		Objectives: v1alpha1.Objectives{RTOSeconds: seconds(p.RTO), RPOSeconds: new(seconds(p.RPO))}}}
+	app.Annotations = map[string]string{v1alpha1.AnnotationCreatedBy: "protect"}
 	route := &v1alpha1.GlobalService{ObjectMeta: p.named(name), Spec: v1alpha1.GlobalServiceSpec{
 		Host: cmp.Or(p.Host, name+"."+p.Set.Namespace+".svc"), Drivers: []string{v1alpha1.TrafficService},
 		ClusterServices: []v1alpha1.ClusterService{{Name: name + "-primary", Port: cnpg.Port}}}}

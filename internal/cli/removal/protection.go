@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -21,6 +22,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cli/procedure"
 	"tripod.dev/tripod/internal/cli/takeover"
+	"tripod.dev/tripod/internal/cnpg"
 )
 
 // database is a dataset on its way to a plain database. No copy can be promoted any more before
@@ -30,7 +32,7 @@ type database struct {
 	dataset v1alpha1.Dataset
 	primary string
 	epoch   int64
-	// there is the primary's cluster, with the StatefulSet set.
+	// there is the primary's cluster, with the StatefulSet set. A CloudNativePG dataset has no StatefulSet.
 	there client.Client
 	set   appsv1.StatefulSet
 	// placement is nil for a StatefulSet that users manage directly in the cluster.
@@ -38,20 +40,45 @@ type database struct {
 	plain     unguarded.Database
 }
 
-// Protection lets a dataset's primary go on without Tripod, at the cost of one restart.
+// Protection lets a dataset's primary go on without Tripod, at the cost of one restart if it runs under a guard.
 func (h *Hub) Protection(ctx context.Context, key client.ObjectKey) (*Steps, error) {
+	return h.protection(ctx, key, h.cluster)
+}
+
+func (h *Hub) protection(ctx context.Context, key client.ObjectKey, connect func(cluster string) (client.Client, error)) (*Steps, error) {
 	if err := h.refuseCell(ctx, key); err != nil {
 		return nil, err
 	}
 	db := &database{hub: h}
-	if err := db.read(ctx, key); err != nil {
+	operated := cnpgRemoval{db: db, key: key, connect: connect}
+	err := db.read(ctx, key)
+	if apierrors.IsNotFound(err) {
+		if s := operated.remainingSteps(ctx); !s.Empty() {
+			return s, nil
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if db.dataset.Spec.Driver == cnpg.Driver {
+		return operated.steps(ctx)
+	}
+	if db.there, err = connect(db.primary); err != nil {
+		return nil, err
+	}
+	return db.guardedSteps(ctx, key)
+}
+
+// guardedSteps plans the removal for a StatefulSet that runs under a guard.
+func (db *database) guardedSteps(ctx context.Context, key client.ObjectKey) (*Steps, error) {
+	if err := db.readStatefulSet(ctx, key); err != nil {
 		return nil, err
 	}
 	if err := db.askGuard(ctx); err != nil {
 		return nil, err
 	}
 	s := &Steps{}
-	s.Add(db.dropStandbys, "remove all replicas except the primary in cluster %s from Dataset %s; failover is no longer possible after this step", db.primary, key)
+	db.endFailover(s)
 	if db.placement != nil {
 		s.Add(db.stopStandbys, "scale StatefulSet %s to 0 in the other clusters, by an override in Placement %s", db.set.Name, db.placement.Name)
 	} else {
@@ -81,7 +108,7 @@ func (h *Hub) Protection(ctx context.Context, key client.ObjectKey) (*Steps, err
 	return s, nil
 }
 
-func (db *database) read(ctx context.Context, key client.ObjectKey) (err error) {
+func (db *database) read(ctx context.Context, key client.ObjectKey) error {
 	d := &db.dataset
 	if err := db.hub.api.Get(ctx, key, d); err != nil {
 		return fmt.Errorf("%w. Run `kubectl --context hub get dset -A` to list the datasets", err)
@@ -91,15 +118,18 @@ func (db *database) read(ctx context.Context, key client.ObjectKey) (err error) 
 	}
 	db.primary, db.epoch = d.Status.Primary, d.Status.Epoch
 	retire := fmt.Sprintf("To stop and delete the dataset, annotate it with %s=true and delete it", v1alpha1.AnnotationRetire)
-	if !slices.Contains([]string{"postgresql", "mysql", "mariadb"}, d.Spec.Driver) {
-		return fmt.Errorf("dataset %s uses driver %s, but this command supports only PostgreSQL, MySQL and MariaDB datasets. %s", key, d.Spec.Driver, retire)
+	if !slices.Contains([]string{"postgresql", "mysql", "mariadb", cnpg.Driver}, d.Spec.Driver) {
+		return fmt.Errorf("dataset %s uses driver %s, but this command supports only PostgreSQL, CloudNativePG, MySQL and MariaDB datasets. %s",
+			key, d.Spec.Driver, retire)
 	}
 	if d.Member(db.primary) == nil {
 		return fmt.Errorf("dataset %s has no primary in spec.members, so its protection cannot be removed. %s", key, retire)
 	}
-	if db.there, err = db.hub.cluster(db.primary); err != nil {
-		return err
-	}
+	return nil
+}
+
+func (db *database) readStatefulSet(ctx context.Context, key client.ObjectKey) error {
+	d := &db.dataset
 	key.Name = v1alpha1.StatefulSetOf(d.Name, d.Member(db.primary).Parameters)
 	if err := db.there.Get(ctx, key, &db.set); err != nil {
 		return fmt.Errorf("cannot read the primary's StatefulSet in cluster %s: %w", db.primary, err)
@@ -152,6 +182,11 @@ func (db *database) unmoved() error {
 		return fmt.Errorf("the primary has moved from %s to %s while this command was running", db.primary, st.Primary)
 	}
 	return steady(&db.dataset)
+}
+
+func (db *database) endFailover(s *Steps) {
+	s.Add(db.dropStandbys, "remove all replicas except the primary in cluster %s from Dataset %s; failover is no longer possible after this step",
+		db.primary, client.ObjectKeyFromObject(&db.dataset))
 }
 
 func (db *database) dropStandbys(ctx context.Context) error {

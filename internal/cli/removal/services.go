@@ -17,6 +17,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cli/procedure"
 	"tripod.dev/tripod/internal/cli/takeover"
+	"tripod.dev/tripod/internal/cnpg"
 )
 
 // otherClusterTimeout limits optional work in a cluster that may be down.
@@ -58,7 +59,7 @@ func (db *database) releaseServices(ctx context.Context, s *Steps, g *v1alpha1.G
 	}
 	for _, cluster := range others {
 		db.hub.tryIn(ctx, cluster, func(ctx context.Context, api client.Client) error {
-			clients, err := takeover.RunningClients(ctx, api, client.ObjectKeyFromObject(&db.set), serviceNames(g))
+			clients, err := takeover.RunningClients(ctx, api, client.ObjectKey{Namespace: g.Namespace, Name: db.set.Name}, serviceNames(g))
 			if len(clients) > 0 {
 				s.Note("WARNING: These workloads in cluster %s will lose their connection to the database: %s. "+
 					"Switch over to that cluster before you remove protection, or point the workloads to %s.",
@@ -78,7 +79,7 @@ func (db *database) keepServices(ctx context.Context, g *v1alpha1.GlobalService)
 	}
 	selector, port := backendOf(list.Items, g.EndpointsIn([]string{db.primary}))
 	if len(selector) == 0 {
-		selector = map[string]string{appsv1.StatefulSetPodNameLabel: db.pod().Name}
+		selector = db.primarySelector()
 	}
 	for _, service := range list.Items {
 		if service.Labels[v1alpha1.LabelGlobalService] != g.Name || !slices.Contains(serviceNames(g), service.Name) {
@@ -97,6 +98,13 @@ func (db *database) keepServices(ctx context.Context, g *v1alpha1.GlobalService)
 		}
 	}
 	return nil
+}
+
+func (db *database) primarySelector() map[string]string {
+	if db.dataset.Spec.Driver == cnpg.Driver {
+		return cnpg.PrimarySelector(db.dataset.Name)
+	}
+	return map[string]string{appsv1.StatefulSetPodNameLabel: db.pod().Name}
 }
 
 // setSelector also resets the IP families. Kubernetes makes a headless Service without a selector dual-stack even in a
