@@ -42,6 +42,9 @@ func (p *plan) prepare(ctx context.Context) error {
 	if err := p.checkSource(ctx); err != nil {
 		return err
 	}
+	if err := p.checkLeftovers(ctx); err != nil {
+		return err
+	}
 	if err := p.readDependencies(ctx); err != nil {
 		return fmt.Errorf("cannot read the Cluster's Secrets and ConfigMaps: %w", err)
 	}
@@ -76,6 +79,28 @@ func (p *plan) checkSource(ctx context.Context) error {
 		return fmt.Errorf("its phase is %q. Run the command again when it is healthy", p.source.Text("status", "phase"))
 	}
 	return nil
+}
+
+// checkLeftovers refuses the objects that tripodctl remove protection leaves. The steps would keep them as they are, and clients
+// would not follow the next failover.
+func (p *plan) checkLeftovers(ctx context.Context) error {
+	if err := p.hub.Get(ctx, p.Set, &v1alpha1.Dataset{}); !apierrors.IsNotFound(err) {
+		return err
+	}
+	app, route, service := &v1alpha1.Application{}, &v1alpha1.GlobalService{}, &corev1.Service{ObjectMeta: p.named(p.Set.Name + "-primary")}
+	problems := []error{client.IgnoreNotFound(p.hub.Get(ctx, p.Set, app)), client.IgnoreNotFound(p.hub.Get(ctx, p.Set, route)),
+		client.IgnoreNotFound(p.clusters[p.Cluster].Get(ctx, client.ObjectKeyFromObject(service), service))}
+	if app.Name != "" && !slices.Contains(app.Spec.Datasets, p.Set.Name) {
+		problems = append(problems, fmt.Errorf("the existing Application %s does not list the dataset; edit or delete it", p.Set))
+	}
+	if route.Name != "" && len(route.EndpointsIn(p.To)) == 0 {
+		problems = append(problems, fmt.Errorf("the existing GlobalService %s has no endpoint for a replica cluster; edit or delete it", p.Set))
+	}
+	if len(service.Spec.Selector) > 0 && service.Labels[v1alpha1.LabelGlobalService] == "" {
+		problems = append(problems, fmt.Errorf("the existing Service %s in cluster %s would not follow the primary; point its clients at %s-rw and delete it",
+			service.Name, p.Cluster, p.Set.Name))
+	}
+	return errors.Join(problems...)
 }
 
 // readDependencies uses the Role that the operator maintains for the instances, because it names every object that they read.

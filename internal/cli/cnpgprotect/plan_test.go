@@ -43,6 +43,15 @@ func TestConflictsAreRefusedBeforeAnyChange(t *testing.T) {
 		"another Cluster": func(p *plan) {
 			must(t, p.clusters["south"].Create(t.Context(), cnpg.New("shop", "orders").Unstructured))
 		},
+		"existing Application": func(p *plan) {
+			must(t, p.hub.Create(t.Context(), &v1alpha1.Application{ObjectMeta: p.named("orders")}))
+		},
+		"existing GlobalService": func(p *plan) {
+			must(t, p.hub.Create(t.Context(), &v1alpha1.GlobalService{ObjectMeta: p.named("orders")}))
+		},
+		"existing Service": func(p *plan) {
+			must(t, p.clusters["north"].Create(t.Context(), &corev1.Service{ObjectMeta: p.named("orders-primary"), Spec: p.nodePort().Spec}))
+		},
 		"another driver":     func(p *plan) { must(t, p.hub.Create(t.Context(), &v1alpha1.Dataset{ObjectMeta: p.named("orders")})) },
 		"has a spec.replica": func(p *plan) { p.source.Follow("west") },
 		"was deleted":        func(p *plan) { p.source.SetAnnotations(map[string]string{cnpg.AnnotationState: "{}"}) },
