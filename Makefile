@@ -274,8 +274,8 @@ test-operators: build ## Test standby applications with the real controllers of 
 	$(GO) test -vet=off ./standby/controller -run TestRealOperators -count 1 -v -parallel 4 -operators "$(CURDIR)/bin"
 
 .PHONY: test-cloudnativepg
-test-cloudnativepg: toolbox build cloudnative-pg ## Test switchover, drill, failover and rejoin with the real CloudNativePG operator (S146 and S147)
-	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 30m -v -run '^TestS14[67]'
+test-cloudnativepg: toolbox build cloudnative-pg ## Test switchover, rollback, drill, failover and removal with the real CloudNativePG operator
+	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 45m -v -run '^TestS(146|147|150)'
 
 .PHONY: test-cells-cli
 test-cells-cli: ## Run every command of docs/cells.md against a real hub with simulated databases

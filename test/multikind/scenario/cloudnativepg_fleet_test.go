@@ -21,6 +21,8 @@ const (
 	cnpgHome, cnpgAway = "north-1", "north-2"
 	cnpgApplication    = "shop/orders"
 	cnpgHost, cnpgPort = "orders.shop.example.test", "30432"
+	cnpgObject         = "clusters.postgresql.cnpg.io/orders"
+	cnpgStartTime      = "SELECT pg_postmaster_start_time()"
 	cnpgCluster        = `
 apiVersion: v1
 kind: Namespace
@@ -36,6 +38,7 @@ spec:
   postgresGID: 999
   enableSuperuserAccess: true
   smartShutdownTimeout: 1
+  postgresql: {parameters: {wal_sender_timeout: 15s}}
   probes: {startup: {periodSeconds: 2}, readiness: {periodSeconds: 2}}
   storage: {size: 1Gi, storageClass: cnpg}
   bootstrap:
@@ -85,14 +88,13 @@ func protectCloudNativePG(t *testing.T, instances int) *cnpgFleet {
 	for user, secret := range map[string]string{"teller": "orders-app", "postgres": "orders-superuser"} {
 		f.passwords[user] = f.in(cnpgHome, "get", "secret", secret, "-o", "go-template={{.data.password | base64decode}}")
 	}
-	const startTime = "SELECT pg_postmaster_start_time()"
-	before := f.psql(cnpgHome, startTime)
+	before := f.psql(cnpgHome, cnpgStartTime)
 	for range 2 { // The second run must find nothing left to do.
 		t.Log(must(t)(f.Tripodctl(ctx, "protect", cnpgApplication, "--cluster", cnpgHome, "--to", cnpgAway, "--host", cnpgHost,
 			"--protection", "Asynchronous", "--timeout", "2m", "--yes")))
 	}
 	must(t)(f.atHub(t, "-n", "shop", "patch", "application", "orders", "--type=merge", "-p", `{"spec":{"failover":{"holdSeconds":1}}}`))
-	if f.awaitStreaming(cnpgHome, cnpgAway); f.psql(cnpgHome, startTime) != before {
+	if f.awaitStreaming(cnpgHome, cnpgAway); f.psql(cnpgHome, cnpgStartTime) != before {
 		t.Error("tripodctl protect restarted the primary")
 	}
 	return f
@@ -137,8 +139,23 @@ func (f *cnpgFleet) psql(center, statement string) string {
 
 func (f *cnpgFleet) awaitHealthy(center string) {
 	f.t.Helper()
-	f.in(center, "wait", "clusters.postgresql.cnpg.io/orders", "--for=jsonpath={.status.phase}=Cluster in healthy state", "--timeout=3m")
+	f.in(center, "wait", cnpgObject, "--for=jsonpath={.status.phase}=Cluster in healthy state", "--timeout=3m")
 	f.tell("the Cluster is healthy in " + center)
+}
+
+// awaitPrimary waits for the restart with which the operator changes archive_mode after a promotion.
+func (f *cnpgFleet) awaitPrimary(center string) {
+	f.t.Helper()
+	db := f.workloadDB(center)
+	defer db.Close()
+	f.eventually(center+" has the settings of a primary", func(ctx context.Context) (string, error) {
+		var mode string
+		if err := db.QueryRowContext(ctx, "SHOW archive_mode").Scan(&mode); err != nil || mode == "on" {
+			return "", err
+		}
+		return "archive_mode is " + mode, nil
+	})
+	f.awaitHealthy(center)
 }
 
 func (f *cnpgFleet) awaitDataset(what string, reached func(*v1alpha1.Dataset) bool) (d *v1alpha1.Dataset) {
@@ -159,7 +176,7 @@ func (f *cnpgFleet) awaitDataset(what string, reached func(*v1alpha1.Dataset) bo
 
 func (f *cnpgFleet) awaitStreaming(primary, replica string) {
 	f.t.Helper()
-	f.awaitHealthy(primary)
+	f.awaitPrimary(primary)
 	f.awaitDataset(replica+" streams from "+primary, func(d *v1alpha1.Dataset) bool {
 		return d.Status.Phase == v1alpha1.DatasetSteady && stateIs(d, primary, v1alpha1.StateRunning) &&
 			stateIs(d, replica, v1alpha1.StateStreaming) && memberOf(d, replica).HeldSince == nil

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,34 +16,22 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/traffic"
-	"tripod.dev/tripod/test/workload"
 )
 
 func TestS146CloudNativePGSwitchesOver(t *testing.T) {
 	f, ctx := protectCloudNativePG(t, 2), t.Context()
 	f.awaitHealthy(cnpgAway)
-	b := f.startLedger()
-	load, db := workload.New(workload.Config{Dialect: workload.PostgreSQL, Seed: 146, Clients: 1}), f.workloadDB(cnpgHome)
-	noError(t, load.CreateSchema(ctx, db))
-	run, err := load.Start(ctx, db)
-	noError(t, err)
-	f.eventually("the workload has sent every kind of statement", func(context.Context) (string, error) {
-		if run.Acknowledged() < load.Cycle() {
-			return "it is in its first cycle", nil
-		}
-		return "", nil
-	})
+	b, w := f.startLedger(), f.newWorkload(146)
+	w.start(cnpgHome)
 
 	since := traffic.Monotonic()
 	f.finish(f.order(t, "switchover", cnpgApplication, "--to", cnpgAway, "--pause-limit", "1m"), v1alpha1.RunCompleted)
-	run.Stop()
-	noError(t, run.Wait())
 	f.awaitStreaming(cnpgAway, cnpgHome)
 	noError(t, b.AwaitTransfers(ctx, 50, time.Minute))
 	pauses, err := b.pauses(since)
 	noError(t, err)
 	t.Logf("the longest times without an acknowledged transfer were %v", pauses[:3])
-	if f.in(cnpgAway, "get", "clusters.postgresql.cnpg.io/orders", "-o", "jsonpath={.status.lastPromotionToken}") == "" {
+	if f.in(cnpgAway, "get", cnpgObject, "-o", "jsonpath={.status.lastPromotionToken}") == "" {
 		t.Error("the operator promoted the Cluster without a token")
 	}
 
@@ -53,29 +42,42 @@ func TestS146CloudNativePGSwitchesOver(t *testing.T) {
 	f.awaitStreaming(cnpgAway, cnpgHome)
 	noError(t, b.AwaitTransfers(ctx, 50, time.Minute))
 	f.auditLedger(b)
-	primary, err := workload.Read(ctx, workload.PostgreSQL, f.workloadDB(cnpgAway))
-	noError(t, err)
-	noError(t, load.Verify(primary))
-	f.eventually("the replica has the primary's schema and rows", func(ctx context.Context) (string, error) {
-		replica, err := workload.Read(ctx, workload.PostgreSQL, db)
-		if err != nil {
-			return "", err
-		}
-		return strings.Join(workload.Diff(primary, replica), "; "), nil
-	})
+	w.verify(cnpgAway, cnpgHome)
 
 	f.psql(cnpgHome, "CHECKPOINT") // Otherwise pg_basebackup waits for a spread restartpoint.
 	f.finish(f.order(t, "drill", cnpgApplication, "--in", cnpgHome), v1alpha1.RunCompleted)
 	if left := f.in(cnpgHome, "get", "clusters.postgresql.cnpg.io,pvc", "-o", "name"); strings.Contains(left, "drill") {
 		t.Errorf("the drill left objects behind: %s", left)
 	}
+
+	f.removeProtection(cnpgAway, cnpgHome+" remains a replica cluster")
+	w.start(cnpgAway)
+	w.verify(cnpgAway, cnpgHome)
+	f.protectAgain(cnpgAway, cnpgHome)
+}
+
+// protectAgain follows the manual's steps for a database whose protection was removed.
+func (f *cnpgFleet) protectAgain(primary, replica string) {
+	must(f.t)(f.atHub(f.t, "-n", "shop", "delete", "globalservice", "orders"))
+	f.in(primary, "delete", "service/orders-primary")
+	for _, center := range []string{primary, replica} {
+		f.in(center, "-n", "tripod-system", "rollout", "restart", "deployment/tripod-agent")
+		f.in(center, "-n", "tripod-system", "rollout", "status", "deployment/tripod-agent", "--timeout=2m")
+	}
+	f.eventually("the Cluster is protected again", func(ctx context.Context) (string, error) { // The agents may still be connecting.
+		_, err := f.Tripodctl(ctx, "protect", cnpgApplication, "--cluster", primary, "--to", replica, "--protection", "Asynchronous", "--yes")
+		return "", err
+	})
+	f.awaitStreaming(primary, replica)
 }
 
 func TestS147CloudNativePGFailsOverAfterAttestation(t *testing.T) {
 	f, ctx := protectCloudNativePG(t, 1), t.Context()
 	noError(t, f.LeadFrom(ctx, cnpgAway))
 	// An asynchronous replica may lose the latest writes. The clients pause until it has all, so that the audit can be strict.
-	b := f.startLedger()
+	b, w := f.startLedger(), f.newWorkload(147)
+	w.start(cnpgHome)
+	w.stop()
 	noError(t, b.Stop())
 	f.awaitReplay(cnpgHome, cnpgAway)
 	oldVolume := f.in(cnpgHome, "get", "pvc/orders-1", "-o", "jsonpath={.spec.volumeName}")
@@ -91,6 +93,10 @@ func TestS147CloudNativePGFailsOverAfterAttestation(t *testing.T) {
 	}
 	f.finish(run, v1alpha1.RunCompleted)
 	noError(t, f.startLedger().Stop())
+	_, err := f.Tripodctl(ctx, "remove", "protection", cnpgApplication, "--yes", "--hub", f.address(cnpgAway))
+	if err == nil || !strings.Contains(err.Error(), "may accept writes") {
+		t.Fatalf("the removal returned %v while the former primary was not fenced", err)
+	}
 
 	noError(t, f.Repair(ctx))
 	d := f.awaitDataset("the former primary is diverged", func(d *v1alpha1.Dataset) bool { return stateIs(d, cnpgHome, v1alpha1.StateDiverged) })
@@ -109,11 +115,14 @@ func TestS147CloudNativePGFailsOverAfterAttestation(t *testing.T) {
 	}
 
 	f.awaitHealthy(cnpgHome)
+	w.verify(cnpgAway, cnpgHome)
+	w.start(cnpgAway)
 	b = f.startLedger()
 	f.finish(f.order(t, "failback", cnpgApplication, "--pause-limit", "1m"), v1alpha1.RunCompleted)
 	f.awaitStreaming(cnpgHome, cnpgAway)
 	noError(t, b.AwaitTransfers(ctx, 50, time.Minute))
 	f.auditLedger(b)
+	w.verify(cnpgHome, cnpgAway)
 }
 
 // startLedger starts clients that find the primary through the hub's DNS. The audit covers the clients of all calls.
@@ -128,9 +137,9 @@ func (f *cnpgFleet) startLedger() *Business {
 	return b
 }
 
-func (f *cnpgFleet) auditLedger(b *Business) {
-	f.eventually("both replicas can be audited", func(ctx context.Context) (string, error) {
-		_, err := b.Audit(ctx, remoteCenter)
+func (f *cnpgFleet) auditLedger(b *Business, stopped ...string) {
+	f.eventually("the running replicas can be audited", func(ctx context.Context) (string, error) {
+		_, err := b.Audit(ctx, append(stopped, remoteCenter)...)
 		return "", err
 	})
 	f.t.Logf("audit: %+v", *b.audited)
@@ -155,7 +164,7 @@ func (f *cnpgFleet) awaitReplay(primary, replica string) {
 	})
 }
 
-// approveFailover accepts the data loss of the run that the hub creates after an outage, and returns its name.
+// approveFailover accepts the data loss of the only run that was not aborted, and returns its name.
 func (f *cnpgFleet) approveFailover() string {
 	var runs v1alpha1.RecoveryRunList
 	f.eventually("a failover awaits approval", func(ctx context.Context) (string, error) {
@@ -163,6 +172,7 @@ func (f *cnpgFleet) approveFailover() string {
 		if err == nil {
 			err = api.List(ctx, &runs)
 		}
+		runs.Items = slices.DeleteFunc(runs.Items, func(run v1alpha1.RecoveryRun) bool { return run.Status.Phase == v1alpha1.RunAborted })
 		if err != nil || len(runs.Items) == 1 && runs.Items[0].Status.Phase == v1alpha1.RunAwaitingApproval {
 			return "", err
 		}

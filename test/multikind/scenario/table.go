@@ -39,7 +39,7 @@ var topics = []struct{ title, scenarios string }{
 	{"Volumes and standby applications", "S50 S51 S52 S53 S54 S55 S124 S125 S126 S127 S128"},
 	{"Backups", "S56 S57 S58 S59 S120 S121"},
 	{"Adopting, upgrading and removing Tripod", "S47 S48 S49 S63 S64 S65 S148 S149"},
-	{"CloudNativePG", "S146 S147"},
+	{"CloudNativePG", "S146 S147 S150"},
 	{"MariaDB", "S70 S71 S72 S79"},
 	{"MySQL", "S140 S141 S142 S143 S144"},
 	{"etcd", "S24"},
