@@ -311,7 +311,7 @@ test-manifests: build ## Apply, change and delete manifests directly and through
 	@$(call arrive,manifests) -test.run TestFolder -folder "$$folder"
 
 .PHONY: test-import
-test-import: SETS = tests
+test-import: SETS = tests,peers
 test-import: toolbox module ## Import real PostgreSQL and MySQL databases under load: prechecks, DDL, a kill at every request, and failovers; needs micromamba
 	newer=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && $(GO_TEST) ./internal/cli/imports/postgresql -count 1 -timeout 30m -v -thorough && \
 		$(GO_TEST) ./member-agent/effector -count 1 -timeout 20m -v -run '^TestImport' -newer $$newer

@@ -91,7 +91,7 @@ func newStartCommand(conn *hubconn.Connection) *cobra.Command {
 		"use the Dataset's PostgreSQL locale instead of the source's, which can change the sort order")
 	_ = c.MarkFlagRequired("from") // The flag exists.
 	return forDataset(conn, c, func(ctx context.Context, d dataset) (err error) {
-		if strings.HasPrefix(*from, "mysql:") {
+		if strings.HasPrefix(strings.ToLower(*from), "mysql:") {
 			if len(options.SkipRows) > 0 || options.DatasetLocale {
 				return errors.New("--skip-rows and --dataset-locale apply only to PostgreSQL")
 			}

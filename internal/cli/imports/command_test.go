@@ -32,6 +32,8 @@ func TestInvalidRequestsAreRefusedWithoutQuotingPasswords(t *testing.T) {
 		{start + "postgresql://u@a.test,[::1]:5433/app?sslmode=verify-full", "has no primary"},
 		{start + "mariadb://u:hunter2@a.test/app", "Only PostgreSQL and Oracle MySQL"},
 		{start + "mysql://u@a.test/app", "requires a Dataset with driver mysql"},
+		{start + "MySQL://u@a.test/app", "requires a Dataset with driver mysql"},
+		{start + "PostgreSQL://u@a.test/app", "has no primary"},
 		{start + "mysql://u:hunter2@a.test/app", "import-password"},
 		{start + "mysql://u:hunter2/@a.test/app", "must have the form"},
 		{start + "mysql://u@a.test/app?pwd=hunter2", "accepts only"},

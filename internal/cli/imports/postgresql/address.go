@@ -19,7 +19,7 @@ type Address map[string]string
 
 var (
 	// net/url does not parse libpq's list of hosts.
-	urlPattern    = regexp.MustCompile(`^postgres(?:ql)?://([^@/?]+)@([^@/?]+)/([^/?]+)(?:\?(.*))?$`)
+	urlPattern    = regexp.MustCompile(`^(?i:postgres(?:ql)?)://([^@/?]+)@([^@/?]+)/([^/?]+)(?:\?(.*))?$`)
 	hostPattern   = regexp.MustCompile(`^(?:([\w.-]+)|\[([[:xdigit:]:.]+)\])(?::(\d{1,5}))?$`)
 	urlParameters = []string{"sslmode", "sslrootcert", "sslcrl", "channel_binding"}
 )
