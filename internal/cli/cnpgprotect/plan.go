@@ -51,7 +51,7 @@ func (p *plan) prepare(ctx context.Context) error {
 	p.hosts = map[string]string{}
 	var problems []error
 	for _, name := range p.members() {
-		err := p.findHost(ctx, name)
+		err := errors.Join(takeover.CheckReusedName(ctx, p.clusters[name], p.Set), p.findHost(ctx, name))
 		if err == nil && name != p.Cluster {
 			err = p.checkTarget(ctx, name)
 		}

@@ -105,6 +105,9 @@ func (t *Takeover) copyNeeds(ctx context.Context, set *appsv1.StatefulSet) (copi
 // checkCluster names what a cluster lacks for a copy. What the caller may not read is not checked.
 func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1.StatefulSet) {
 	api := t.clusters[cluster]
+	if err := CheckReusedName(ctx, api, t.Set); err != nil {
+		t.miss("in cluster %s, %v", cluster, err)
+	}
 	var namespace corev1.Namespace
 	if api.Get(ctx, client.ObjectKey{Name: set.Namespace}, &namespace) == nil && namespace.Labels[v1alpha1.LabelHubNamespace] == "" {
 		t.note("If you apply the manifests yourself, first allow the hub to manage the namespace: kubectl --context %s label namespace %s %s=true",
