@@ -243,6 +243,10 @@ func TestMySQLIsVerifiedDrilledAndDiagnosed(t *testing.T) {
 	stop := r.startWorkload(slices.Repeat([]string{"UPDATE keyed SET n = n + 1 WHERE id = $n"}, 10)...)
 	for _, standbys := range [][]string{{"north-2"}, nil} {
 		f.awaits(standbys...)
+		// The replica reconnects with another account, and its guard refuses a verification until then.
+		f.awaitValue("north-2", "@@rpl_semi_sync_replica_enabled", fmt.Sprint(len(standbys)))
+		reconnected := f.value("north-1", "UTC_TIMESTAMP(6)")
+		f.awaitValue("north-1", "(SELECT max(at) > '"+reconnected+"' FROM tripod.standbys)", "1")
 		for range 2 {
 			r.requireEqual()
 		}
