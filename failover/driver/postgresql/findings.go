@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/internal/eta"
 )
 
 // findings are what calls have found for later observations, by dataset.
@@ -19,7 +20,7 @@ type record struct {
 	// taken back, and after.
 	account string
 	failure string // see noteOutcome
-	work    pace
+	work    eta.Estimator
 	checks  []driver.Check
 	// inspection is as of the last observation that reached the database.
 	inspection inspection

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/internal/eta"
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -179,7 +180,7 @@ func (s *session) observePrimary(ctx context.Context, status *agentv1.GuardStatu
 // observeSends estimates what an orderly stop would wait for: every receiver of the log.
 func (s *session) observeSends(o *driver.Observation, standbys []standby) {
 	before := s.sends
-	s.sends, o.Send = map[string]*pace{}, map[string]time.Duration{}
+	s.sends, o.Send = map[string]*eta.Estimator{}, map[string]time.Duration{}
 	for _, one := range standbys {
 		// A base copy or an archiver confirms the log only now and then.
 		done := one.flushed
@@ -187,8 +188,8 @@ func (s *session) observeSends(o *driver.Observation, standbys []standby) {
 			done = one.sent
 		}
 		if done > 0 {
-			s.sends[one.name] = cmp.Or(before[one.name], &pace{})
-			o.Send[one.name] = s.sends[one.name].left(sample{time.Now(), int64(done), o.Position.Bytes}, assumedLine)
+			s.sends[one.name] = cmp.Or(before[one.name], &eta.Estimator{})
+			o.Send[one.name] = s.sends[one.name].Left(eta.Sample{At: time.Now(), Done: int64(done), Goal: o.Position.Bytes}, assumedLine)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/internal/eta"
 )
 
 // replaysOwnLog is the message of a replica that connects when it has replayed its own log.
@@ -60,11 +61,11 @@ func (s *session) observeReplica(ctx context.Context, o *driver.Observation) err
 // observeReplay estimates the replay that a promotion would wait for. The last record may
 // have arrived in part, so a small rest counts as none.
 func (s *session) observeReplay(o *driver.Observation, replayed int64, paused bool) {
-	left := s.replay.left(sample{time.Now(), replayed, o.Position.Bytes - caughtUpBytes}, assumedReplay)
+	left := s.replay.Left(eta.Sample{At: time.Now(), Done: replayed, Goal: o.Position.Bytes - caughtUpBytes}, assumedReplay)
 	switch {
 	case paused:
 		left, o.Waits = driver.Never, "has paused WAL replay. If the standby does not restart automatically, run SELECT pg_wal_replay_resume() on it"
-	case left > paceSettles:
+	case left > eta.SettleTime:
 		o.Waits = replays(o.Position.Bytes-replayed, left)
 	}
 	o.Replay = &left

@@ -14,6 +14,7 @@ import (
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/catalog"
+	"tripod.dev/tripod/failover/driver/internal/eta"
 )
 
 // Users, keys of the credentials Secret, and the database that tripod's own
@@ -39,9 +40,9 @@ type session struct {
 	address string
 	conn    *pgx.Conn
 	noted   string // see noteAnswers
-	replay  pace
-	sends   map[string]*pace // by receiver
-	stalls  map[string]stall // by standby
+	replay  eta.Estimator
+	sends   map[string]*eta.Estimator // by receiver
+	stalls  map[string]stall          // by standby
 }
 
 type sessions struct {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/internal/eta"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -16,17 +17,17 @@ func (d *Driver) work(set driver.Dataset, status *agentv1.GuardStatus) (sentence
 	done, total := status.GetProgress().GetDoneBytes(), status.GetProgress().GetTotalBytes()
 	d.record(set.Key(), func(r *record) {
 		if total == 0 {
-			r.work = pace{}
+			r.work = eta.Estimator{}
 			return
 		}
-		now := sample{time.Now(), done, total}
+		now := eta.Sample{At: time.Now(), Done: done, Goal: total}
 		switch busy := status.GetBusy(); {
 		case busy == "Copy":
-			sentence = fmt.Sprintf("is being cloned from the primary: %s of %s, %s", size(done), size(total), timeLeft(r.work.left(now, assumedLine)))
+			sentence = fmt.Sprintf("is being cloned from the primary: %s of %s, %s", size(done), size(total), timeLeft(r.work.Left(now, assumedLine)))
 		case busy == "Rewind":
-			sentence = fmt.Sprintf("is being rewound with pg_rewind: %s of %s, %s", size(done), size(total), timeLeft(r.work.left(now, assumedLine)))
+			sentence = fmt.Sprintf("is being rewound with pg_rewind: %s of %s, %s", size(done), size(total), timeLeft(r.work.Left(now, assumedLine)))
 		case strings.HasPrefix(busy, "Start"), busy == "Promote":
-			sentence = replays(total-done, r.work.left(now, assumedReplay))
+			sentence = replays(total-done, r.work.Left(now, assumedReplay))
 		}
 	})
 	return sentence

@@ -1,8 +1,10 @@
 package scenario
 
 import (
+	"context"
 	"fmt"
 	"os"
+	"regexp"
 	"testing"
 	"time"
 
@@ -62,9 +64,35 @@ func TestS140MySQLLosesPower(t *testing.T) {
 	}
 	f.rejoinsMySQL(t, primary, standby)
 	f.settled(t, primary, standby)
-	says(t, must(t)(f.Tripodctl(t.Context(), "failback", application)), "Completed", "has every write")
+
+	resume := f.stallMySQLReplay(t, primary)
+	failback := f.order(t, "failback", application)
+	f.comesTo(t, failback, v1alpha1.RunPreflight, "has to replay")
+	noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))
+	resume()
+	f.comesTo(t, failback, v1alpha1.RunCompleted)
+	says(t, must(t)(f.Tripodctl(t.Context(), "run", failback)), "has every write")
 	noError(t, b.AwaitTransfers(t.Context(), 100, time.Minute))
 	audit(t, b)
+}
+
+// stallMySQLReplay locks a table on a replica, as a report would, and waits until its lag exceeds half of the default pause limit.
+func (f *Fleet) stallMySQLReplay(t *testing.T, center string) (resume func()) {
+	query := func(ctx context.Context, sql string) (string, error) {
+		return f.Kubectl(ctx, nil, "--context", "direct-"+center, "-n", "pay", "exec", "ledger-db-0", "--",
+			"mysql", "-uroot", "-S", "/var/lib/tripod-db/run/mysql.sock", "-e", sql)
+	}
+	go func() {
+		_, _ = query(t.Context(), "DO GET_LOCK('report', 0); LOCK TABLES ledger.accounts READ; DO SLEEP(120)") // It ends by KILL.
+	}()
+	noError(t, f.await(t.Context(), time.Minute, center+" lags", func(ctx context.Context) (string, error) {
+		status, err := query(ctx, `SHOW REPLICA STATUS\G`)
+		if regexp.MustCompile(`Seconds_Behind_Source: \d\d`).MatchString(status) {
+			return "", err
+		}
+		return "it is less than 10 s behind", err
+	}))
+	return func() { must(t)(query(t.Context(), "SET @id = IS_USED_LOCK('report'); KILL @id")) }
 }
 
 func TestS141MySQLIsDrilledVerifiedAndRolledOut(t *testing.T) {

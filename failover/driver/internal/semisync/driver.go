@@ -26,8 +26,8 @@ type Driver struct {
 	findings sync.Map
 	// inspections hold the last inspection for each dataset's key.
 	inspections sync.Map
-	// backlogs hold the standbys' backlogs for the key of each dataset whose primary is here.
-	backlogs sync.Map
+	// progress holds a *standbyProgress for the key of each dataset whose primary is here.
+	progress sync.Map
 }
 
 // finding is what the last promotion or resynchronisation has left for later observations.

@@ -46,7 +46,7 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Obse
 	switch {
 	case o.Role == driver.RoleNone:
 		d.keep(set.Key(), monitor{})
-		d.backlogs.Delete(set.Key())
+		d.progress.Delete(set.Key())
 		return o
 	case strings.HasPrefix(status.GetBusy(), "Start"):
 		o.State, o.Message = driver.StateStopped, "the database is starting"
@@ -109,11 +109,9 @@ func (d *Driver) observeStandbys(ctx context.Context, c *server.Client, set driv
 			o.CaughtUp = append(o.CaughtUp, name)
 		}
 	}
-	if err == nil && o.SupportsQuorum {
-		stored, _ := d.backlogs.Load(set.Key())
-		open, _ := stored.(backlogs)
-		open, o.Stalled = open.next(received, time.Now())
-		d.backlogs.Store(set.Key(), open)
+	if err == nil {
+		progress, _ := d.progress.LoadOrStore(set.Key(), &standbyProgress{})
+		progress.(*standbyProgress).observe(o, received, time.Now())
 	}
 	return err
 }

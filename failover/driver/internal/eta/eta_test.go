@@ -1,4 +1,4 @@
-package postgresql
+package eta
 
 import (
 	"testing"
@@ -21,10 +21,10 @@ func TestTimeLeft(t *testing.T) {
 		"work that stands still":        {[][2]int64{{1, 9}, {1, 9}, {1, 9}}, driver.Never},
 		"work that has begun once more": {[][2]int64{{7 * mb, 9 * mb}, {8 * mb, 9 * mb}, {0, 9 * mb}}, 9 * time.Second},
 	} {
-		var p pace
+		var p Estimator
 		var got time.Duration
 		for n, s := range tc.eachSecond {
-			got = p.left(sample{time.Unix(int64(n), 0), s[0], s[1]}, assumedLine)
+			got = p.Left(Sample{time.Unix(int64(n), 0), s[0], s[1]}, mb)
 		}
 		if got.Round(time.Second) != tc.want {
 			t.Errorf("%s: %v, want %v", name, got, tc.want)
