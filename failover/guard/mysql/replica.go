@@ -105,11 +105,21 @@ func (r replica) awaitApplied(ctx context.Context, wanted gtidset.Set) error {
 
 // killSessions kills the sessions whose id a query selects, and returns when they have ended.
 func killSessions(ctx context.Context, db *server.Client, query string, args ...any) error {
+	return endSessions(ctx, db, 0, query, args...)
+}
+
+// endSessions is like killSessions, but only interrupts the sessions' commands during a grace period.
+func endSessions(ctx context.Context, db *server.Client, grace time.Duration, query string, args ...any) error {
 	const noSuchThread = 1094
+	began := time.Now()
 	return mysqlfamily.Every(ctx, statePoll, func() (bool, error) {
+		kill := "KILL CONNECTION ?"
+		if time.Since(began) < grace {
+			kill = "KILL QUERY ?"
+		}
 		sessions, err := db.Rows(ctx, query, args...)
 		for _, session := range sessions {
-			if err := db.Exec(ctx, "KILL ?", session.Int("id")); err != nil && server.ErrorNumber(err) != noSuchThread {
+			if err := db.Exec(ctx, kill, session.Int("id")); err != nil && server.ErrorNumber(err) != noSuchThread {
 				return false, err
 			}
 		}

@@ -26,12 +26,17 @@ import (
 const (
 	// standbyGrace is how long a new standby may take to log in before commits wait for it.
 	standbyGrace = 2 * time.Second
+	// dumpGrace is how long a former standby's dump thread may take to exit. One that is blocked in a write needs KILL CONNECTION.
+	dumpGrace = time.Second
 	// deadlockTimeout is how long a waiting commit may block the standby that it waits for.
 	deadlockTimeout = 5 * time.Second
 )
 
 // commitWaits is the SQL condition that a group of commits is waiting for the standby.
 const commitWaits = "EXISTS (SELECT 1 FROM performance_schema.processlist WHERE state LIKE 'Waiting for semi-sync ACK%')"
+
+// ackReceiverBusy is the SQL condition that an acknowledgement is being read, which normally takes microseconds.
+const ackReceiverBusy = "EXISTS (SELECT 1 FROM performance_schema.threads WHERE processlist_state LIKE 'Reading semi-sync ACK%')"
 
 // standbyAccount hashes the cluster's name, because a user name has at most 32 characters.
 func standbyAccount(cluster string) string {
@@ -147,7 +152,9 @@ func dropStandbys(ctx context.Context, db *server.Client, keep []string) error {
 	if err != nil {
 		return fmt.Errorf("cannot remove the account of a former standby: %w", err)
 	}
-	return killSessions(ctx, db, "SELECT id AS id FROM performance_schema.processlist"+others, server.StandbyPrefix, except)
+	// KILL CONNECTION shuts TLS down at once. If the ACK receiver has read only part of an acknowledgement, it then
+	// spins forever, and no commit completes. After KILL QUERY, a dump thread first deregisters from the receiver.
+	return endSessions(ctx, db, dumpGrace, "SELECT id AS id FROM performance_schema.processlist"+others, server.StandbyPrefix, except)
 }
 
 // canCommit is true if a synchronous standby is connected, or if there is none.
@@ -162,7 +169,8 @@ func canCommit(ctx context.Context, db *server.Client) bool {
 // but none comes if all clients wait, or if a rotation of the binlog waits for them.
 func (p place) acknowledgeSkipped(ctx context.Context, db *server.Client) {
 	mysqlfamily.KeepUp(ctx, mysqlfamily.PollInterval, "unblock commits that the standby already has", func() error {
-		if waiting, err := db.Row(ctx, "SELECT 1 WHERE "+commitWaits); waiting == nil {
+		// An acknowledgement from the guard would hide a hung receiver from resolveDeadlocks.
+		if waiting, err := db.Row(ctx, "SELECT 1 WHERE "+commitWaits+" AND NOT "+ackReceiverBusy); waiting == nil {
 			return err
 		}
 		return p.AcknowledgeReceived(ctx, db, binaryLogs, func() (int64, error) {
@@ -173,8 +181,9 @@ func (p place) acknowledgeSkipped(ctx context.Context, db *server.Client) {
 }
 
 // resolveDeadlocks watches a primary until ctx ends. A waiting commit blocks the standby's clone, and
-// a waiting account statement blocks every login. Ending the wait would acknowledge the commit too
-// early. A restart acknowledges nothing, and clients are then refused until the standby has caught up.
+// a waiting account statement blocks every login. The only ACK receiver can also hang on one broken
+// connection. Ending the wait would acknowledge the commit too early. A restart acknowledges nothing,
+// and clients are then refused until the standby has caught up.
 func (p place) resolveDeadlocks(ctx context.Context, primary *process.Process) {
 	db := server.Open(p.Local()) // this connection stays open, so it needs no login during a deadlock
 	defer db.Close()
@@ -184,11 +193,13 @@ func (p place) resolveDeadlocks(ctx context.Context, primary *process.Process) {
 		stuck, err := db.Row(ctx, `SELECT cluster, @@GLOBAL.gtid_executed AS executed FROM tripod.awaited
 			WHERE `+commitWaits+`
 			AND (IS_USED_LOCK(concat(?, md5(CONVERT(cluster USING utf8mb4))))
+				OR `+ackReceiverBusy+`
 				OR EXISTS (SELECT 1 FROM performance_schema.processlist WHERE state = 'Waiting for acl cache lock'))`, mysqlfamily.CloningLock)
 		if stuck == nil || stuck["executed"] != stuckAt {
 			stuckAt, since = stuck["executed"], time.Now()
 		} else if time.Since(since) >= deadlockTimeout {
-			slog.Warn("restarting the primary to end a deadlock: a commit waits for the standby, and blocks its login or its clone", "standby", stuck["cluster"])
+			slog.Warn("restarting the primary to end a deadlock: a commit waits for the standby, whose login, clone or acknowledgement is blocked",
+				"standby", stuck["cluster"])
 			primary.Signal(syscall.SIGKILL)
 		}
 		return err
