@@ -52,8 +52,10 @@ func (c *mysqlComparison) measureFailure(ctx context.Context, failure scenario.M
 		clients.Go(func() error { return ledgers[n].Run(running) })
 	}
 	writing, began := awaitTransfers(ctx, ledgers), traffic.Monotonic()
-	if !writing[0] || !writing[1] {
-		err = fmt.Errorf("both systems must accept writes before the fault (%s: %t, %s: %t)", tripod, writing[0], groupReplication, writing[1])
+	if !writing[0] {
+		err = errors.New("the MySQL under Tripod accepts no writes before the fault")
+	} else if !writing[1] {
+		err = fmt.Errorf("%w: it accepts no writes before the fault", errPeerStuck)
 	} else if c.pendingRepair, err = failure.Inject(ctx, c.fleet, primary, standby); err == nil {
 		pass(ctx, minFaultDuration)
 		writing = awaitTransfers(ctx, ledgers)
