@@ -42,9 +42,6 @@ func (p *plan) prepare(ctx context.Context) error {
 	if err := p.checkSource(ctx); err != nil {
 		return err
 	}
-	if err := p.checkLeftovers(ctx); err != nil {
-		return err
-	}
 	if err := p.readDependencies(ctx); err != nil {
 		return fmt.Errorf("cannot read the Cluster's Secrets and ConfigMaps: %w", err)
 	}
@@ -77,6 +74,8 @@ func (p *plan) checkSource(ctx context.Context) error {
 		return errors.New("it already has a spec.replica. See docs/cloudnativepg.md#use-an-existing-topology")
 	case p.source.Text("status", "phase") != cnpg.PhaseHealthy:
 		return fmt.Errorf("its phase is %q. Run the command again when it is healthy", p.source.Text("status", "phase"))
+	case apierrors.IsNotFound(err):
+		return p.checkLeftovers(ctx)
 	}
 	return nil
 }
@@ -84,9 +83,6 @@ func (p *plan) checkSource(ctx context.Context) error {
 // checkLeftovers refuses the objects that tripodctl remove protection leaves. The steps would keep them as they are, and clients
 // would not follow the next failover.
 func (p *plan) checkLeftovers(ctx context.Context) error {
-	if err := p.hub.Get(ctx, p.Set, &v1alpha1.Dataset{}); !apierrors.IsNotFound(err) {
-		return err
-	}
 	app, route, service := &v1alpha1.Application{}, &v1alpha1.GlobalService{}, &corev1.Service{ObjectMeta: p.named(p.Set.Name + "-primary")}
 	problems := []error{client.IgnoreNotFound(p.hub.Get(ctx, p.Set, app)), client.IgnoreNotFound(p.hub.Get(ctx, p.Set, route)),
 		client.IgnoreNotFound(p.clusters[p.Cluster].Get(ctx, client.ObjectKeyFromObject(service), service))}
