@@ -42,7 +42,7 @@ OLDEST_KUBERNETES = $(shell awk '$$1 == "k8s.io/kubernetes" {print $$2}' test/mu
 # Agent and guard run in pods: other systems get tripodctl and the hub.
 ON_LINUX = $(filter linux/%,$(NATIVE))
 
-test test-unit shell scenarios console-pictures bench-verify bench-size bench-state: SETS = tests
+release-surface test test-unit shell scenarios console-pictures bench-verify bench-size bench-state: SETS = tests
 test-oldest-kubernetes test-fault-injection test-overload test-stalled-transfers: SETS = tests
 bench-cell-check test-cells test-mariadb test-mcs test-postgresql test-verify test-workload: SETS = tests
 bench-failover bench-peers bench-traffic patroni: SETS = peers
@@ -144,10 +144,15 @@ release: ## Write archives, packages, images and charts into _release/VERSION; P
 	@deploy/release/build.sh '$(RELEASE_VERSION)' '$(OUT)' $(PLATFORMS)
 
 RELEASE ?= $(shell git rev-parse --short=7 HEAD)
+RELEASED_PACKAGES = $(sort $(dir $(addprefix ./,$(shell git grep --untracked -l '^func TestReleased' -- '*_test.go'))))
+RECORD = TRIPOD_PROGRAMS=$(CURDIR)/bin TRIPOD_RELEASE_FOLDER=$(CURDIR)/test/released/$(RELEASE) $(GO_TEST) -count 1 -timeout 40m
 
 .PHONY: release-surface
-release-surface: programs ## Record this commit's public interfaces in test/released/RELEASE (docs/checklists/release.md)
-	TRIPOD_PROGRAMS=$(CURDIR)/bin TRIPOD_RELEASE_FOLDER=$(CURDIR)/test/released/$(RELEASE) $(GO) test -count 1 -run '^TestReleased' ./backup/... ./cmd/... ./failover/... ./hub/... ./internal/cli/... ./member-agent/... ./test/released/...
+release-surface: VERSION = $(RELEASE)
+release-surface: toolbox build ## Record this commit's interfaces and stored formats in test/released/RELEASE (docs/checklists/release.md); needs micromamba
+	mkdir -p test/released/$(RELEASE)
+	$(RECORD) $(RELEASED_PACKAGES) -run '^TestReleased'
+	programs=$$($(AS_ROOT) test/mysql/programs.sh 8.4.2) && $(RECORD) ./member-agent/effector -run '^TestReleasedMySQL' -mysql-programs $$programs
 
 ##@ Test, as CI does
 

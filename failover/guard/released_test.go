@@ -22,6 +22,15 @@ func TestReleasedVolume(t *testing.T) {
 		Known:   Known{Epoch: 7, Primary: "north-2", SyncSet: []string{"north-1"}, Protection: agentv1.Protection_PROTECTION_ZERO_LOSS},
 		Lineage: json.RawMessage(`{"1":"north-1","2":"north-2"}`),
 	}
+	sampleMemory(t, "tripod-guard.state.json", remembered)
+}
+
+func TestReleasedQuorumState(t *testing.T) {
+	sampleMemory(t, "tripod-guard-quorum.state.json", Memory{Driver: "postgresql", Incarnation: 2, Epoch: 7, CopyID: "5f3c9a1e",
+		WaitsFor: []string{"north-2"}, Alternates: []string{"south-1"}, Lineage: json.RawMessage(`{"1":"north-1"}`)})
+}
+
+func sampleMemory(t *testing.T, file string, remembered Memory) {
 	open := func(t *testing.T, dir string) *volume.Volume {
 		t.Helper()
 		v, err := volume.Open(dir)
@@ -31,7 +40,7 @@ func TestReleasedVolume(t *testing.T) {
 		t.Cleanup(func() { _ = v.Close() })
 		return v
 	}
-	released.Sample(t, "tripod-guard.state.json", func(t *testing.T) []byte {
+	released.Sample(t, file, func(t *testing.T) []byte {
 		v := open(t, t.TempDir())
 		if err := v.Save(remembered); err != nil {
 			t.Fatal(err)

@@ -1,6 +1,8 @@
 package effector_test
 
 import (
+	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +12,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"tripod.dev/tripod/failover/driver/mariadb/server"
+	mysqlimport "tripod.dev/tripod/internal/cli/imports/mysql"
+	"tripod.dev/tripod/internal/cli/imports/podexec"
+	"tripod.dev/tripod/internal/cli/imports/podexectest"
+	"tripod.dev/tripod/internal/cli/imports/workflow"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	"tripod.dev/tripod/test/released"
 )
@@ -96,5 +102,38 @@ func TestReleasedMariaDBVolumes(t *testing.T) {
 		f.powerOff("north-1")
 		f.failOver("north-2")
 		f.agree("north-2")
+	})
+}
+
+// The database of this sample was imported, so the volumes also have the table in which tripodctl records imports.
+func TestReleasedMySQLVolumes(t *testing.T) {
+	if *mysqlPrograms == "" || !bytes.Contains(released.Pipe(t, nil, filepath.Join(*mysqlPrograms, "bin", "mysqld"), "--version"), []byte("Ver 8.4.")) {
+		t.Skip("the sample requires MySQL 8.4, with which `make test-mysql` runs it")
+	}
+	released.SampleDirectory(t, "tripod-guard-mysql.tar.xz", func(t *testing.T) string {
+		r := newMySQLImportRig(t)
+		must(t, r.start())
+		must(t, r.cutover())
+		r.target.transfers("north-1", 3)
+		r.target.agree("north-1", "north-2")
+		return r.target.takeVolumes()
+	}, func(t *testing.T, extract func(string)) {
+		f := &mariadbs{fleet: newFleet(t, sampledCenters...), sent: 3, told: []int{1, 2, 3}}
+		f.commit(func() {
+			f.driver, f.guardFlags = "mysql", []string{"--driver=mysql", "--user=nobody", "--programs=" + *mysqlPrograms}
+			f.parameters = map[string]string{"innodb_buffer_pool_size": "32M", "max_connections": "40"}
+		})
+		f.startOnVolumes(extract)
+		f.awaitWrites("north-1")
+		f.powerOff("north-1")
+		f.failOver("north-2")
+		f.agree("north-2")
+
+		importer := mysqlimport.Importer{Out: t.Output(), Primary: func(context.Context) (podexec.Pod, error) {
+			return podexec.Pod{Volume: f.volume("north-2"), Programs: *mysqlPrograms, Exec: podexectest.Exec}, nil
+		}}
+		status, err := importer.Status(t.Context(), "ledger")
+		must(t, err)
+		released.Equal(t, status.Phase, workflow.Completed)
 	})
 }

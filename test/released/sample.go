@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"sigs.k8s.io/yaml"
 )
 
@@ -66,6 +67,14 @@ func SampleDirectory(t *testing.T, file string, write func(t *testing.T) (dir st
 	}, func(t *testing.T, content []byte) {
 		open(t, func(into string) { Pipe(t, content, "tar", "--extract", "--xz", "--touch", "--directory", into) })
 	})
+}
+
+// Equal fails the test if the value that was read from a sample differs from want.
+func Equal[T any](t *testing.T, got, want T, options ...cmp.Option) {
+	t.Helper()
+	if diff := cmp.Diff(want, got, options...); diff != "" {
+		t.Errorf("unexpected result for the release's sample (-want +got):\n%s", diff)
+	}
 }
 
 // Pipe runs a command with input on its standard input and returns its standard output.

@@ -1,0 +1,8 @@
+metadata:
+  annotations:
+    tripod.dev/original-selector: '{"app":"ledger"}'
+  name: ledger
+  namespace: pay
+spec: {}
+status:
+  loadBalancer: {}
