@@ -33,6 +33,8 @@ type Loss struct {
 type Detection struct {
 	Classes map[string]Class
 	Reasons map[string]string
+	// unconfirmed holds the Silent clusters that would be Lost if hub members in enough centers could confirm it.
+	unconfirmed map[string]bool
 	// Losses are the outages that continue, or that began within the breaker window.
 	Losses []Loss
 	// Breaker explains why no automatic action is taken, or is empty.
@@ -45,11 +47,12 @@ type Detection struct {
 // Detect classifies the fleet at uptime, the leader's monotonic clock. Outages that ended within the
 // window come from prev, or from the lease table if another member was the leader then.
 func Detect(c Config, prev Detection, f Fleet, uptime time.Duration) Detection {
-	d := Detection{Classes: map[string]Class{}, Reasons: map[string]string{}}
+	d := Detection{Classes: map[string]Class{}, Reasons: map[string]string{}, unconfirmed: map[string]bool{}}
 	silent := map[string][]string{} // center -> clusters
 	for _, cl := range f.Clusters {
 		class, reason := classify(c, f, cl)
 		d.Classes[cl.Name], d.Reasons[cl.Name] = class, reason
+		d.unconfirmed[cl.Name] = class == Silent && f.Sightings[cl.Name].LeaseOver && f.observedLongEnough(c)
 		if cl.ExpectedDown {
 			continue
 		}
@@ -170,6 +173,17 @@ func whyWaiting(losses []Loss, classes map[string]Class, silent map[string][]str
 // hasOutage is true if the cluster's outage is already recorded.
 func (d Detection) hasOutage(cluster string) bool {
 	return slices.ContainsFunc(d.Losses, func(l Loss) bool { return l.Cluster == cluster })
+}
+
+// Unreachable is true for a cluster that a run must not wait for: it is Lost, has left the fleet, or would be
+// Lost if enough hub members were left to confirm that. Only the class Lost may start an automatic failover.
+func (d Detection) Unreachable(cluster string) bool {
+	return d.Classes[cluster] == Lost || d.Classes[cluster] == "" || d.unconfirmed[cluster]
+}
+
+// Connected is true for a cluster that can receive commands.
+func (d Detection) Connected(cluster string) bool {
+	return d.Classes[cluster] == Healthy || d.Classes[cluster] == Unobservable
 }
 
 // Automatic is true when the engine may act on outages without a user.

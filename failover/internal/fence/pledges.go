@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/failover/internal/snapshot"
@@ -33,7 +32,7 @@ func stopPledges(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) Re
 				fmt.Sprintf("the standby's cluster %s refused to acknowledge the change of primary of dataset %s: %s%s",
 					p, snapshot.Key(d), result.Message, c.ResumeHint())
 			return f
-		case c.Detection.Classes[p] == detection.Lost || c.Detection.Classes[p] == "":
+		case c.Detection.Unreachable(p):
 			lost = append(lost, p)
 		}
 	}
@@ -66,7 +65,5 @@ func whyPledgesExpired(c *runstate.Case, d *v1alpha1.Dataset, cluster string) st
 
 // canStopPledges is true if every member that must stop pledging is reachable.
 func canStopPledges(c *runstate.Case, d *v1alpha1.Dataset, cluster string) bool {
-	return replicas.IsGuarded(c.Snapshot, d, cluster) && !slices.ContainsFunc(replicas.PledgersToStop(c.Snapshot, d, cluster), func(p string) bool {
-		return c.Detection.Classes[p] == detection.Lost || c.Detection.Classes[p] == ""
-	})
+	return replicas.IsGuarded(c.Snapshot, d, cluster) && !slices.ContainsFunc(replicas.PledgersToStop(c.Snapshot, d, cluster), c.Detection.Unreachable)
 }

@@ -2,13 +2,12 @@
 package fence
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
-	"tripod.dev/tripod/failover/internal/approvals"
 	"tripod.dev/tripod/failover/internal/detection"
-	"tripod.dev/tripod/failover/internal/planning"
 	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/failover/internal/snapshot"
@@ -20,6 +19,8 @@ type Result struct {
 	Proof v1alpha1.FenceProof
 	// Reason is set if no automatic proof is possible.
 	Reason, Text string
+	// cluster is the cluster of the former primary.
+	cluster string
 	// Requests holds the commands whose results would be a proof.
 	Requests []request
 	// dataLoss is the data loss of a promotion on this proof. The attestations are those that the proof relies
@@ -37,9 +38,17 @@ type request struct {
 // Prove looks for the proof that the replica in cluster has stopped (docs/safety.md#promotion).
 // Its role ended with the commit at revision. name is the name of the fence step.
 func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64, name string) Result {
+	prove := proveLocally
 	if d.StoragePeer(cluster) != "" {
-		return proveOnStorage(c, d, cluster, revision, name)
+		prove = proveOnStorage
 	}
+	found := prove(c, d, cluster, revision, name)
+	found.cluster = cluster
+	return found
+}
+
+// proveLocally is Prove for a primary that only its own cluster can stop.
+func proveLocally(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64, name string) Result {
 	elapsed := leaseExpired(c, d, cluster, revision)
 	guarded := replicas.IsGuarded(c.Snapshot, d, cluster)
 	var kept Result
@@ -53,9 +62,9 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 			}
 		}
 	}
-	if isLost(c, cluster) {
-		if attested := Attestations(c, cluster); attested.Enough {
-			attested := withinAcceptedLoss(c, d, cluster, revision, byAttestation(c, cluster, attested))
+	if c.Detection.Unreachable(cluster) {
+		if attested, ok := byAttestation(c, cluster); ok {
+			attested = withinAcceptedLoss(c, d, cluster, revision, attested)
 			attested.Requests = kept.Requests
 			return attested
 		}
@@ -79,11 +88,6 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 	}
 	found.Requests = asks
 	return found
-}
-
-func isLost(c *runstate.Case, cluster string) bool {
-	class := c.Detection.Classes[cluster]
-	return class == detection.Lost || class == ""
 }
 
 // byAgent asks the agent of a connected cluster to stop its replica.
@@ -174,32 +178,20 @@ func Record(x *runstate.Step, d *v1alpha1.Dataset, f Result) {
 	}
 	recordDataLoss(x.Journal, d, f.dataLoss)
 	for _, a := range f.attestations {
-		x.Note(snapshot.NoteApproval, a.Spec.Approver, fmt.Sprintf("the user confirmed in Approval %s that cluster %s is powered off. Comment: %s",
+		x.Note(snapshot.NoteApproval, a.Spec.Approver, fmt.Sprintf("the user confirmed in Approval %s that %s is powered off. Comment: %s",
 			a.Name, a.Spec.PoweredOff, a.Spec.Comment), 0)
 	}
 }
 
-// byAttestation is the proof by attestation.
-func byAttestation(c *runstate.Case, cluster string, attested approvals.Approved) Result {
-	f := Result{Proof: v1alpha1.FenceAttested,
-		Text: fmt.Sprintf("users %s have confirmed that every machine of cluster %s is powered off", strings.Join(attested.By, " and "), cluster)}
-	for _, a := range c.Index().Approvals[c.Committed.Run.Name] {
-		if approvals.Attests(a, cluster) && slices.Contains(attested.By, a.Spec.Approver) {
-			f.attestations = append(f.attestations, a)
-		}
-	}
-	return f
-}
-
 // whyProvable explains why a proof that a former primary has stopped has become possible, or is empty.
 func whyProvable(c *runstate.Case, d *v1alpha1.Dataset, cluster string) string {
-	if class := c.Detection.Classes[cluster]; class == detection.Healthy || class == detection.Unobservable {
+	if c.Detection.Connected(cluster) {
 		return fmt.Sprintf("cluster %s is connected again", cluster)
 	}
 	if attested := Attestations(c, cluster); attested.Enough {
 		return fmt.Sprintf("users %s have confirmed that cluster %s is powered off", strings.Join(attested.By, " and "), cluster)
 	}
-	if peer := d.StoragePeer(cluster); c.Detection.Classes[peer] == detection.Healthy {
+	if peer := d.StoragePeer(cluster); c.Detection.Classes[peer] == detection.Healthy && isLost(c, cluster) {
 		return fmt.Sprintf("cluster %s is connected again, and can block the storage access of cluster %s", peer, cluster)
 	}
 	if canStopPledges(c, d, cluster) {
@@ -212,38 +204,13 @@ func whyProvable(c *runstate.Case, d *v1alpha1.Dataset, cluster string) string {
 func WhyProvableNow(c *runstate.Case) string {
 	for _, rd := range c.Committed.Run.Status.Datasets {
 		d := c.Committed.Dataset(rd.Name)
-		if d == nil {
+		// A proof for another dataset would only make the run resume and pause again.
+		if d == nil || rd.AwaitsAttestation == "" && c.Committed.Run.AwaitedAttestation() != "" {
 			continue
 		}
-		why := whyProvable(c, d, rd.PreviousPrimary)
-		if runstate.EarlierPrimaryMayRun(d, &rd) && why != "" {
-			why = whyProvable(c, d, d.Status.Lingers)
-		}
-		if why != "" {
+		if why := whyProvable(c, d, cmp.Or(rd.AwaitsAttestation, rd.PreviousPrimary)); why != "" {
 			return why
 		}
 	}
 	return ""
-}
-
-// Attestations looks for the last proof of docs/safety.md#promotion: attestations that the old
-// primary's cluster is powered off. A connected cluster has power, whatever anybody attests.
-func Attestations(c *runstate.Case, cluster string) approvals.Approved {
-	if class := c.Detection.Classes[cluster]; class != detection.Lost && class != "" {
-		return approvals.Approved{Missing: fmt.Sprintf("cluster %s cannot be confirmed as powered off, because the hub has not declared it lost", cluster)}
-	}
-	run := c.Committed.Run
-	since := run.CreationTimestamp.Time
-	for _, j := range run.Status.Steps {
-		if j.Name == snapshot.StepFence && j.StartedAt.After(since) {
-			since = j.StartedAt.Time
-		}
-	}
-	return approvals.CountAttestations(c.Snapshot, planning.ApprovalPolicy(c.Snapshot, run), run.Name, cluster, &run.Spec, since)
-}
-
-// attestHint tells the user how to attest when no other proof is possible.
-func attestHint(c *runstate.Case, cluster string) string {
-	return fmt.Sprintf(". Alternatively, two users other than the run's requester can confirm that all of cluster %s is powered off: tripodctl attest %s",
-		cluster, c.Committed.Run.Name)
 }

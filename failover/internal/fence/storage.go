@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -40,7 +41,7 @@ func proveOnStorage(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revis
 func canCheckSync(c *runstate.Case, d *v1alpha1.Dataset) bool {
 	st := &d.Status
 	return !c.IsPlanned() && st.Phase == v1alpha1.DatasetFencing && st.UnsettledAfter == 0 &&
-		d.StoragePeer(st.PreviousPrimary) == st.Primary && !isLost(c, st.Primary)
+		d.StoragePeer(st.PreviousPrimary) == st.Primary && !c.Detection.Unreachable(st.Primary)
 }
 
 // stopOnStorage uses the storage fence only against a lost cluster, because that fence may block all of the cluster's volumes.
@@ -52,22 +53,31 @@ func stopOnStorage(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) 
 	if result, _ := c.Result(step, d.Name); result.Outcome == snapshot.Done {
 		return Result{Proof: v1alpha1.FenceStorage, Text: result.Message, Requests: requests}
 	}
-	if !isLost(c, cluster) {
+	if !c.Detection.Unreachable(cluster) {
 		return byAgent(c, d, cluster, name)
 	}
-	if attested := Attestations(c, cluster); attested.Enough {
-		return byAttestation(c, cluster, attested)
+	if attested, ok := byAttestation(c, cluster); ok {
+		return attested
 	}
 	hint := attestHint(c, cluster) + ". It must then stay off until its storage access is blocked, because its nodes would restart the old pods"
-	if isLost(c, peer) {
+	if c.Detection.Unreachable(peer) {
 		return Result{Reason: snapshot.ReasonFenceUnproven, Text: fmt.Sprintf("the hub cannot prove that the old primary has stopped. Cluster %s is "+
 			"disconnected, and so is cluster %s, which could block its storage access. Reconnect either cluster%s", cluster, peer, hint)}
+	}
+	if !isLost(c, cluster) {
+		return Result{Reason: snapshot.ReasonFenceUnproven, Text: fmt.Sprintf("the hub does not block the storage access of cluster %s, "+
+			"because too few hub members can confirm its outage. Reconnect the cluster, or restore the hub's members%s", cluster, hint)}
 	}
 	text := fmt.Sprintf("the run is waiting for cluster %s to block the storage access of cluster %s", peer, cluster)
 	if why := c.LastError(step, d.Name); why != "" {
 		text += why + hint
 	}
 	return Result{Requests: requests, Text: text}
+}
+
+func isLost(c *runstate.Case, cluster string) bool {
+	class := c.Detection.Classes[cluster]
+	return class == detection.Lost || class == ""
 }
 
 // recordOnStorage ends the storage's steps together with the proof. Until then they stay open, so that a run that was paused

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/hooks"
 	"tripod.dev/tripod/failover/internal/precedence"
 	"tripod.dev/tripod/failover/internal/runstate"
@@ -97,7 +96,7 @@ func (x drill) awaitResults() {
 			continue
 		}
 		all = false
-		if class := x.Detection.Classes[rd.Target]; class == detection.Lost || class == "" {
+		if class := x.Detection.Classes[rd.Target]; x.Detection.Unreachable(rd.Target) {
 			x.StartDrillCleanup(snapshot.ReasonDrillFailed,
 				fmt.Sprintf("the drill of dataset %s failed, because cluster %s is %s", rd.Name, rd.Target, snapshot.DescribeClass(class)))
 			return

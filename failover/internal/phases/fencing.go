@@ -62,6 +62,7 @@ func (x fencing) advance() {
 // fence records what is known about one dataset's old primary: the proof that it has stopped, the commands
 // that could prove it, or that no automatic proof is possible.
 func (x fencing) fence(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
+	rd.AwaitsAttestation = ""
 	at, comparing := cmp.Or(rd.FencingRevision, snapshot.Revision(d)), x.compare(d)
 	if d.Status.Quorum != nil {
 		d = x.Next.Dataset(d.Name).DeepCopy() // the comparison may have extended the sync set
@@ -85,6 +86,7 @@ func (x fencing) fence(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 			x.Next.Dataset(d.Name).Status.Lingers = ""
 		}
 	}
+	rd.AwaitsAttestation = found.AwaitedAttestation()
 	switch {
 	case found.Proof != v1alpha1.FenceNone:
 		x.proven(d, rd, found.Proof, found.Text)
@@ -101,7 +103,9 @@ func (x fencing) fence(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 func (x fencing) proven(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset, proof v1alpha1.FenceProof, text string) {
 	since := x.SinceDown(rd)
 	next := x.Next.Dataset(d.Name)
-	replicas.NoteLossless(next)
+	if proof != v1alpha1.FenceAttested { // after a false attestation, the old primary has acknowledged more
+		replicas.NoteLossless(next)
+	}
 	x.PermitPromotion(d, rd.PreviousPrimary, proof)
 	next.Status.Failsafe, next.Status.FormerMembers = false, nil
 	rd.FenceProof = proof

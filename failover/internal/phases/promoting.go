@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/internal/backups"
-	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/hooks"
 	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/runstate"
@@ -77,7 +76,7 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 				"the switchover was cancelled, because cluster %s may lack writes of dataset %s. It has replicated up to position %q, and the old primary stopped at %q",
 				rd.Target, snapshot.Key(d), catchUp.TargetPosition, catchUp.FinalPosition))
 		return
-	case x.Detection.Classes[rd.Target] == detection.Lost && catchUp == nil:
+	case x.Detection.Unreachable(rd.Target) && catchUp == nil:
 		x.Pause(snapshot.ReasonTargetLost,
 			fmt.Sprintf("the target cluster %s was lost before its replica was promoted. The run continues when that cluster reconnects%s",
 				rd.Target, runstate.ReplacementHint(x.Case)))

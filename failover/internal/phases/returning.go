@@ -3,7 +3,6 @@ package phases
 import (
 	"fmt"
 
-	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/fence"
 	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/runstate"
@@ -93,7 +92,7 @@ func (x returning) revert(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 func (x returning) reopen(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	a := rd.PreviousPrimary
 	_, failed := replicas.Failure(x.Snapshot, d, a)
-	lost := failed || x.Detection.Classes[a] == detection.Lost
+	lost := failed || x.Detection.Unreachable(a)
 	if !lost {
 		x.Open(d, a, snapshot.StepReopen, snapshot.Command{Verb: snapshot.VerbPromote})
 	}
@@ -110,6 +109,7 @@ func (x returning) fenceBack(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	}
 	found := fence.Prove(x.Case, d, rd.Target, rd.ReturnRevision, snapshot.StepFenceBack)
 	fence.Record(x.Step, d, found)
+	rd.AwaitsAttestation = found.AwaitedAttestation()
 	if found.Proof == v1alpha1.FenceNone {
 		return
 	}

@@ -88,14 +88,14 @@ func (x approvalRound) updateLoss() {
 	for i := range st.Applications {
 		a := &st.Applications[i]
 		app := x.applicationNamed(a)
-		if a.Loss == nil || !a.Loss.Possible || app == nil {
+		if a.Loss == nil || x.IsPlanned() || app == nil {
 			continue
 		}
 		moving := planning.MovedBy(x.Snapshot, x.Committed.Run, x.DatasetsOf(app))
 		if len(moving) == 0 {
 			continue
 		}
-		if c, why := targets.Evaluate(x.Snapshot, x.Detection, app, moving, a.Target); why == "" && c.SoFar > a.Loss.Seconds {
+		if c, why := targets.Evaluate(x.Snapshot, x.Detection, app, moving, a.Target); why == "" && c.Exceeds(a.Loss) {
 			a.Loss = runstate.ShownLoss(c.Target)
 		}
 	}

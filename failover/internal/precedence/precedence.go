@@ -150,7 +150,11 @@ func nextOutage(c *runstate.Case) *runstate.Blocker {
 	if onlyHooksRemain(c) {
 		then = runstate.Complete
 	}
-	for _, d := range automatic.LostDatasets(c.Snapshot, c.Detection, c.Committed.App) {
+	lost := automatic.LostDatasets(c.Snapshot, c.Detection, c.Committed.App)
+	for _, d := range c.Committed.Datasets {
+		if !slices.Contains(lost, d) && (d.Status.Phase != v1alpha1.DatasetSteady || !c.Detection.Unreachable(d.Status.Primary)) {
+			continue
+		}
 		if at := d.Status.Primary; at == run.Status.Datasets[0].Target {
 			return &runstate.Blocker{Action: then, Reason: snapshot.ReasonTargetLost,
 				Message: fmt.Sprintf(
@@ -174,7 +178,7 @@ func nextOutage(c *runstate.Case) *runstate.Blocker {
 func rollbackImpossible(c *runstate.Case) *runstate.Blocker {
 	run := c.Committed.Run
 	if run.Status.Phase != v1alpha1.RunReturning || !c.HasStarted() || slices.ContainsFunc(c.Committed.Datasets, func(d *v1alpha1.Dataset) bool {
-		return d.Status.Run == run.Name && (!snapshot.PromotionUnresolved(d) || c.Detection.Classes[d.Status.Primary] != detection.Lost)
+		return d.Status.Run == run.Name && (!snapshot.PromotionUnresolved(d) || !c.Detection.Unreachable(d.Status.Primary))
 	}) {
 		return nil
 	}

@@ -270,7 +270,7 @@ func (p standbys) detached(name string) bool {
 		return false
 	}
 	ms := snapshot.MemberStatus(p.committed, name)
-	return p.detection.Classes[name] == detection.Lost || ms != nil && ms.State != v1alpha1.StateStreaming && p.Now.Sub(ms.ObservedAt.Time) >= p.Config.Detach
+	return p.detection.Unreachable(name) || ms != nil && ms.State != v1alpha1.StateStreaming && p.Now.Sub(ms.ObservedAt.Time) >= p.Config.Detach
 }
 
 func (p standbys) streams(name string) bool { return slices.Contains(p.primary.Streaming, name) }

@@ -205,7 +205,8 @@ func (p *reconciler) acceptsWrites() (bool, string, string) {
 
 // removalHint tells the user how to make a primary stop waiting for an absent standby.
 func (p *reconciler) removalHint() string {
-	if names := p.next.Status.CurrentReplacement().StandIns; len(names) > 0 && !snapshot.InSyncSet(p.next, names[0]) {
+	primary, _ := p.primary()
+	if names := p.next.Status.CurrentReplacement().StandIns; len(names) > 0 && !snapshot.InSyncSet(p.next, names[0]) && (standbys{p, primary}).streams(names[0]) {
 		return fmt.Sprintf(", or wait until the replica in cluster %s has replaced it", names[0])
 	}
 	if p.committed.Spec.Protection == v1alpha1.ZeroLoss {

@@ -50,7 +50,11 @@ func (p waitReporter) awaitedStandbys(works func(standbys, string) bool) []strin
 	if quorum := p.next.Status.Quorum.Members(); len(quorum) > 0 && !slices.ContainsFunc(quorum, working) {
 		return slices.Clone(quorum)
 	}
-	return slices.DeleteFunc(slices.Clone(primary.Acknowledges), func(name string) bool { return !snapshot.InSyncSet(p.next, name) || working(name) })
+	return slices.DeleteFunc(slices.Clone(primary.Acknowledges), func(name string) bool {
+		// The hub drops a missing standby that is outside the sync set, unless the dataset requires two replicas.
+		kept := snapshot.InSyncSet(p.next, name) || snapshot.RequiresTwoReplicas(p.next) && !p.attaching(name)
+		return !kept || working(name)
+	})
 }
 
 // upToDate sets the condition UpToDate, which reports a rollout or a replica that is not in sync.

@@ -14,7 +14,7 @@ import (
 func AbsentFromQuorum(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset) string {
 	for _, name := range d.Status.Quorum.Members() {
 		_, failed := Failure(s, d, name)
-		if class := det.Classes[name]; class != detection.Healthy && class != detection.Silent || failed ||
+		if det.Unreachable(name) || det.Classes[name] == detection.Unobservable || failed ||
 			snapshot.Member(d, name) == nil || WhyIncomplete(s, d, name) != "" {
 			return name
 		}

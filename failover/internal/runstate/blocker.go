@@ -172,7 +172,16 @@ func DecisionOutdated(c *Case, moves []v1alpha1.RunDataset) *Blocker {
 		}
 		moving = append(moving, d)
 	}
-	if o := FirstBlocker(OutageEnded(c, moving), outageUnconfirmed(c, moving)); o != nil {
+	if o := OutageEnded(c, moving); o != nil {
+		return o
+	}
+	if o := outageUnconfirmed(c, moving); o != nil {
+		// No request can replace a run in this phase, so the run must not wait for an operator's decision.
+		unreachable := slices.ContainsFunc(moving, func(d *v1alpha1.Dataset) bool { return c.Detection.Unreachable(d.Status.Primary) })
+		if c.Detection.Breaker != "" || unreachable && !c.AnyDown(moving) {
+			return &Blocker{Abort, snapshot.ReasonBreaker, "the automatic failover was cancelled before it changed anything, because more than one " +
+				"data center is affected. To move the application: tripodctl failover " + snapshot.Key(c.Committed.App).String()}
+		}
 		return o
 	}
 	for _, rd := range moves {

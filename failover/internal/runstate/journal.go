@@ -139,6 +139,10 @@ func (j *Journal) Retry(failed *v1alpha1.RunStep, pause time.Duration) {
 	}
 }
 
+// JournaledAttempts is how many attempts of a step are always recorded. After them, the command is repeated without a
+// write for as long as its error stays the same.
+const JournaledAttempts = 10
+
 // Send has an agent carry out a step. It records the step, sends the command once the record is committed,
 // and retries after a delay if the command fails.
 func (j *Journal) Send(name string, c snapshot.Command) {
@@ -149,7 +153,9 @@ func (j *Journal) Send(name string, c snapshot.Command) {
 		return
 	}
 	if committed.State == v1alpha1.StepFailed {
-		j.Retry(committed, j.input.retryDelay(committed))
+		if j.input.Detection.Connected(c.Cluster) { // otherwise the attempt would fail, and only add to the journal
+			j.Retry(committed, j.input.retryDelay(committed))
+		}
 		return
 	}
 	c.Run, c.Step, c.Attempt = was.Run.Name, name+"."+c.Dataset.Name, committed.Attempt
@@ -168,6 +174,11 @@ func (j *Journal) Send(name string, c snapshot.Command) {
 	retried := name == snapshot.StepFenceBack || name == snapshot.StepPromoteBack || c.Verb == snapshot.VerbFencePeer
 	if result.Outcome == snapshot.Failed || result.Outcome == snapshot.Unreachable || result.Outcome == snapshot.Refused && retried {
 		message := string(result.Outcome) + ": " + result.Message
+		if committed.Attempt > JournaledAttempts && message == committed.Message {
+			c.Every = j.input.retryDelay(committed)
+			j.Commands = append(j.Commands, c)
+			return
+		}
 		j.Fail(name, c.Dataset.Name, message)
 		j.Note(snapshot.NoteResult, c.Cluster, c.ID+" "+message, 0)
 	}

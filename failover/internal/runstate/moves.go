@@ -166,7 +166,7 @@ func GrownLoss(c *Case, moving []*v1alpha1.Dataset) *targets.Target {
 	}
 	st := c.Committed.Run.Status
 	target, why := ChooseTarget(c, moving)
-	if why != "" || st.Loss == nil || target.Cluster != st.Datasets[0].Target || target.SoFar <= st.Loss.Seconds {
+	if why != "" || st.Loss == nil || target.Cluster != st.Datasets[0].Target || !target.Exceeds(st.Loss) {
 		return nil
 	}
 	return &target

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -109,15 +108,17 @@ func TooLateToRollBack(c *Case) bool {
 func WhyRollBack(c *Case) (reason, message string) {
 	closing := c.Committed.Run.Status.Phase == v1alpha1.RunClosing
 	for _, rd := range moves(c) {
-		source, target := c.Detection.Classes[rd.PreviousPrimary], c.Detection.Classes[rd.Target]
+		sourceLost, targetLost := c.Detection.Unreachable(rd.PreviousPrimary), c.Detection.Unreachable(rd.Target)
 		switch {
-		case source == detection.Lost && closing:
+		case sourceLost && closing:
 			return snapshot.ReasonSourceLost, fmt.Sprintf(
 				"the switchover was cancelled, because the primary's cluster %s was lost before the handover. The hub will now consider an automatic failover",
 				rd.PreviousPrimary)
-		case source != detection.Healthy && source != detection.Unobservable && !closing:
+		case sourceLost && targetLost: // the rollback ends in a failover, which an operator can send to a third replica
+			return snapshot.ReasonTargetLost, fmt.Sprintf("the switchover was cancelled, because clusters %s and %s were both lost", rd.PreviousPrimary, rd.Target)
+		case !c.Detection.Connected(rd.PreviousPrimary) && !closing:
 			return "", "" // there is nothing to return to: the target goes on
-		case target == detection.Lost:
+		case targetLost:
 			reason, message = snapshot.ReasonTargetLost, fmt.Sprintf("the switchover was cancelled, because the target cluster %s was lost before it took over",
 				rd.Target)
 		}

@@ -90,6 +90,10 @@ func answersTo(c *runstate.Case, q v1alpha1.Question) approvals.Approved {
 		return c.CountResumes()
 	case v1alpha1.StepAttest:
 		cluster, _ := c.Committed.Run.ToAttest("")
+		if run := c.Committed.Run; run.Spec.ForPlan() {
+			attested, _ := fence.CountAttestations(c.Snapshot, run, cluster, run.CreationTimestamp.Time)
+			return attested
+		}
 		return fence.Attestations(c, cluster)
 	}
 	return hooks.CountApprovals(c, snapshot.FindStep(&c.Committed.Run.Status, q.Step, ""))

@@ -77,5 +77,9 @@ func JoinFirst(texts []string) string {
 }
 
 func LowerProtection(d *v1alpha1.Dataset) string {
-	return fmt.Sprintf(`kubectl -n %s patch dset %s --type merge -p '{"spec":{"protection":"MaxAvailability"}}'`, d.Namespace, d.Name)
+	fields := `"protection":"MaxAvailability"`
+	if d.Spec.MinimumReplicas > 1 { // the schema allows that only with ZeroLoss
+		fields += `,"minimumReplicas":1`
+	}
+	return fmt.Sprintf(`kubectl -n %s patch dset %s --type merge -p '{"spec":{%s}}'`, d.Namespace, d.Name, fields)
 }

@@ -24,6 +24,11 @@ type Target struct {
 	SoFar int64
 }
 
+// Exceeds is true if the target may lose more than approvers were shown.
+func (t Target) Exceeds(shown *v1alpha1.LossEstimate) bool {
+	return t.SoFar > shown.Seconds || t.Loss.Possible && !shown.Possible
+}
+
 // Candidate ranks one cluster for all datasets of an application.
 type Candidate struct {
 	Target

@@ -103,7 +103,8 @@ spec:
               poweredOff:
                 description: |-
                   PoweredOff names the cluster that the approver attests is powered off. Every machine of it must be off, and must
-                  stay off until the cluster can reach the hub again. It is only allowed for step attest-stopped.
+                  stay off until the cluster can reach the hub again. For the failover of a whole center or region, it names that site.
+                  It is only allowed for step attest-stopped.
                 maxLength: 63
                 minLength: 1
                 type: string

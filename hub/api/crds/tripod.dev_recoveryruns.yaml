@@ -513,6 +513,11 @@ spec:
                   description: RunDataset is one Dataset's change of primary in a
                     run.
                   properties:
+                    awaitsAttestation:
+                      description: |-
+                        AwaitsAttestation names the cluster in which a primary may still run, while only an attestation can prove that it
+                        has stopped.
+                      type: string
                     epoch:
                       description: Epoch is the epoch in which the target takes over.
                       format: int64

@@ -75,6 +75,10 @@ func (r *RecoveryRun) Questions() []Question {
 			ask(s.Name, s.Asks, 1, nil)
 		}
 	}
+	unproven := func(a RunApplication) bool { return a.Reason == ReasonFenceUnproven }
+	if st.Phase == RunReturning && r.AwaitedAttestation() != "" || r.failsOverSite() && slices.ContainsFunc(st.Applications, unproven) {
+		ask(StepAttest, "", Attesters, nil)
+	}
 	switch {
 	case st.Phase != RunPaused, r.OneWordResumes(), st.Reason == ReasonTargetLost, st.Reason == ReasonReplaced:
 	case st.Reason == ReasonFenceUnproven:

@@ -147,6 +147,9 @@ type RunDataset struct {
 	// ResumedRefusals counts how often users have resumed the run after the target refused the promotion. A restore
 	// continues without refused objects only after such an approval.
 	ResumedRefusals int32 `json:"resumedRefusals,omitempty"`
+	// AwaitsAttestation names the cluster in which a primary may still run, while only an attestation can prove that it
+	// has stopped.
+	AwaitsAttestation string `json:"awaitsAttestation,omitempty"`
 	// FenceProof is how the old primary was proven stopped.
 	FenceProof FenceProof `json:"fenceProof,omitempty"`
 	// LossSeconds is the maximum data loss in seconds of acknowledged writes, measured when the old primary was proven

@@ -149,9 +149,19 @@ func (r *RecoveryRun) discounts(q Question, word *ApprovalSpec) string {
 }
 
 // ToAttest is the cluster for whose stop the run waits: the named one, or the first. why
-// continues "the run NAME" if there is none.
+// continues "the run NAME" if there is none. The failover of a whole site accepts attestations for that site, which
+// count for all of its applications.
 func (r *RecoveryRun) ToAttest(named string) (cluster, why string) {
+	if site := r.Spec.From.Name(); r.failsOverSite() {
+		if named != "" && named != site {
+			return "", fmt.Sprintf("fails over all of %s, so the attestation must name that site and not %q", site, named)
+		}
+		return site, ""
+	}
 	var clusters []string
+	if awaited := r.AwaitedAttestation(); awaited != "" {
+		clusters = append(clusters, awaited)
+	}
 	stands := r.Status.Stands()
 	for _, d := range r.Status.Datasets {
 		if stands == RunReturning {
@@ -168,6 +178,21 @@ func (r *RecoveryRun) ToAttest(named string) (cluster, why string) {
 		return "", fmt.Sprintf("is waiting for the primary to stop in cluster %s, not in cluster %q", strings.Join(slices.Compact(clusters), " and "), named)
 	}
 	return cmp.Or(named, clusters[0]), ""
+}
+
+// AwaitedAttestation names a cluster whose stop only an attestation can prove now, or is empty.
+func (r *RecoveryRun) AwaitedAttestation() string {
+	for _, d := range r.Status.Datasets {
+		if d.AwaitsAttestation != "" && !r.Status.Phase.Finished() {
+			return d.AwaitsAttestation
+		}
+	}
+	return ""
+}
+
+// failsOverSite is true during the failover of a whole cluster, center or region.
+func (r *RecoveryRun) failsOverSite() bool {
+	return r.Spec.ForPlan() && r.Spec.Action == ActionFailover && r.Spec.From.Name() != "" && !r.Status.Phase.Finished()
 }
 
 // unsteerable explains why a pause, resume, retry or abort would have no effect.

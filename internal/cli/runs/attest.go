@@ -16,7 +16,7 @@ import (
 // attestationText is the statement that the user confirms. It says that data is lost if the statement is false.
 const attestationText = `You are about to attest the following for run %[1]s:
 
-  Every machine of cluster %[2]s that runs a database, its guard or Tripod's agent
+  Every machine of %[2]s that runs a database, its guard or Tripod's agent
   is WITHOUT POWER now. I have seen this myself, or someone who has seen it told me
   in person. It stays without power until %[2]s reaches the hub again.
 
@@ -38,7 +38,8 @@ func NewAttestCommand(conn *hubconn.Connection) *cobra.Command {
 To prevent split brain, Tripod proves that the old primary has stopped before it promotes a standby.
 If it cannot, the run pauses with the reason FenceUnproven. Two different users can then attest that
 the old primary's cluster is powered off. Without --powered-off, the command only prints the
-statement that you would confirm.`,
+statement that you would confirm. For the failover of a whole center or region, attest
+once for that run, and name the center or region.`,
 		Example: `  tripodctl attest pay.ledger.7
   tripodctl attest pay.ledger.7 --powered-off north-1 --comment 'confirmed on site'`,
 		Args:        cobra.ExactArgs(1),
@@ -55,14 +56,14 @@ statement that you would confirm.`,
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), attestationText, run.Name, cluster)
 			if poweredOff == "" {
-				return fmt.Errorf("no confirmation was recorded. To confirm the statement above that cluster %s is powered off, "+
+				return fmt.Errorf("no confirmation was recorded. To confirm the statement above that %s is powered off, "+
 					"repeat the command with --powered-off %[1]s", cluster)
 			}
 			approval, err := sendAnswer(cmd.Context(), api, reject,
 				&hubv1.AnswerRunRequest{Name: shown.GetName(), Uid: shown.GetUid(), Step: v1alpha1.StepAttest, PoweredOff: cluster, Comment: comment})
 			if err == nil {
 				printed := map[bool]string{false: "confirms", true: "disputes"}[reject]
-				fmt.Fprintf(cmd.OutOrStdout(), "%s %s that cluster %s is powered off (recorded as Approval %s)\n",
+				fmt.Fprintf(cmd.OutOrStdout(), "%s %s that %s is powered off (recorded as Approval %s)\n",
 					approval.GetPerson(), printed, cluster, approval.GetApproval())
 			}
 			return printRecorded(api, io.Discard, "", approval, err)
