@@ -143,6 +143,9 @@ const (
 )
 
 func (b Bug) String() string {
+	if b > firstOfDisasters {
+		return disasterBugNames[b-firstOfDisasters-1]
+	}
 	if b > firstOfStorage {
 		return storageBugNames[b-firstOfStorage-1]
 	}

@@ -100,6 +100,7 @@ func (w *world) judge(old, obj metav1.Object) {
 		}
 	case *v1alpha1.RecoveryRun:
 		o, _ := old.(*v1alpha1.RecoveryRun)
+		w.disaster.runWritten = w.now
 		w.plans.committed(o, x)
 		w.losses.committed(o, x)
 		if !x.Spec.ForPlan() {

@@ -260,6 +260,7 @@ func (m *member) snapshot() *failover.Snapshot {
 	m.w.opt.Bug.blindToPeople(s)
 	m.w.opt.Bug.blindToFailures(s)
 	m.w.opt.Bug.blindToQuorums(s)
+	m.w.opt.Bug.blindToDisasters(s)
 	return s
 }
 
@@ -323,6 +324,7 @@ func (m *member) turn() {
 	m.w.opt.Bug.twistForPeople(m, &e)
 	m.w.opt.Bug.twistForQuorums(m, &e)
 	m.w.opt.Bug.twistForStorage(m, &e)
+	m.w.opt.Bug.twistForDisasters(m, &e)
 	commands, writes := m.w.opt.Bug.twist(m, e)
 	for _, c := range commands {
 		m.command(c)

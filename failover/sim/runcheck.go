@@ -114,6 +114,10 @@ func (c *checker) finished(r *v1alpha1.RecoveryRun) {
 func (c *checker) atEnd() {
 	d := c.unit().dataset
 	c.result.Phase = d.Status.Phase
+	if c.w.opt.Disaster {
+		c.afterDisaster()
+		return
+	}
 	for _, name := range sorted(c.w.truth.runs) {
 		r := c.w.truth.runs[name]
 		if !r.Spec.ForPlan() && r.Spec.Application != reference(c.lane.id) {

@@ -29,6 +29,10 @@ func (w *world) schedule() {
 		w.flaps()
 		return
 	}
+	if w.opt.Disaster {
+		w.scheduleDisaster()
+		return
+	}
 	if w.opt.People {
 		w.crowd.schedule()
 		return
@@ -290,12 +294,12 @@ func (w *world) powerOff(i int) {
 }
 
 func (w *world) powerOn(i int) {
-	if w.power[i] {
+	if w.power[i] || w.disaster.lost[i] {
 		return
 	}
 	w.trace("%s has power again", places[i])
 	w.power[i] = true
-	w.members[i].start()
+	w.restartMember(i)
 	w.agents(i, (*site).powerOn)
 }
 
@@ -306,7 +310,7 @@ func (w *world) restartAgent(i int) {
 }
 
 func (w *world) restartMember(i int) {
-	if w.power[i] && !w.members[i].up {
+	if w.power[i] && !w.members[i].up && !w.disaster.lostMembers[i] {
 		w.members[i].start()
 	}
 }

@@ -23,6 +23,7 @@ var (
 	failures   = flag.Bool("failures", false, "with -seed: a database, a link or the standby's center fails")
 	inQuorum   = flag.Bool("quorum", false, "with -seed: the primary fails after a standby of its quorum")
 	onStorage  = flag.Bool("storage", false, "with -seed: a volume on a metro pair")
+	inDisaster = flag.Bool("disaster", false, "with -seed: centers are destroyed, and an operator responds")
 	fast       = flag.Bool("fast", false, "with -seed: the Fast profile")
 	onPledges  = flag.Bool("pledges", false, "with -seed: agents live on pledges")
 )
@@ -54,6 +55,9 @@ func judge(t *testing.T, n uint64, opt Options, add func(Result)) (failed int) {
 	}
 	if opt.Storage {
 		flags += " -storage"
+	}
+	if opt.Disaster {
+		flags += " -disaster"
 	}
 	if opt.Fast {
 		flags += " -fast"
@@ -199,7 +203,7 @@ func TestReplay(t *testing.T) {
 		t.Skip("give -seed N to replay one schedule")
 	}
 	r := Run(Options{Seed: *seed, Bug: Bug(*bug), Pledges: *onPledges, Rollout: *inRollout, Failures: *failures,
-		Quorum: *inQuorum, Storage: *onStorage, Fast: *fast, Plans: *withPlans, People: *withPeople, Trace: func(l string) { t.Log(l) }})
+		Quorum: *inQuorum, Storage: *onStorage, Disaster: *inDisaster, Fast: *fast, Plans: *withPlans, People: *withPeople, Trace: func(l string) { t.Log(l) }})
 	for _, v := range r.Violations {
 		t.Error(v)
 	}

@@ -87,7 +87,7 @@ func (w *world) quorate(id int) bool {
 			n++
 		}
 	}
-	return n >= 2
+	return n >= 2 || w.disaster.recovered == w.members[id]
 }
 
 // elect is Raft as an observer would see it: the true leader goes when it has no
@@ -271,7 +271,7 @@ func (w *world) seedLane(l *lane) []metav1.Object {
 	if w.opt.Storage {
 		d.Spec.Protection, d.Spec.Fencing = v1alpha1.MaxAvailability, v1alpha1.FencingStorage
 	}
-	if w.opt.Failures && protection == v1alpha1.ZeroLoss && w.chance(0.3) {
+	if (w.opt.Failures || w.opt.Disaster) && protection == v1alpha1.ZeroLoss && w.chance(0.3) {
 		d.Spec.MinimumReplicas = 2
 	}
 	app := &v1alpha1.Application{ObjectMeta: meta(l.application()), Spec: v1alpha1.ApplicationSpec{Datasets: []string{d.Name}, Services: w.names(l),

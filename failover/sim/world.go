@@ -52,6 +52,8 @@ type Options struct {
 	Quorum bool
 	// Storage: the dataset is a volume on a metro pair, with a third asynchronous member.
 	Storage bool
+	// Disaster: centers are destroyed for good, and an operator runs the commands that the hub offers.
+	Disaster bool
 	// Fast: every cluster has the short lease of the Fast profile.
 	Fast bool
 	// Quiet: no fault, and one switchover.
@@ -92,6 +94,8 @@ type Result struct {
 	Rolled bool
 	// Survived: writes had to resume after a single failure. StoodIn: a stand-in joined a sync set.
 	Survived, StoodIn bool
+	// HubRecovered: operators have recovered the hub from one member.
+	HubRecovered bool
 	// Quorum: one was committed.
 	Quorum bool
 	// Fetched counts the targets that fetched WAL from another standby.
@@ -160,12 +164,13 @@ type world struct {
 	term    uint64
 	without time.Duration // since when there is no working leader
 
-	metro  metroPair
-	plans  planCheck
-	far    far
-	crowd  crowd
-	losses lossCheck
-	result Result
+	metro    metroPair
+	disaster disaster
+	plans    planCheck
+	far      far
+	crowd    crowd
+	losses   lossCheck
+	result   Result
 	// grown is called when the committed sync set has grown, or is nil.
 	grown func(v1alpha1.DatasetStatus)
 }
