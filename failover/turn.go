@@ -5,12 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/hooks"
-	"tripod.dev/tripod/failover/internal/maintenance"
 	"tripod.dev/tripod/failover/internal/outages"
 	"tripod.dev/tripod/failover/internal/precedence"
 	"tripod.dev/tripod/failover/internal/protection"
@@ -233,38 +230,5 @@ func (t *turn) maintainRoutes(datasets []*v1alpha1.Dataset, services []*v1alpha1
 		if next := Route(t.Snapshot, t.out.Detection, datasets, g); next != nil {
 			t.out.Services = append(t.out.Services, next)
 		}
-	}
-}
-
-// markMaintenance sets Maintenance and ExpectedDown in this turn's copy of the fleet.
-func (t *turn) markMaintenance() {
-	for _, run := range t.Index().Maintenances {
-		stage := snapshot.StageOf(run)
-		if stage == "" {
-			continue
-		}
-		t.Fleet.Clusters, t.out.Maintenance = slices.Clone(t.Fleet.Clusters), map[string]metav1.Condition{}
-		for i := range t.Fleet.Clusters {
-			c := &t.Fleet.Clusters[i]
-			if !detection.InSite(*c, run.Spec.From) {
-				continue
-			}
-			c.Maintenance = true
-			c.ExpectedDown = stage == v1alpha1.MaintenanceDrained &&
-				!slices.ContainsFunc(t.Datasets, func(d *v1alpha1.Dataset) bool { return snapshot.HasPrimaryRole(d, c.Name) })
-			t.out.Maintenance[c.Name] = metav1.Condition{Type: v1alpha1.ConditionMaintenance, Status: metav1.ConditionTrue, Reason: string(stage),
-				Message: fmt.Sprintf("%s is under maintenance (run %s). See tripodctl maintenance status", detection.SiteName(run.Spec.From), run.Name)}
-		}
-		return
-	}
-}
-
-// advanceMaintenance advances each maintenance run by one step.
-func (t *turn) advanceMaintenance() {
-	for _, run := range t.Index().Maintenances {
-		x := maintenance.Next(t.caseOf(State{}, run))
-		t.collect(x.Step)
-		t.out.Create = append(t.out.Create, x.Create...)
-		t.out.TransferLeadership = cmp.Or(t.out.TransferLeadership, x.NewLeader)
 	}
 }

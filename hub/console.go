@@ -14,6 +14,7 @@ func (m *Member) openConsole(context.Context) (err error) {
 		Settings: m.config.Console, AuthenticationConfigFile: m.config.AuthenticationConfigFile,
 		Addresses: m.memberHosts, Pulse: m.pulse, Members: m.memberStatus, Audit: m.audit.Search,
 		Certificates: m.memberCertificates, Log: m.logTail.String,
+		Regions: func(ctx context.Context) (*hubv1.RegionStatus, error) { return m.regions.Status(ctx, "") },
 	})
 	return err
 }

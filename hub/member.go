@@ -78,6 +78,7 @@ type Member struct {
 	limits       reach.Limits
 	rules        *access.Rules
 	runner       *term.Runner
+	regions      regions
 }
 
 // New puts a member together. It blocks until this member has an identity: on a
@@ -110,6 +111,7 @@ func newMember(ctx context.Context, config Config, logger *slog.Logger, metrics 
 		{"", m.openIdentity},
 		{"", m.openEncryption},
 		// 2. What we know: the replicated store, and the clocks that watch leases.
+		{"", m.recoverFromRegionLoss},
 		{"hub's database", m.openStore},
 		// 3. What we perceive: committed state, vantages, observations, the view.
 		{"cluster state tracking", m.openSenses},
@@ -159,6 +161,7 @@ func (m *Member) Run(ctx context.Context) error {
 		{"agents' directory", m.directory.Run},
 		{"agents' routes", m.whenServed(m.services.routes.Run)},
 		{"sessions", m.sessions.Run},
+		{"region loss", m.regions.Run},
 		{"terminals", m.whenServed(m.terminals.Run)},
 		{"automation API", m.whenServed(m.entrance.Run)},
 	}

@@ -78,7 +78,11 @@ func (f Founding) alone(do func(hubstore.Founding) error) error {
 		return err
 	}
 	defer func() { _ = lock.Close() }() // nothing is written to it
-	return do(hubstore.Founding{
+	return do(f.ofStore())
+}
+
+func (f Founding) ofStore() hubstore.Founding {
+	return hubstore.Founding{
 		Config: hubstore.Config{
 			Name: f.Config.Name, DataDir: filepath.Join(f.Config.DataDir, "store"),
 			Members: []hubstore.Member{f.Config.self().stored()},
@@ -86,7 +90,7 @@ func (f Founding) alone(do func(hubstore.Founding) error) error {
 			Logger:  f.Logger,
 		},
 		Backup: f.Backup, Lost: f.Lost, Incarnation: f.Incarnation,
-	})
+	}
 }
 
 // checkKeys says whether this member has the keys that the backup needs. With an

@@ -50,7 +50,7 @@ func (m *Member) openStore(context.Context) (err error) {
 	m.identity.Admit(m.store.Membership().Knows)
 	m.identity.Require(m.store.Level)
 	m.autopilot = member.NewAutopilot(member.Config{
-		Store: m.store, PreferredCenter: m.config.PreferredCenter, Maintenance: maintainedCenters{m},
+		Store: m.store, PreferredCenter: m.config.PreferredCenter, Maintenance: maintainedCenters{m}, Evacuations: maintainedCenters{m},
 		Policy: member.Policy{RemoveDeadAfter: m.config.RemoveDeadMembersAfter.Duration}, Logger: m.logger,
 	})
 	m.defragmenter = member.NewDefragmenter(member.DefragmenterConfig{Store: m.store, Logger: m.logger})

@@ -77,8 +77,8 @@ func (m *Member) openServices(context.Context) (err error) {
 			clientset, err := m.clusters.Clientset(cluster)
 			return clientset, func() {}, err
 		},
-		Restorer:   m.restoreBeside,
-		Raft:       raftMembers{m.store},
+		Restorer: m.restoreBeside,
+		Raft:     raftMembers{m.store}, Membership: raftMembers{m.store},
 		Traits:     m.config.driverTraits(),
 		StepDialer: net.Dialer{Control: reach.Control(m.limits.Step)}, JobKey: jobKey, AuthorizeProbe: m.authorizeProbe(),
 		HubPledges: func() bool { return m.store.Level() >= hubstore.LevelPledges },

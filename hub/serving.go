@@ -112,10 +112,12 @@ func (m *Member) openSessions(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot listen for agents: %w", err)
 	}
-	admin, err := m.newAdmin()
+	reviews, err := authorizationclient.NewForConfig(m.apiserver.Loopback())
 	if err != nil {
-		return err
+		return fmt.Errorf("cannot create the access reviewer: %w", err)
 	}
+	authorizer := rpc.RBAC{Reviews: reviews.SubjectAccessReviews()}
+	m.openRegions(authorizer)
 	config := session.Config{
 		Name: self.Name, Center: self.Center, Listener: listener,
 		TLS:         m.identity.ServerTLS(),
@@ -144,7 +146,7 @@ func (m *Member) openSessions(ctx context.Context) error {
 				m.logger.Warn("another hub member's attempt to join the hub failed", "error", err)
 			}
 		},
-		Register: []func(grpc.ServiceRegistrar){admin.Register, m.entrance.Register},
+		Register: []func(grpc.ServiceRegistrar){m.newAdmin(authorizer).Register, m.regions.Register, m.entrance.Register},
 		// People show a token instead.
 		WithoutCertificate: true, ServerOptions: rpc.AuthenticatedExcept(m.apiserver.Authenticator(), m.entrance.Services()),
 		Logger: m.logger, Registerer: m.metrics,
@@ -181,19 +183,15 @@ func identify(certificate *x509.Certificate) (session.Identity, error) {
 }
 
 // newAdmin makes the operators' gRPC service.
-func (m *Member) newAdmin() (*rpc.Admin, error) {
-	reviews, err := authorizationclient.NewForConfig(m.apiserver.Loopback())
-	if err != nil {
-		return nil, fmt.Errorf("cannot create the access reviewer: %w", err)
-	}
+func (m *Member) newAdmin(authorizer rpc.Authorizer) *rpc.Admin {
 	standing := m.standing()
 	return rpc.NewAdmin(rpc.Config{
 		Self: m.config.Name, Port: RPCPort, PeerTLS: m.peerTLS, DialMember: m.store.DialMember,
 		Store: standing, Changes: standing, Upkeep: standing, Archive: archive{m.store},
 		Encryption: m.newKeyRotation(), Authority: m.caRotation, Restored: m.newRestoreReview(),
-		Authorizer: rpc.RBAC{Reviews: reviews.SubjectAccessReviews()}, Version: Version, Logger: m.logger,
+		Authorizer: authorizer, Version: Version, Logger: m.logger,
 		Certificates: m.certificates,
-	}), nil
+	})
 }
 
 func (m *Member) standing() standing {

@@ -75,7 +75,7 @@ func (o *order) ofPlace(ctx context.Context) error {
 	if from := o.spec.From; from.Name() != "" && len(within(list.Items, from)) == 0 {
 		return noClusterIn(fieldOf(from), from)
 	}
-	if o.spec.Action == v1alpha1.ActionMaintenance {
+	if o.spec.Action.Drains() {
 		o.spec.To = o.spec.From
 		return nil
 	}

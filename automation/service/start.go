@@ -22,7 +22,7 @@ const annotationRequest = "tripod.dev/request"
 var actions = map[hubv1.Run_Action]v1alpha1.Action{
 	hubv1.Run_SWITCHOVER: v1alpha1.ActionSwitchover, hubv1.Run_FAILOVER: v1alpha1.ActionFailover,
 	hubv1.Run_FAILBACK: v1alpha1.ActionFailback, hubv1.Run_DRILL: v1alpha1.ActionDrill, hubv1.Run_RESTORE: v1alpha1.ActionFailover,
-	hubv1.Run_MAINTENANCE: v1alpha1.ActionMaintenance,
+	hubv1.Run_MAINTENANCE: v1alpha1.ActionMaintenance, hubv1.Run_EVACUATE: v1alpha1.ActionEvacuate,
 }
 
 func (r *recovery) StartRun(ctx context.Context, asked *hubv1.StartRunRequest) (*hubv1.Run, error) {
@@ -87,8 +87,8 @@ func draft(asked *hubv1.StartRunRequest) (run *v1alpha1.RecoveryRun, err error) 
 		To:   v1alpha1.Place{Cluster: asked.GetTo()}, PauseLimitSeconds: int32(asked.GetPauseLimit().GetSeconds()),
 		Plan: optional(plans, "plan", asked.GetPlan()), InsteadOf: optional(runs, "instead_of", asked.GetInsteadOf()), Backup: asked.GetBackup()}
 	prefix := cmp.Or(spec.Plan, nameOfPlace(spec.From)) + ".ordered-"
-	if spec.Action == v1alpha1.ActionMaintenance {
-		prefix = nameOfPlace(spec.From) + ".maintenance-"
+	if spec.Action.Drains() {
+		prefix = nameOfPlace(spec.From) + "." + strings.ToLower(string(spec.Action)) + "-"
 	}
 	if asked.GetApplication() != "" && err == nil {
 		var key client.ObjectKey
@@ -137,7 +137,9 @@ func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) 
 		return invalid("repeat", "the \"repeat\" field resubmits an earlier run's request, so it cannot be combined with a new request: omit the other fields")
 	case asked.GetRepeat() != "":
 	case spec.Action == "":
-		return invalid("action", "the request has no action: specify SWITCHOVER, FAILOVER, FAILBACK, DRILL, RESTORE, MAINTENANCE or MOVE_SLOTS")
+		return invalid("action", "the request has no action: specify SWITCHOVER, FAILOVER, FAILBACK, DRILL, RESTORE, MAINTENANCE, MOVE_SLOTS or EVACUATE")
+	case spec.Action == v1alpha1.ActionEvacuate && (spec.From.Region == "" || spec.From.Center+asked.GetTo() != ""):
+		return invalid("from_region", "an evacuation must specify a region, and must not specify a data center or a target")
 	case spec.Action != v1alpha1.ActionMaintenance && spec.From.Cluster != "":
 		return invalid("from_cluster", "from_cluster is valid only for the action MAINTENANCE. Specify an application, a data center or a region instead")
 	case spec.Action == v1alpha1.ActionMaintenance && ((spec.From.Center == "") == (spec.From.Cluster == "") || spec.From.Region+asked.GetTo() != ""):

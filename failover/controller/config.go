@@ -141,6 +141,8 @@ type Config struct {
 	Directives   Directives
 	// Raft may be nil, in which case a maintenance ignores the hub's members.
 	Raft Raft
+	// Membership may be nil, in which case an evacuation changes no hub member, and no region is assessed.
+	Membership Membership
 	// Clusters lets hooks create Jobs. If it is nil, they cannot.
 	Clusters Clusters
 	// Restorer may be nil, in which case no backup is restored beside its application.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -61,7 +62,9 @@ type Controller struct {
 	// which overrides both.
 	nextTurn, nextFullTurn, nextExpiry time.Duration
 	// nextTransfer is when the leadership may be transferred again.
-	nextTransfer time.Duration
+	nextTransfer    time.Duration
+	changingMembers atomic.Bool
+	regions         regionAssessor
 	// since and afterOutage describe the term: see failover.Fleet.
 	since       time.Duration
 	afterOutage *bool
@@ -209,7 +212,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	c.metrics.begin()
 	defer c.metrics.begin()
 	c.detection, c.since, c.afterOutage = failover.Detection{}, c.uptime(), nil
-	c.pacer = statusPacer{}
+	c.pacer, c.regions = statusPacer{}, regionAssessor{}
 	c.nextTurn, c.nextFullTurn, c.nextExpiry = 0, 0, 0
 	if err := c.prepare(ctx); err != nil {
 		return err
@@ -310,7 +313,8 @@ func (c *Controller) turn(ctx context.Context) (again bool, err error) {
 		c.hook(ctx, call)
 	}
 	c.sender.forget(unfinished(s), s.Uptime)
-	again = c.commit(ctx, e, append(updates, maintenanceConditions(clusters, e.Maintenance)...))
+	again = c.commit(ctx, e, append(updates, c.clusterConditions(clusters, e)...))
+	c.changeMembers(ctx, e)
 	c.transferLeadership(ctx, e.TransferLeadership)
 	c.pacer.written(c.uptime())
 	return again, nil

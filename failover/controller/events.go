@@ -47,8 +47,8 @@ func (c *Controller) announce(ctx context.Context, run *v1alpha1.RecoveryRun) {
 		c.record(ctx, about, kind, "SlotMove"+string(phase), strings.TrimSuffix(message, "; "))
 		return
 	}
-	if run.Spec.Action == v1alpha1.ActionMaintenance {
-		c.record(ctx, about, kind, "Maintenance"+string(phase), run.Status.Message)
+	if run.Spec.Action.Drains() {
+		c.record(ctx, about, kind, string(run.Spec.Action)+string(phase), run.Status.Message)
 		return
 	}
 	message := fmt.Sprintf("the %s is now in phase %s (run %s)", describeMove(run), phase, run.Name)

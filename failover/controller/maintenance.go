@@ -17,8 +17,8 @@ import (
 // transferInterval is the minimum interval between two attempts to transfer the leadership.
 const transferInterval = 5 * time.Second
 
-// addMaintenanceInputs marks the evacuated clusters in a snapshot. During a maintenance it adds
-// the hub's voters, and the placements that belong to no application. It returns all Clusters.
+// addMaintenanceInputs marks the evacuated clusters in a snapshot. During a maintenance, and to assess the regions,
+// it adds the hub's members and the placements that belong to no application. It returns all Clusters.
 func (c *Controller) addMaintenanceInputs(ctx context.Context, s *failover.Snapshot) ([]*v1alpha1.Cluster, error) {
 	var cl v1alpha1.ClusterList
 	clusters, err := list(ctx, c.objects, &cl, pointers(&cl.Items))
@@ -33,39 +33,50 @@ func (c *Controller) addMaintenanceInputs(ctx context.Context, s *failover.Snaps
 			s.Fleet.Clusters[i].Maintenance = true
 		}
 	}
-	if !slices.ContainsFunc(s.Runs, func(r *v1alpha1.RecoveryRun) bool {
-		return r.Spec.Action == v1alpha1.ActionMaintenance && !r.Status.Phase.Finished()
+	assess := c.cfg.Membership != nil && c.regions.due(s)
+	if !assess && !slices.ContainsFunc(s.Runs, func(r *v1alpha1.RecoveryRun) bool {
+		return r.Spec.Action.Drains() && !r.Status.Phase.Finished()
 	}) {
 		return clusters, nil
 	}
 	if c.cfg.Raft != nil {
 		s.Fleet.Voters = c.cfg.Raft.Voters()
 	}
+	if c.cfg.Membership != nil {
+		s.Fleet.NonVoters = c.cfg.Membership.NonVoters()
+	}
 	var pl v1alpha1.PlacementList
 	if s.Placements, err = list(ctx, c.objects, &pl, pointers(&pl.Items)); err != nil {
 		return nil, fmt.Errorf("cannot list placements: %w", err)
 	}
 	byName(s.Placements)
+	if assess {
+		c.regions.assess(s, clusters, c.cfg.Membership.Operators())
+	}
 	return clusters, nil
 }
 
-// maintenanceConditions returns the Clusters whose condition Maintenance has to be written or
-// removed. Placement reads that condition.
-func maintenanceConditions(clusters []*v1alpha1.Cluster, wanted map[string]metav1.Condition) (changed []client.Object) {
+// clusterConditions returns the Clusters whose conditions have to be written. Placement reads the condition Maintenance.
+func (c *Controller) clusterConditions(clusters []*v1alpha1.Cluster, e failover.Effects) (changed []client.Object) {
 	for _, cluster := range clusters {
-		condition, present := wanted[cluster.Name]
-		if string(cluster.MaintenanceStage()) == condition.Reason {
-			continue
+		next := *cluster
+		next.Status.Conditions = slices.Clone(cluster.Status.Conditions)
+		maintenance := setOrRemove(&next, v1alpha1.ConditionMaintenance, e.Maintenance[cluster.Name])
+		evacuated := setOrRemove(&next, v1alpha1.ConditionRegionEvacuated, e.Evacuated[cluster.Name])
+		if c.regions.report(&next) || maintenance || evacuated {
+			changed = append(changed, next.DeepCopy())
 		}
-		next := cluster.DeepCopy()
-		if present {
-			meta.SetStatusCondition(&next.Status.Conditions, condition)
-		} else {
-			meta.RemoveStatusCondition(&next.Status.Conditions, v1alpha1.ConditionMaintenance)
-		}
-		changed = append(changed, next)
 	}
 	return changed
+}
+
+// setOrRemove removes a condition if wanted is empty. It reports whether anything has changed.
+func setOrRemove(cluster *v1alpha1.Cluster, conditionType string, wanted metav1.Condition) bool {
+	if wanted.Status == "" {
+		return meta.RemoveStatusCondition(&cluster.Status.Conditions, conditionType)
+	}
+	wanted.Type = conditionType
+	return meta.SetStatusCondition(&cluster.Status.Conditions, wanted)
 }
 
 // transferLeadership runs in the background. A successful transfer ends ctx.

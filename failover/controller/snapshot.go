@@ -204,7 +204,7 @@ func fromWire(d *agentv1.DatasetObservation, age time.Duration) failover.Observe
 		ReplayMillis: d.ReplayMillis, SendMillis: d.GetSendMillis()}
 	o.Quorum, o.Stalled, o.SupportsQuorum = d.GetQuorum(), d.GetStalled(), d.GetSupportsQuorum()
 	o.Synchronized, o.FencedPeers, o.VolumeID = d.GetSynchronized(), d.GetFencedPeers(), d.GetVolumeId()
-	o.Crashes, o.GuardSilent = d.GetCrashes(), d.GetGuardSilent()
+	o.Crashes, o.GuardSilent, o.HeldEpoch = d.GetCrashes(), d.GetGuardSilent(), d.GetHeldEpoch()
 	if f := d.GetFault(); f != nil {
 		o.Fault = failover.Fault{Reason: v1alpha1.FaultReason(f.GetReason()), Message: f.GetMessage(),
 			Lasted: time.Duration(f.GetMillis()) * time.Millisecond, Epoch: f.GetEpoch()}

@@ -31,9 +31,11 @@ type Config struct {
 	Pulse func() Pulse
 	// Members, Certificates, Log and Audit are called for requests that RBAC has allowed.
 	Certificates func(context.Context) (*hubv1.CertificatesResponse, error)
-	Log          func() string
-	Members      func(context.Context) (*hubv1.StatusResponse, error)
-	Audit        func(context.Context, audit.Query) (audit.Found, error)
+	// Regions is what `tripodctl region status` shows.
+	Regions func(context.Context) (*hubv1.RegionStatus, error)
+	Log     func() string
+	Members func(context.Context) (*hubv1.StatusResponse, error)
+	Audit   func(context.Context, audit.Query) (audit.Found, error)
 }
 
 // Pulse tells a page whether to stay with this member.

@@ -20,6 +20,8 @@ const (
 	membersPath = "/apis/tripod.dev/v1alpha1/members"
 	// certificatesPath is authorized as a get of the resource members, like the gRPC call.
 	certificatesPath = membersPath + "/certificates"
+	// regionsPath is authorized in the same way. It needs no quorum.
+	regionsPath = membersPath + "/regions"
 	// auditPath is judged as a route, which the role tripod:auditor may get.
 	auditPath = "/audit/events"
 )
@@ -30,6 +32,7 @@ func (c *Console) Reads(next http.Handler) http.Handler {
 	reads := map[string]func(*http.Request) (any, error){
 		membersPath:            func(r *http.Request) (any, error) { return readMessage(r, c.config.Members) },
 		certificatesPath:       func(r *http.Request) (any, error) { return readMessage(r, c.config.Certificates) },
+		regionsPath:            func(r *http.Request) (any, error) { return readMessage(r, c.config.Regions) },
 		auditPath:              c.events,
 		endpoint.MemberLogPath: func(*http.Request) (any, error) { return c.config.Log(), nil },
 	}

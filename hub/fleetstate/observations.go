@@ -41,10 +41,11 @@ type Observations struct {
 	// as late; after that it comes from a replica that has started anew.
 	late time.Duration
 
-	mu     sync.Mutex
-	copies map[CopyKey]noted
-	trails map[types.NamespacedName]*trail.Book
-	agents replicas
+	mu       sync.Mutex
+	copies   map[CopyKey]noted
+	trails   map[types.NamespacedName]*trail.Book
+	agents   replicas
+	contacts map[string]contact
 }
 
 type noted struct {
@@ -52,13 +53,16 @@ type noted struct {
 	came        time.Duration
 	seen        time.Duration
 	since       time.Duration // came, of the first in a row that say that it runs
+	// advanced is when the position last increased, or 0.
+	advanced time.Duration
 }
 
 func (n noted) runs() bool { return v1alpha1.MemberState(n.observation.GetState()).Runs() }
 
 // NewObservations knows none yet.
 func NewObservations(late time.Duration, clock Clock) *Observations {
-	return &Observations{clock: clock, late: late, copies: map[CopyKey]noted{}, trails: map[types.NamespacedName]*trail.Book{}, agents: replicas{}}
+	return &Observations{clock: clock, late: late, copies: map[CopyKey]noted{}, trails: map[types.NamespacedName]*trail.Book{}, agents: replicas{},
+		contacts: map[string]contact{}}
 }
 
 // Hear takes the observations of a heartbeat that this member hears itself, and Note
@@ -78,13 +82,17 @@ func (o *Observations) note(cluster string, heartbeat *agentv1.Heartbeat, own bo
 	defer o.mu.Unlock()
 	now := o.clock()
 	o.agents.note(cluster, heartbeat, own, now)
+	o.contacts[cluster] = o.contacts[cluster].after(heartbeat, o.late, now)
 	if !heartbeat.GetActive() || len(heartbeat.GetDatasets()) == 0 || !o.agents.news(cluster, heartbeat, o.late, now) {
 		return
 	}
 	for i, d := range heartbeat.GetDatasets() {
 		key := CopyKey{types.NamespacedName{Namespace: d.GetDataset().GetNamespace(), Name: d.GetDataset().GetName()}, cluster}
 		old, ok := o.copies[key]
-		next := noted{d, now, now - delta.Age(heartbeat, i), now}
+		next := noted{d, now, now - delta.Age(heartbeat, i), now, old.advanced}
+		if ok && d.GetPositionBytes() > old.observation.GetPositionBytes() && old.observation.GetPositionBytes() > 0 {
+			next.advanced = now
+		}
 		if ok && old.runs() {
 			next.since = old.since
 		}

@@ -34,7 +34,7 @@ func roleGrant(d *v1alpha1.Dataset, self *v1alpha1.DatasetMember) *agentv1.RoleG
 		Driver:     d.Spec.Driver,
 		Address:    self.Address,
 		Parameters: maps.Clone(self.Parameters),
-		Protection: protection(d.Spec.Protection),
+		Protection: protection(d.EffectiveProtection()),
 
 		LosslessEpochs: slices.Clone(d.Status.LosslessEpochs),
 	}

@@ -40,7 +40,7 @@ func (a *Admin) Backup(request *hubv1.BackupRequest, stream grpc.ServerStreaming
 				err, a.config.Self)
 		}
 	}
-	user, _, _ := caller(ctx) // authorized already
+	user, _, _ := Caller(ctx) // authorized already
 	a.config.Logger.Info("a user requested a backup of the hub's database", "user", user)
 	size, write, release := a.config.Archive.Copy()
 	defer func() {

@@ -69,7 +69,7 @@ func (a *Admin) askStanding(ctx context.Context, name string) (*hubv1.AuthorityS
 // Authorities implements hubv1.AdminServer. Certificates of CAs are no secret; who
 // asks needs one of theirs all the same, so that a stranger learns nothing.
 func (a *Admin) Authorities(ctx context.Context, _ *hubv1.AuthoritiesRequest) (*hubv1.AuthoritiesResponse, error) {
-	if _, _, err := caller(ctx); err != nil {
+	if _, _, err := Caller(ctx); err != nil {
 		return nil, err
 	}
 	return &hubv1.AuthoritiesResponse{Certificates: a.config.Authority.Certificates()}, nil
@@ -77,7 +77,7 @@ func (a *Admin) Authorities(ctx context.Context, _ *hubv1.AuthoritiesRequest) (*
 
 // AuthorityStanding implements hubv1.AdminServer.
 func (a *Admin) AuthorityStanding(ctx context.Context, _ *hubv1.AuthorityStandingRequest) (*hubv1.AuthorityStandingResponse, error) {
-	_, groups, err := caller(ctx)
+	_, groups, err := Caller(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apiserver/pkg/authentication/authenticator"
 	"k8s.io/apiserver/pkg/authentication/user"
 
+	"tripod.dev/tripod/hub/api/statement"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
@@ -70,6 +71,10 @@ func admit(ctx context.Context, method string, authenticate authenticator.Reques
 		if method == healthv1.Health_Check_FullMethodName { // for load balancers, which have no credentials
 			return ctx, nil
 		}
+	case hubv1.Regions_ServiceDesc.ServiceName:
+		if len(metadata.ValueFromIncomingContext(ctx, statement.ProofHeader)) > 0 { // the service checks the operator's key
+			return ctx, nil
+		}
 	case hubv1.Admin_ServiceDesc.ServiceName, "grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection":
 	default:
 		_, err := verified(ctx)
@@ -90,7 +95,8 @@ func calling(ctx context.Context) (user.Info, error) {
 	return identify(ctx, nil)
 }
 
-func caller(ctx context.Context) (name string, groups []string, err error) {
+// Caller returns the name and the groups of the user who makes a call.
+func Caller(ctx context.Context) (name string, groups []string, err error) {
 	who, err := calling(ctx)
 	if err != nil {
 		return "", nil, err

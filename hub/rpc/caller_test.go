@@ -25,7 +25,7 @@ import (
 type whoami struct{ hubv1.UnimplementedAdminServer }
 
 func (whoami) Status(ctx context.Context, _ *hubv1.StatusRequest) (*hubv1.StatusResponse, error) {
-	name, _, err := caller(ctx)
+	name, _, err := Caller(ctx)
 	return &hubv1.StatusResponse{Member: name}, err
 }
 

@@ -54,7 +54,7 @@ func (a *Admin) giveEncryption(ctx context.Context, name string, configuration [
 // SetEncryption implements hubv1.AdminServer. No role may do it: the keys come from
 // another member.
 func (a *Admin) SetEncryption(ctx context.Context, request *hubv1.SetEncryptionRequest) (*hubv1.SetEncryptionResponse, error) {
-	_, groups, err := caller(ctx)
+	_, groups, err := Caller(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -65,7 +65,7 @@ func (a *Admin) RemoveMember(ctx context.Context, request *hubv1.RemoveMemberReq
 }
 
 func (a *Admin) told(ctx context.Context, what, name string) {
-	user, _, _ := caller(ctx) // authorized already
+	user, _, _ := Caller(ctx) // authorized already
 	a.config.Logger.Info("a user requested an administrative operation on the hub", "change", what, "peer", name, "user", user)
 }
 

@@ -31,7 +31,7 @@ func (a *Admin) RegisterOperatorKey(ctx context.Context, request *hubv1.Register
 	if err := a.config.Authorizer.Authorize(ctx, "sign"); err != nil {
 		return nil, err
 	}
-	user, _, err := caller(ctx)
+	user, _, err := Caller(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ func (a *Admin) ApproveRestore(ctx context.Context, request *hubv1.ApproveRestor
 	if err := a.config.Authorizer.Authorize(ctx, "approve"); err != nil {
 		return nil, err
 	}
-	user, _, err := caller(ctx)
+	user, _, err := Caller(ctx)
 	if err != nil {
 		return nil, err
 	}

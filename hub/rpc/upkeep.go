@@ -29,7 +29,7 @@ func (a *Admin) Compact(ctx context.Context, request *hubv1.CompactRequest) (*hu
 	if err != nil {
 		return nil, status.Error(codes.Unavailable, err.Error())
 	}
-	user, _, _ := caller(ctx) // authorized already
+	user, _, _ := Caller(ctx) // authorized already
 	a.config.Logger.Info("compacting old revisions of the hub's database at a user's request", "revision", revision, "user", user)
 	return &hubv1.CompactResponse{Revision: revision}, nil
 }

@@ -33,10 +33,11 @@ func (s *Store) retire(ctx context.Context) {
 		case <-tick.C:
 		}
 		if err := s.intro.LeftBehind(); err != nil {
-			s.log.Error("this hub member is permanently read-only, because the hub was recovered or restored without it", "error", err)
+			s.log.Error("this hub member is read-only until it is added again, because the hub was recovered or restored without it", "error", err)
 			if err := s.shutdownRaft(); err != nil {
 				s.log.Error("cannot stop Raft replication on this obsolete hub member", "error", err)
 			}
+			s.awaitReadmission(ctx)
 			return
 		}
 	}

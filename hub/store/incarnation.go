@@ -80,10 +80,16 @@ func (i *Incarnations) Approve(ctx context.Context, incarnation uint64, by strin
 // Register stores an operator's key for statements, in the place of an earlier
 // one.
 func (i *Incarnations) Register(ctx context.Context, operator string, key ed25519.PublicKey) error {
+	return i.RegisterWithGroups(ctx, operator, key, nil)
+}
+
+// RegisterWithGroups also stores the operator's groups, which a plan's approval policy may require.
+func (i *Incarnations) RegisterWithGroups(ctx context.Context, operator string, key ed25519.PublicKey, groups []string) error {
 	if operator == "" || len(key) != ed25519.PublicKeySize {
 		return fmt.Errorf("the key of operator %q has %d bytes, but an Ed25519 public key must have %d", operator, len(key), ed25519.PublicKeySize)
 	}
-	_, err := i.store.Propose(ctx, commandset.PutRecord(commandset.OperatorsPrefix+operator, &raftlogv1.OperatorKey{Operator: operator, PublicKey: key}))
+	record := &raftlogv1.OperatorKey{Operator: operator, PublicKey: key, Groups: groups}
+	_, err := i.store.Propose(ctx, commandset.PutRecord(commandset.OperatorsPrefix+operator, record))
 	if err != nil {
 		return fmt.Errorf("cannot register the key of operator %q: %w", operator, err)
 	}
@@ -98,4 +104,33 @@ func (i *Incarnations) Operators() []string {
 	}
 	slices.Sort(names)
 	return names
+}
+
+// Unregister revokes an operator's key.
+func (i *Incarnations) Unregister(ctx context.Context, operator string) error {
+	if _, err := i.store.Propose(ctx, commandset.DropRecord(commandset.OperatorsPrefix+operator)); err != nil {
+		return fmt.Errorf("cannot remove the key of operator %q: %w", operator, err)
+	}
+	return nil
+}
+
+// Keys returns the registered keys by operator.
+func (i *Incarnations) Keys() map[string]ed25519.PublicKey { return i.store.machine.Operators() }
+
+// Groups returns the groups that an operator had when the key was registered.
+func (i *Incarnations) Groups(operator string) []string {
+	record := &raftlogv1.OperatorKey{}
+	for _, value := range i.store.machine.Values(commandset.OperatorsPrefix+operator, nil) {
+		_ = proto.Unmarshal(value, record) // an unreadable record has no groups
+	}
+	return record.GetGroups()
+}
+
+// firstRevision is the revision at which the present incarnation was recorded, or 0.
+func (i *Incarnations) firstRevision() int64 {
+	records, _, err := i.store.Range(context.Background(), commandset.IncarnationKeyOf(i.store.Incarnation())) // a local file
+	if err != nil || len(records) == 0 {
+		return 0
+	}
+	return records[0].CreateRevision
 }

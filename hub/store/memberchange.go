@@ -40,7 +40,7 @@ func (s *Store) standing() *raftlogv1.StandingResponse {
 		CommandVersion: s.Understands(), Version: s.cfg.Version, RaisedAt: s.machine.Raised().RaisedAt(),
 		LevelWaits:    s.Membership().LevelWaits(),
 		Unadmitted:    s.Unadmitted(),
-		DatabaseBytes: size, UsedBytes: used,
+		DatabaseBytes: size, UsedBytes: used, IncarnationRevision: s.Incarnations().firstRevision(),
 	}
 }
 
@@ -88,6 +88,15 @@ func (m *Membership) Promote(ctx context.Context, name string) error {
 	return m.change(func() error {
 		return m.store.configure(ctx, func(timeout time.Duration) raft.Future {
 			return m.store.raft.AddVoter(raft.ServerID(name), raft.ServerAddress(member.RaftAddress), 0, timeout)
+		})
+	})
+}
+
+// Demote takes a member's vote. It keeps replicating. Leader only (ErrNotLeader).
+func (m *Membership) Demote(ctx context.Context, name string) error {
+	return m.change(func() error {
+		return m.store.configure(ctx, func(timeout time.Duration) raft.Future {
+			return m.store.raft.DemoteVoter(raft.ServerID(name), 0, timeout)
 		})
 	})
 }

@@ -19,6 +19,7 @@ import (
 	"tripod.dev/tripod/internal/cli/isolations"
 	"tripod.dev/tripod/internal/cli/login"
 	"tripod.dev/tripod/internal/cli/placements"
+	"tripod.dev/tripod/internal/cli/regions"
 	"tripod.dev/tripod/internal/cli/releases"
 	"tripod.dev/tripod/internal/cli/runs"
 	"tripod.dev/tripod/internal/cli/support"
@@ -81,7 +82,7 @@ func addCommands(root *cobra.Command, conn *hubconn.Connection, version string) 
 	group("recovery", "Failover and Maintenance Commands:",
 		runs.NewSwitchoverCommand(conn), runs.NewFailoverCommand(conn), runs.NewFailbackCommand(conn), runs.NewDrillCommand(conn),
 		runs.NewRunsCommand(conn), runs.NewRunCommand(conn), runs.NewApproveCommand(conn), runs.NewAttestCommand(conn),
-		clusters.NewHoldCommand(conn), runs.NewMaintenanceCommand(conn), traffic.NewCommand(conn), cells.NewCommand(conn))
+		clusters.NewHoldCommand(conn), runs.NewMaintenanceCommand(conn), regions.NewCommand(conn), traffic.NewCommand(conn), cells.NewCommand(conn))
 	group("data", "Data Protection Commands:",
 		newProtectCommand(conn), imports.NewCommand(conn), apps.NewVerifyCommand(conn),
 		apps.NewBackupsCommand(conn), apps.NewBackupCommand(conn), runs.NewRestoreCommand(conn))

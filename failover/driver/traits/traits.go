@@ -27,6 +27,9 @@ type Set struct {
 	// CountsRevisions is true if positions are revisions of a key-value store. An estimate of data loss then
 	// has no size in bytes.
 	CountsRevisions bool
+	// SavesDiscarded is true if a re-clone keeps the old data on the volume. The return of a lost region then re-clones
+	// diverged replicas without a separate approval.
+	SavesDiscarded bool
 }
 
 // GuardCheck names a driver's preflight check of the guard's version. While it reports a problem for

@@ -17,9 +17,14 @@ type Approved = approval.Result
 // approval is ignored if it has expired, was given before since, or accepts less data loss than was shown.
 func CountApprovals(s *snapshot.Snapshot, policy v1alpha1.ApprovalPolicy, subject, step string, request *v1alpha1.RecoveryRunSpec,
 	since time.Time, loss *v1alpha1.LossEstimate) Approved {
-	return NewRequest(policy, request, since, loss).Count(s, subject, func(a *v1alpha1.Approval) bool {
+	return NewRequest(policy, request, since, loss).Count(s, subject, OfStep(step))
+}
+
+// OfStep selects the Approvals that answer a step.
+func OfStep(step string) func(*v1alpha1.Approval) bool {
+	return func(a *v1alpha1.Approval) bool {
 		return a.Spec.Step == step || a.Spec.Step == "" && step != snapshot.StepResume
-	})
+	}
 }
 
 func NewRequest(policy v1alpha1.ApprovalPolicy, spec *v1alpha1.RecoveryRunSpec, since time.Time, loss *v1alpha1.LossEstimate) request {

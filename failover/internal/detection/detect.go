@@ -84,6 +84,9 @@ func Detect(c Config, prev Detection, f Fleet, uptime time.Duration) Detection {
 // classify classifies one cluster. It ignores hub members whose report is old, because a disconnected
 // member observes nothing.
 func classify(c Config, f Fleet, cl Cluster) (Class, string) {
+	if cl.Attested {
+		return Lost, fmt.Sprintf("operators have declared region %s lost", cl.Region)
+	}
 	s := f.Sightings[cl.Name]
 	missing := map[string]bool{}
 	for _, m := range f.Members {

@@ -120,7 +120,15 @@ type Cluster struct {
 	// ExpectedDown is true while a maintenance allows the cluster to be powered off, and the cluster has
 	// no primary. Its silence is then not an outage.
 	ExpectedDown bool
+	// DeclaredLost is true from the operators' statement that the cluster's region is lost until it is back in service.
+	DeclaredLost bool
+	// Attested is true while that statement says that the cluster has stopped, and no heartbeat has arrived since.
+	Attested bool
 }
+
+// AvoidedAsStandby is true if no primary should wait for a replica in the cluster. A replica in a lost region is
+// welcome as soon as it is back.
+func (c Cluster) AvoidedAsStandby() bool { return c.Maintenance && !c.DeclaredLost }
 
 // AgentPair is the direction of a probe between the agents of two clusters.
 type AgentPair struct{ From, To string }
@@ -135,8 +143,9 @@ type HubMember struct {
 
 // HubVoter is a hub member with a vote in Raft, whether it is connected or not.
 type HubVoter struct {
-	Name, Center string
-	Leader       bool
+	Name, Center    string
+	Leader          bool
+	Region, Address string
 }
 
 // Sighting is what the leader knows of one cluster's liveness, on its own monotonic clock.
@@ -158,9 +167,11 @@ type Sighting struct {
 
 // Fleet is the liveness of all accepted clusters.
 type Fleet struct {
-	Clusters  []Cluster
-	Members   []HubMember
-	Voters    []HubVoter
+	Clusters []Cluster
+	Members  []HubMember
+	Voters   []HubVoter
+	// NonVoters are the hub members that replicate without a vote.
+	NonVoters []HubVoter
 	Sightings map[string]Sighting
 	// AgentProbes has the result of each reported probe; true means that it succeeds.
 	AgentProbes map[AgentPair]bool
@@ -208,6 +219,11 @@ func (f Fleet) witnessExpectedDown(c Config, lost string) bool {
 			return m.Center == cl.Center && m.Reported <= c.VantageAge
 		})
 	})
+}
+
+// Reports is true for a hub member that has recently reported to the leader.
+func (f Fleet) Reports(c Config, member string) bool {
+	return slices.ContainsFunc(f.Members, func(m HubMember) bool { return m.Name == member && m.Reported <= c.VantageAge })
 }
 
 // Cluster returns a cluster by name.

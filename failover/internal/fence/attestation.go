@@ -27,6 +27,14 @@ func findAttestations(c *runstate.Case, cluster string) (approvals.Approved, []*
 	if !c.Detection.Unreachable(cluster) {
 		return approvals.Approved{Missing: fmt.Sprintf("cluster %s cannot be confirmed as powered off, because its heartbeats have not timed out", cluster)}, nil
 	}
+	if c.Attested(cluster) {
+		attested, signatures := approvals.Approved{Enough: true}, c.Signatures(c.Index().RegionLoss)
+		for _, a := range signatures {
+			attested.By = append(attested.By, a.Spec.Approver)
+		}
+		slices.Sort(attested.By)
+		return attested, signatures
+	}
 	run := c.Committed.Run
 	since := run.CreationTimestamp.Time
 	for _, j := range run.Status.Steps {

@@ -23,12 +23,17 @@ type dataLoss struct {
 	// question delays the promotion until the greater data loss is accepted, or is empty.
 	question string
 	accepted string // the accepted data loss, or empty
+	// stated is true if the statement of a region loss accepts found.
+	stated bool
 }
 
 // finalLoss bounds what the new primary lacks, once the old one is proven stopped. The old primary's
 // role ended with the commit at revision.
 func finalLoss(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64) v1alpha1.LossEstimate {
 	target := d.Status.Primary
+	if stated, ok := targets.StatedLoss(c.Snapshot, d, cluster, target); ok {
+		return stated
+	}
 	if c.TraitsOf(d).FromBackup {
 		return backups.FinalLoss(c.Snapshot, d)
 	}
@@ -92,10 +97,15 @@ func ackDoubts(st *v1alpha1.RecoveryRunStatus) string {
 // (invariant I2). revision is that of the fence.
 func dataLossOf(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64) dataLoss {
 	st, target := c.Committed.Run.Status, d.Status.Primary
-	if c.IsPlanned() || st.Loss == nil && snapshot.InSyncSet(d, target) && d.Status.UnsettledAfter == 0 && !c.TraitsOf(d).FromBackup {
+	switch stated, isStated := targets.StatedLoss(c.Snapshot, d, cluster, target); {
+	case c.IsPlanned():
 		return dataLoss{}
-	}
-	if snapshot.Compared(d) {
+	case isStated && c.StatementAccepts():
+		return dataLoss{found: &stated, stated: true}
+	case isStated:
+	case st.Loss == nil && snapshot.InSyncSet(d, target) && d.Status.UnsettledAfter == 0 && !c.TraitsOf(d).FromBackup:
+		return dataLoss{}
+	case snapshot.Compared(d):
 		return dataLoss{found: &v1alpha1.LossEstimate{}}
 	}
 	if st.Loss == nil { // the journal was reconstructed from the dataset, so no accepted data loss is known
@@ -158,6 +168,10 @@ func describeExcess(c *runstate.Case, d *v1alpha1.Dataset, loss *v1alpha1.LossEs
 // recordDataLoss records the data loss of a promotion, for the RPO and for approvers.
 func recordDataLoss(j *runstate.Journal, d *v1alpha1.Dataset, t dataLoss) {
 	st := j.Status()
+	if t.stated {
+		st.Loss = covering(*t.found, st.Loss)
+		j.Finish(snapshot.StepLoss, d.Status.Primary, d.Name, "the operators who declared the region lost have accepted the data loss: "+t.found.Message)
+	}
 	if t.accepted != "" {
 		j.Finish(snapshot.StepLoss, d.Status.Primary, d.Name, "an approver has accepted the data loss. The request was: "+t.accepted)
 	}
@@ -193,4 +207,12 @@ func finalLossAfterUnresolved(c *runstate.Case, d *v1alpha1.Dataset, cluster str
 		lacks -= max(0, silent-c.Config.LeaseBound())
 	}
 	return v1alpha1.LossEstimate{Possible: true, Seconds: max(0, snapshot.CeilSeconds(lacks))}
+}
+
+// StatementDecides is true if the statement of a region loss answers the question for which a failover is paused in Fencing.
+func StatementDecides(c *runstate.Case) bool {
+	return c.StatementAccepts() && !slices.ContainsFunc(c.Committed.Datasets, func(d *v1alpha1.Dataset) bool {
+		_, stated := targets.StatedLoss(c.Snapshot, d, d.Status.PreviousPrimary, d.Status.Primary)
+		return d.Status.Phase == v1alpha1.DatasetFencing && !stated
+	})
 }

@@ -52,7 +52,7 @@ func proveLocally(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revisio
 	elapsed := leaseExpired(c, d, cluster, revision)
 	guarded := replicas.IsGuarded(c.Snapshot, d, cluster)
 	var kept Result
-	if elapsed != "" && guarded {
+	if elapsed != "" && guarded && !c.Attested(cluster) { // a recovered hub knows nothing of the leases that the lost members gave
 		if kept = stopPledges(c, d, cluster, name); kept.Text == "" {
 			asks := kept.Requests
 			kept = withinAcceptedLoss(c, d, cluster, revision, Result{Proof: v1alpha1.FenceElapsed,
@@ -179,7 +179,7 @@ func Record(x *runstate.Step, d *v1alpha1.Dataset, f Result) {
 	recordDataLoss(x.Journal, d, f.dataLoss)
 	for _, a := range f.attestations {
 		x.Note(snapshot.NoteApproval, a.Spec.Approver, fmt.Sprintf("the user confirmed in Approval %s that %s is powered off. Comment: %s",
-			a.Name, a.Spec.PoweredOff, a.Spec.Comment), 0)
+			a.Name, cmp.Or(a.Spec.PoweredOff, f.cluster), a.Spec.Comment), 0)
 	}
 }
 

@@ -20,7 +20,7 @@ import (
 // drainSteps move everything out of a center or a cluster. The hub's leadership moves after the
 // switchovers, because an election would lengthen a write pause.
 func (x *Run) drainSteps() []task {
-	return []task{
+	steps := []task{
 		{name: snapshot.StepSwitchOver, check: x.primariesLeft, continuous: true, result: "all database primaries are outside the site under maintenance"},
 		{name: snapshot.StepReplaceStandbys, after: []string{snapshot.StepSwitchOver}, check: x.standbysLeft, continuous: true,
 			result: "database writes can continue without the standbys at the site under maintenance"},
@@ -34,12 +34,17 @@ func (x *Run) drainSteps() []task {
 		{name: snapshot.StepStopWorkloads, after: []string{snapshot.StepExpireNames}, check: x.workloadsLeft,
 			result: "the workloads that moved to other clusters are scaled to zero at the site under maintenance"},
 	}
+	if x.evacuates() {
+		steps = append(steps, task{name: snapshot.StepMoveVotes, after: []string{snapshot.StepMoveLeader}, check: x.votersLeft, continuous: true,
+			result: "only hub members outside the region vote"})
+	}
+	return steps
 }
 
 // primariesLeft starts the switchovers once. A primary that remains or arrives afterwards is reported.
 func (x *Run) primariesLeft() (found findings) {
 	if len(x.Status().Maintenance.Applications) > 0 {
-		found = x.switchover(snapshot.StepSwitchOver, x.site, v1alpha1.Place{}, x.Committed.Run.Spec.Requester)
+		found = x.moveApplications(snapshot.StepSwitchOver, x.site, v1alpha1.Place{}, x.Committed.Run.Spec.Requester)
 	}
 	switching := len(found) > 0
 	for _, d := range x.Datasets {
@@ -90,7 +95,7 @@ func (x *Run) standbysLeft() (found findings) {
 		}
 		awaited := slices.Concat(st.SyncSet, st.SyncTarget, st.Quorum.Members(),
 			x.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: st.Primary}].Acknowledges)
-		strict, spare := d.Spec.Protection == v1alpha1.ZeroLoss, x.spareReplica(d)
+		strict, spare := d.Spec.Protection == v1alpha1.ZeroLoss && !x.evacuates(), x.spareReplica(d)
 		switch needed := slices.ContainsFunc(awaited, x.inside); {
 		case x.inside(st.Primary): // primariesLeft reports it
 		case !needed && (isProtected(d) || !strict && spare == ""):
@@ -134,34 +139,6 @@ func (x *Run) leavesOneReplica(d *v1alpha1.Dataset) bool {
 // isProtected is true when a standby holds every acknowledged write.
 func isProtected(d *v1alpha1.Dataset) bool {
 	return len(d.Status.SyncSet) > 1 || meta.IsStatusConditionTrue(d.Status.Conditions, v1alpha1.ConditionProtected)
-}
-
-// hubNeeds moves the leadership out of a center, and checks that the connected voters outside are
-// a majority. The maintenance of a single cluster leaves the hub's members running.
-func (x *Run) hubNeeds() findings {
-	var outside []string
-	var inside, leads bool
-	for _, v := range x.Fleet.Voters {
-		switch {
-		case x.site.Cluster == "" && v.Center == x.site.Center:
-			inside, leads = true, leads || v.Leader
-		case slices.ContainsFunc(x.Fleet.Members, func(m detection.HubMember) bool { return m.Name == v.Name && m.Reported <= x.Config.VantageAge }):
-			outside = append(outside, v.Name)
-		}
-	}
-	blocker := func(format string, args ...any) findings {
-		return findings{{Object: "The hub", Message: fmt.Sprintf(format, args...), Command: "tripodctl hub status"}}
-	}
-	switch majority := len(x.Fleet.Voters)/2 + 1; {
-	case inside && len(outside) < majority:
-		return blocker("would lose its quorum without %s, which would leave %d of the %d required voting members. Restore or add hub members",
-			detection.SiteName(x.site), len(outside), majority)
-	case !leads:
-		return nil
-	case !slices.ContainsFunc(x.Datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Run != "" }):
-		x.NewLeader = outside[0]
-	}
-	return blocker("is moving its leadership out of %s", detection.SiteName(x.site))
 }
 
 // namesLeft returns the names that still resolve to a cluster inside, although they have an endpoint
@@ -263,8 +240,8 @@ func placementFinding(p *v1alpha1.Placement, message string) v1alpha1.Maintenanc
 // warnings lists what no step can move, and what loses no data while the power is off.
 func (x *Run) warnings() (found findings) {
 	for _, d := range x.Datasets {
-		if d.Spec.Protection != v1alpha1.ZeroLoss && x.leavesOneReplica(d) {
-			found = append(found, findingOf("Dataset", d, "", "runs on a single replica until the maintenance ends"))
+		if (d.Spec.Protection != v1alpha1.ZeroLoss || x.evacuates()) && x.leavesOneReplica(d) {
+			found = append(found, findingOf("Dataset", d, "", "runs on a single replica until %s is back", detection.SiteName(x.site)))
 		}
 	}
 	for _, g := range x.Services {

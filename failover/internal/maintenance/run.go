@@ -1,4 +1,4 @@
-// Package maintenance advances the run that drains a center or a cluster, and restores it afterwards.
+// Package maintenance advances the run that drains a cluster, a center or a region, and restores it afterwards.
 package maintenance
 
 import (
@@ -46,6 +46,9 @@ type Run struct {
 	clusters []string
 	// NewLeader is the hub member that is to take the leadership, or empty.
 	NewLeader string
+	// DemoteMember is the hub member that is to give up its vote, or empty. AddMembers are to join the hub again.
+	DemoteMember string
+	AddMembers   []v1alpha1.HubMember
 }
 
 // Next advances a maintenance run by one step.
@@ -62,7 +65,12 @@ func Next(c *runstate.Case) *Run {
 
 func (x *Run) advance() {
 	ends := runstate.PendingActions(x.Step, v1alpha1.StepEnd)
-	switch by := x.AbortedBy(); {
+	x.recordReconnections()
+	switch by, superseded := x.AbortedBy(), precedence.Superseded(x.Case); {
+	case superseded != nil:
+		x.abandonSteps()
+		x.Apply(superseded)
+		meta.RemoveStatusCondition(&x.Status().Conditions, v1alpha1.ConditionSafeToPowerOff)
 	case x.Status().Maintenance == nil:
 		x.start()
 	case by != "":
@@ -75,6 +83,8 @@ func (x *Run) advance() {
 		x.Enter(v1alpha1.RunRestoring)
 		x.abandonSteps()
 		x.report(nil, false, fmt.Sprintf("user %s has ended the maintenance of %s", ends[0].Spec.Approver, detection.SiteName(x.site)))
+	case x.loss() != nil:
+		x.recoverRegion()
 	default:
 		x.drain()
 	}
@@ -82,7 +92,7 @@ func (x *Run) advance() {
 
 // start starts the maintenance, and records what its end must restore.
 func (x *Run) start() {
-	if o := runstate.FirstBlocker(runstate.AbortedBeforeStart(x.Case), x.conflict(), x.PlanBlocker()); o != nil {
+	if o := runstate.FirstBlocker(runstate.AbortedBeforeStart(x.Case), x.startBlocker()); o != nil {
 		x.Apply(o)
 		return
 	}
@@ -91,12 +101,7 @@ func (x *Run) start() {
 			detection.SiteName(x.site)))
 		return
 	}
-	m := &v1alpha1.MaintenanceStatus{}
-	for _, app := range x.Applications {
-		if inside := planning.LeavingDatasets(x.Snapshot, x.DatasetsOf(app), x.site, v1alpha1.Place{}); len(inside) > 0 {
-			m.Applications = append(m.Applications, v1alpha1.MaintenanceOrigin{Namespace: app.Namespace, Name: app.Name, Cluster: inside[0].Status.Primary})
-		}
-	}
+	m := &v1alpha1.MaintenanceStatus{Applications: x.origins(), HubMembers: x.leavingMembers()}
 	for _, g := range x.Services {
 		if !g.Spec.Mode.ServesEverywhere() && len(g.Status.Active) == 1 && x.inside(g.Status.Active[0]) {
 			m.Services = append(m.Services, v1alpha1.MaintenanceOrigin{Namespace: g.Namespace, Name: g.Name, Cluster: g.Status.Active[0]})
@@ -105,10 +110,44 @@ func (x *Run) start() {
 	x.Status().Maintenance, x.Status().Timeline.DetectedAt = m, x.Timestamp()
 	x.RecordRequest()
 	x.Enter(v1alpha1.RunDraining)
+	if x.loss() != nil {
+		x.recordStatement()
+		return
+	}
 	x.Note(snapshot.NoteDecision, x.site.Name(), fmt.Sprintf(
 		"the maintenance of %s has started, and covers the clusters %s. The number of applications with a primary there is %d",
 		detection.SiteName(x.site), strings.Join(x.clusters, ", "), len(m.Applications)), 0)
 	x.report(nil, false, fmt.Sprintf("%s is being drained for maintenance, so do not switch it off yet", detection.SiteName(x.site)))
+}
+
+// origins returns the applications with a primary in the site.
+func (x *Run) origins() (all []v1alpha1.MaintenanceOrigin) {
+	for _, app := range x.Applications {
+		origin := v1alpha1.MaintenanceOrigin{Namespace: app.Namespace, Name: app.Name}
+		if inside := planning.LeavingDatasets(x.Snapshot, x.DatasetsOf(app), x.site, v1alpha1.Place{}); len(inside) > 0 {
+			origin.Cluster = inside[0].Status.Primary
+		} else if x.loss() != nil {
+			origin.Cluster = x.interruptedSource(app)
+		}
+		if plan := planning.EvacuationPlan(x.Snapshot, app, x.Committed.Run.Spec.Plan); plan != nil && x.evacuates() {
+			origin.Plan = plan.Name
+		}
+		if origin.Cluster != "" && !x.unrecoverable(app) {
+			all = append(all, origin)
+		}
+	}
+	return all
+}
+
+// startBlocker lets nothing but missing signatures delay the recovery of a lost region.
+func (x *Run) startBlocker() *runstate.Blocker {
+	switch {
+	case x.loss() == nil:
+		return runstate.FirstBlocker(x.conflict(), x.PlanBlocker())
+	case len(x.Signatures(x.Committed.Run)) < v1alpha1.Attesters:
+		return &runstate.Blocker{Action: runstate.Suspend}
+	}
+	return nil
 }
 
 // conflict ends a maintenance that was requested after another one, or while another one was running.
@@ -152,20 +191,23 @@ func (x *Run) drain() {
 func (x *Run) restore() {
 	blockers, done := x.runSteps(x.restoreSteps())
 	if !done {
-		x.report(blockers, false, detection.SiteName(x.site)+" is being returned to service after its maintenance")
+		x.report(blockers, false, detection.SiteName(x.site)+" is being returned to service")
 		return
 	}
 	x.Complete()
 	x.report(nil, false, detection.SiteName(x.site)+" is back in service")
-	if r := x.FindRun(snapshot.StepRunName(x.Committed.Run, snapshot.StepSwitchBack)); r != nil &&
-		r.Status.Phase == v1alpha1.RunAborted && r.Status.Reason != snapshot.ReasonNothingToDo {
-		x.Status().Message += fmt.Sprintf(", but the run that switches the primaries back was aborted. See tripodctl run %s", r.Name)
+	x.recordWaivers()
+	for _, r := range x.childRuns(snapshot.StepSwitchBack) {
+		if r.Status.Phase == v1alpha1.RunAborted && r.Status.Reason != snapshot.ReasonNothingToDo {
+			x.Status().Message += fmt.Sprintf(", but the run that switches the primaries back was aborted. See tripodctl run %s", r.Name)
+			break
+		}
 	}
 }
 
 // stop aborts the maintenance once the runs that it has started, which follow the abort, have ended.
 func (x *Run) stop(by string) {
-	if blockers := slices.Concat(x.unfinishedRun(snapshot.StepSwitchOver), x.unfinishedRun(snapshot.StepSwitchBack)); len(blockers) > 0 {
+	if blockers := x.unfinishedRuns(snapshot.StepSwitchOver, snapshot.StepFailOver, snapshot.StepSwitchBack); len(blockers) > 0 {
 		x.report(blockers, false, "the maintenance was aborted by "+by)
 		x.Status().Reason = snapshot.ReasonAborting
 		return
@@ -241,38 +283,4 @@ func (x *Run) inside(cluster string) bool { return slices.Contains(x.clusters, c
 // elapsed is the wall time since a step began.
 func (x *Run) elapsed(step string) time.Duration {
 	return x.Now.Sub(snapshot.FindStep(x.Status(), step, "").StartedAt.Time)
-}
-
-// switchover starts the run of a step, which switches applications over, and blocks until that run has
-// ended. The run's name is committed before the run is created.
-func (x *Run) switchover(step string, from, to v1alpha1.Place, requester string) findings {
-	parent := x.Committed.Run
-	run := &v1alpha1.RecoveryRun{Spec: parent.Spec}
-	run.Name = snapshot.StepRunName(parent, step)
-	snapshot.FindStep(x.Status(), step, "").Run = run.Name
-	if x.FindRun(run.Name) != nil {
-		return x.unfinishedRun(step)
-	}
-	if committed := snapshot.FindStep(&parent.Status, step, ""); committed != nil && committed.Run != "" {
-		run.Spec.Action, run.Spec.From, run.Spec.To = v1alpha1.ActionSwitchover, from, to
-		run.Spec.Parent, run.Spec.ParentUID = parent.Name, parent.UID
-		if requester != run.Spec.Requester {
-			run.Spec.Requester, run.Spec.Impersonator = requester, ""
-		}
-		x.Create = append(x.Create, run)
-	}
-	return findings{findingOf("RecoveryRun", run, "tripodctl run "+run.Name, "is still switching database primaries over to other clusters")}
-}
-
-func (x *Run) unfinishedRun(step string) findings {
-	run := x.FindRun(snapshot.StepRunName(x.Committed.Run, step))
-	switch {
-	case run == nil || snapshot.Finished(run.Status.Phase):
-		return nil
-	case len(run.Questions()) > 0:
-		return findings{findingOf("RecoveryRun", run, run.WayToAnswer(run.Questions()[0]).Command, "waits for an approval")}
-	case run.WaitsForPerson():
-		return findings{findingOf("RecoveryRun", run, "tripodctl run "+run.Name, "waits for an operator")}
-	}
-	return findings{findingOf("RecoveryRun", run, "tripodctl run "+run.Name, "is still switching database primaries over to other clusters")}
 }

@@ -41,12 +41,15 @@ func (x paused) advance() {
 // whyPauseEnds explains why a paused run may continue, or is empty.
 func whyPauseEnds(c *runstate.Case) string {
 	st := c.Committed.Run.Status
+	if (st.Reason == snapshot.ReasonLossGrown || st.Reason == snapshot.ReasonBreaker) && fence.StatementDecides(c) {
+		return "operators have declared the region lost"
+	}
 	switch st.Reason {
 	case snapshot.ReasonFenceUnproven:
 		return fence.WhyProvableNow(c)
 	case snapshot.ReasonTargetLost:
 		for _, rd := range st.Datasets {
-			if c.Detection.Classes[rd.Target] != detection.Healthy {
+			if c.Detection.Classes[rd.Target] != detection.Healthy || targetDeclaredLost(c, rd.Target) {
 				return ""
 			}
 		}

@@ -76,7 +76,7 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 				"the switchover was cancelled, because cluster %s may lack writes of dataset %s. It has replicated up to position %q, and the old primary stopped at %q",
 				rd.Target, snapshot.Key(d), catchUp.TargetPosition, catchUp.FinalPosition))
 		return
-	case x.Detection.Unreachable(rd.Target) && catchUp == nil:
+	case (x.Detection.Unreachable(rd.Target) || targetDeclaredLost(x.Case, rd.Target)) && catchUp == nil:
 		x.Pause(snapshot.ReasonTargetLost,
 			fmt.Sprintf("the target cluster %s was lost before its replica was promoted. The run continues when that cluster reconnects%s",
 				rd.Target, runstate.ReplacementHint(x.Case)))
@@ -198,4 +198,10 @@ func proofOfService(result snapshot.Result) string {
 	}
 	return fmt.Sprintf("the promotion succeeded, and the new primary accepted a test write at position %s on timeline %d (took %v)",
 		result.Position, result.Timeline, result.Elapsed)
+}
+
+// targetDeclaredLost keeps an earlier failover from promoting a replica in a lost region, even if its cluster reconnects. Nobody
+// has accepted that replica's data loss.
+func targetDeclaredLost(c *runstate.Case, target string) bool {
+	return c.DeclaredLost(target) && c.PredatesRegionLoss(c.Committed.Run)
 }

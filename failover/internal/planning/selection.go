@@ -1,7 +1,10 @@
 package planning
 
 import (
+	"cmp"
 	"slices"
+
+	"k8s.io/apimachinery/pkg/types"
 
 	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/outages"
@@ -32,6 +35,9 @@ func SelectedApplications(s *snapshot.Snapshot, run *v1alpha1.RecoveryRun, plan 
 	if snapshot.IsAutomaticFailover(run) {
 		return AffectedApplications(s, run)
 	}
+	if parent := s.Index().ParentOf(run); parent != nil && parent.Spec.Action == v1alpha1.ActionEvacuate {
+		return evacuatedApplications(s, parent, run.Spec.Plan)
+	}
 	var out []*v1alpha1.Application
 	origins, restores := s.Index().OriginsFor(run)
 	for _, app := range s.Applications {
@@ -45,6 +51,28 @@ func SelectedApplications(s *snapshot.Snapshot, run *v1alpha1.RecoveryRun, plan 
 		}
 	}
 	return out
+}
+
+// evacuatedApplications returns the applications that an evacuation moves with one plan.
+func evacuatedApplications(s *snapshot.Snapshot, evacuation *v1alpha1.RecoveryRun, plan string) (apps []*v1alpha1.Application) {
+	for _, o := range cmp.Or(evacuation.Status.Maintenance, &v1alpha1.MaintenanceStatus{}).Applications {
+		if app := s.FindApplication(types.NamespacedName{Namespace: o.Namespace, Name: o.Name}); app != nil && o.Plan == plan {
+			apps = append(apps, app)
+		}
+	}
+	return apps
+}
+
+// EvacuationPlan returns the plan with which an evacuation moves an application: its mandatory plan, or else the requested
+// one, or else its automatic plan. It returns nil if there is none.
+func EvacuationPlan(s *snapshot.Snapshot, app *v1alpha1.Application, requested string) *v1alpha1.RecoveryPlan {
+	var chosen *v1alpha1.RecoveryPlan
+	for _, p := range s.Plans {
+		if p.Name == requested && p.Spec.Applications.Selects(app) {
+			chosen = p
+		}
+	}
+	return cmp.Or(MandatoryPlan(s, app), chosen, snapshot.AutomaticPlanFor(s, app))
 }
 
 // MovedBy returns the datasets that a plan run applies to. For a failback, those are away from a

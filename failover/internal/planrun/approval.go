@@ -88,7 +88,7 @@ func (x approvalRound) updateLoss() {
 	for i := range st.Applications {
 		a := &st.Applications[i]
 		app := x.applicationNamed(a)
-		if a.Loss == nil || x.IsPlanned() || app == nil {
+		if a.Loss == nil || x.IsPlanned() || x.RecoversRegion() || app == nil {
 			continue
 		}
 		moving := planning.MovedBy(x.Snapshot, x.Committed.Run, x.DatasetsOf(app))
@@ -108,11 +108,11 @@ func (x approvalRound) updateLoss() {
 
 // count counts the approvals of the request.
 func (x approvalRound) count() approvals.Approved {
-	run, since := x.Committed.Run, time.Time{}
+	var since time.Time
 	if at := x.Status().Timeline.AwaitingSince; at != nil {
 		since = at.Time
 	}
-	return approvals.CountApprovals(x.Snapshot, planning.ApprovalPolicy(x.Snapshot, run), run.Name, snapshot.StepApprove, &run.Spec, since, x.Status().Loss)
+	return runstate.CountApprovalsSince(x.Case, since, x.Status().Loss)
 }
 
 // close records the end of the request, if there are enough approvals.

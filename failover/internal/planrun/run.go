@@ -152,6 +152,10 @@ func (x *Run) assess(a *v1alpha1.RunApplication, again bool) {
 	if app == nil {
 		return
 	}
+	if x.RecoversRegion() {
+		x.assessByStatement(a, app)
+		return
+	}
 	moving := slices.DeleteFunc(planning.MovedBy(x.Snapshot, run, x.DatasetsOf(app)), snapshot.Bootstrapping)
 	if len(moving) == 0 || run.Spec.Action == v1alpha1.ActionDrill {
 		return
@@ -188,6 +192,9 @@ func (x *Run) assess(a *v1alpha1.RunApplication, again bool) {
 func (x *Run) expected(app *v1alpha1.Application, moving []*v1alpha1.Dataset) (targets.Candidate, string) {
 	if x.Committed.Run.Spec.Action == v1alpha1.ActionFailback {
 		return targets.Evaluate(x.Snapshot, x.Detection, app, moving, moving[0].Home())
+	}
+	if origins, restores := x.Index().OriginsFor(x.Committed.Run); restores {
+		return targets.Evaluate(x.Snapshot, x.Detection, app, moving, snapshot.OriginOf(origins, snapshot.Key(app)))
 	}
 	return targets.ChooseBetween(x.Snapshot, x.Detection, app, moving, x.Committed.Run.Spec.From, x.Committed.Run.Spec.To)
 }

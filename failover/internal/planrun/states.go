@@ -121,7 +121,10 @@ func (x progressTracker) waiting(a *v1alpha1.RunApplication, at map[string]int) 
 	if a.NeedsApproval != "" && x.Committed.Run.Status.Timeline.ApprovedAt == nil {
 		return state{RunApplicationState: v1alpha1.ApplicationStuck, reason: snapshot.ReasonApproval, message: a.NeedsApproval}
 	}
-	if r := x.otherRun(a); r != nil && !x.displaces(a, r) {
+	if waiting, waits := x.waitsInRegionLoss(a, at); waits {
+		return waiting
+	}
+	if r := x.otherRun(a); r != nil && !x.displaces(a, r) && x.stalledInRegion(a) == nil {
 		s = state{reason: snapshot.ReasonOtherRun, message: fmt.Sprintf("this application has to wait, because run %s is in progress for it", r.Name)}
 		if x.stuck(r) {
 			s.RunApplicationState = v1alpha1.ApplicationStuck

@@ -135,6 +135,12 @@ func (x *Run) child(a *v1alpha1.RunApplication) *v1alpha1.RecoveryRun {
 	if origins, restores := x.Index().OriginsFor(x.Committed.Run); restores {
 		child.Spec.To = v1alpha1.Place{Cluster: snapshot.OriginOf(origins, snapshot.EntryKey(a))}
 	}
+	if x.RecoversRegion() {
+		child.Spec.To = v1alpha1.Place{Cluster: a.Target}
+	}
+	if stalled := x.stalledInRegion(a); stalled != nil {
+		child.Spec.InsteadOf = stalled.Name
+	}
 	child.Spec.Application = v1alpha1.ApplicationReference{Namespace: a.Namespace, Name: a.Name}
 	if app := x.applicationNamed(a); app != nil && child.Spec.Requester == "" {
 		if lost := automatic.LostDatasets(x.Snapshot, x.Detection, app); len(lost) > 0 {

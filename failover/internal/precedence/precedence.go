@@ -79,7 +79,7 @@ func refuseConcurrent(c *runstate.Case, owner *v1alpha1.RecoveryRun) *runstate.B
 
 // obsolete ends a move that has changed nothing and has no reason to continue.
 func obsolete(c *runstate.Case) *runstate.Blocker {
-	if o := runstate.AbortedBeforeStart(c); o != nil || runstate.IsReplacement(c) {
+	if o := runstate.FirstBlocker(runstate.AbortedBeforeStart(c), Superseded(c)); o != nil || runstate.IsReplacement(c) {
 		return o
 	}
 	moving := runstate.MovingDatasets(c)
@@ -90,6 +90,16 @@ func obsolete(c *runstate.Case) *runstate.Blocker {
 		return runstate.FirstBlocker(runstate.OutageEnded(c, moving), betterTarget(c, moving))
 	}
 	return yieldToOutage(c, moving)
+}
+
+// Superseded ends a run from before the loss of a region. It must not be applied to a run that is changing a primary.
+func Superseded(c *runstate.Case) *runstate.Blocker {
+	if !c.PredatesRegionLoss(c.Committed.Run) {
+		return nil
+	}
+	loss := c.Index().RegionLoss
+	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonRegionLost,
+		Message: fmt.Sprintf("this run has ended, because region %s was declared lost. See tripodctl run %s", loss.Spec.From.Region, loss.Name)}
 }
 
 // betterTarget ends an automatic run that waits for a target, or for its approval, if the engine would
@@ -191,8 +201,8 @@ func rollbackImpossible(c *runstate.Case) *runstate.Blocker {
 // PlanBlocker applies the rules to a plan run that has not created a child run yet.
 func PlanBlocker(c *runstate.Case) *runstate.Blocker {
 	run := c.Committed.Run
-	if outages.HasChanged(c.Snapshot, run) {
-		return nil
+	if o := Superseded(c); o != nil || outages.HasChanged(c.Snapshot, run) {
+		return o
 	}
 	if run.Status.Stands() != v1alpha1.RunWaves { // in that phase the states of its applications end the run
 		if o := runstate.AbortedBeforeStart(c); o != nil {

@@ -49,6 +49,7 @@ func Protect(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset)
 		p.bootstrap()
 	case d.Status.Phase == v1alpha1.DatasetPromoting:
 		p.finishBootstrap()
+	case p.passForeignEpoch():
 	case d.Status.Phase == v1alpha1.DatasetSteady && d.Spec.Fencing == v1alpha1.FencingStorage:
 		p.open()
 		synchronousStorage{p}.advance()
@@ -57,9 +58,11 @@ func Protect(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset)
 		p.next.Status.Failsafe = p.committed.Status.Failsafe || p.canOfferPledges()
 		rollout{p}.advance()
 		p.syncSet()
+		p.endWaiver()
 		p.follow()
 		verification{p}.advance()
 	}
+	p.beginWaiver()
 	p.members()
 	p.updateHolds()
 	p.conditions()
@@ -255,6 +258,9 @@ func DiscardSubject(d *v1alpha1.Dataset, cluster string) string {
 }
 
 func (p *reconciler) discardApproved(cluster string) bool {
+	if p.ReturnsAfterLoss(cluster) && p.TraitsOf(p.committed).SavesDiscarded {
+		return true
+	}
 	policy := v1alpha1.ApprovalPolicy{Required: 1, ExpireSeconds: 900}
 	return approvals.CountApprovals(p.Snapshot, policy, DiscardSubject(p.committed, cluster), "", &v1alpha1.RecoveryRunSpec{},
 		p.committed.CreationTimestamp.Time, nil).Enough

@@ -159,7 +159,7 @@ func (p standbys) vacant(name string, target []string) bool {
 	if p.plannedAbsence(name) || p.awaited(name) {
 		return p.retired(name)
 	}
-	if !p.strict() || slices.Contains(target, name) || p.committed.Status.Epoch == 1 && len(p.standIns()) == 0 {
+	if p.committed.Spec.Protection != v1alpha1.ZeroLoss || slices.Contains(target, name) || p.committed.Status.Epoch == 1 && len(p.standIns()) == 0 {
 		return false
 	}
 	ms, c := snapshot.MemberStatus(p.committed, name), meta.FindStatusCondition(p.committed.Status.Conditions, v1alpha1.ConditionProtected)
@@ -254,7 +254,7 @@ func (p standbys) serves(name string) bool { return p.streams(name) && !p.retire
 // plannedAbsence is true for a standby whose absence is planned.
 func (p *reconciler) plannedAbsence(name string) bool {
 	c, _ := p.Fleet.Cluster(name)
-	return c.Maintenance || p.restarting(name) && replicas.PendingChange(p.Snapshot, p.committed, name) != ""
+	return c.AvoidedAsStandby() || p.restarting(name) && replicas.PendingChange(p.Snapshot, p.committed, name) != ""
 }
 
 func (p *reconciler) restarting(name string) bool {
@@ -283,4 +283,4 @@ func (p *reconciler) awaited(name string) bool {
 	return slices.Contains(p.committed.Status.SyncTarget, name)
 }
 
-func (p *reconciler) strict() bool { return p.committed.Spec.Protection == v1alpha1.ZeroLoss }
+func (p *reconciler) strict() bool { return p.committed.EffectiveProtection() == v1alpha1.ZeroLoss }

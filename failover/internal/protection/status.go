@@ -51,6 +51,7 @@ func UpdateStatus(s *snapshot.Snapshot, det detection.Detection, was, now *v1alp
 		ms := &now.Status.Members[i]
 		ms.Role = p.roleOf(ms.Cluster)
 	}
+	p.beginWaiver()
 	p.conditions()
 }
 
@@ -209,7 +210,7 @@ func (p *reconciler) removalHint() string {
 	if names := p.next.Status.CurrentReplacement().StandIns; len(names) > 0 && !snapshot.InSyncSet(p.next, names[0]) && (standbys{p, primary}).streams(names[0]) {
 		return fmt.Sprintf(", or wait until the replica in cluster %s has replaced it", names[0])
 	}
-	if p.committed.Spec.Protection == v1alpha1.ZeroLoss {
+	if p.next.EffectiveProtection() == v1alpha1.ZeroLoss {
 		return ", or set spec.protection to MaxAvailability to continue without it: " + snapshot.LowerProtection(p.committed)
 	}
 	return ". If the standby stays unavailable, the hub automatically lets writes continue without it"
@@ -224,6 +225,9 @@ func (p *reconciler) protected() (bool, string, string) {
 	}
 	if st := p.next.Status; st.Phase == v1alpha1.DatasetFencing || st.Phase == v1alpha1.DatasetPromoting {
 		return false, "SyncSetIncomplete", fmt.Sprintf("the primary role is moving to cluster %s, and the new primary has no synchronous standby yet", st.Primary)
+	}
+	if p.next.EffectiveProtection() != p.next.Spec.Protection {
+		return false, v1alpha1.ReasonCommitsAlone, describeWaiver(p.next.Status.StandbyWaiver)
 	}
 	if message := (synchronousStorage{p}).missingFence(); message != "" {
 		return false, reasonStorageFenceMissing, message

@@ -98,7 +98,7 @@ func (o forecast) plan() *snapshot.Refusal {
 	}
 	for i := range plan.Spec.Hooks {
 		h := &plan.Spec.Hooks[i]
-		if !gatesFailover(h) {
+		if !GatesFailover(h) {
 			continue
 		}
 		why := o.HookFaults[snapshot.HookRef{Plan: plan.Name, Generation: plan.Generation, Hook: h.Name}]

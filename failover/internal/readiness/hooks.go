@@ -20,7 +20,7 @@ func hookCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runbook snapsh
 		c.Result, c.Message = v1alpha1.PreflightWarning, fmt.Sprintf(format, args...)
 	}
 	fault := cmp.Or(validateHook(h), s.HookFaults[snapshot.HookRef{Plan: plan.Name, Generation: plan.Generation, Hook: h.Name}])
-	gates := plan.Spec.Use == v1alpha1.PlanAutomatic && gatesFailover(h)
+	gates := plan.Spec.Use == v1alpha1.PlanAutomatic && GatesFailover(h)
 	site := h.Site()
 	switch unknown := planning.UnknownName(s, plan, runbook, h); {
 	case unknown != "" && fault == "":
@@ -48,8 +48,8 @@ func hookCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runbook snapsh
 	return c
 }
 
-// gatesFailover is true for a hook whose failure stops a failover before clients are served.
-func gatesFailover(h *v1alpha1.PlanHook) bool {
+// GatesFailover is true for a hook whose failure stops a failover before clients are served.
+func GatesFailover(h *v1alpha1.PlanHook) bool {
 	endless := h.Ask != nil && h.Ask.WithinSeconds == 0 && !planning.IsFinalHook(h)
 	return h.BelongsTo(v1alpha1.ActionFailover) && (endless || !planning.MayFail(h)) &&
 		!slices.Contains([]v1alpha1.HookPoint{"BeforeClose", "AfterClose", "AfterRoute", "BeforeVerify"}, h.At)

@@ -38,7 +38,8 @@ func QuorumText(d *v1alpha1.Dataset) string {
 // NoteLossless records an epoch whose primary is about to begin with every acknowledged write.
 func NoteLossless(d *v1alpha1.Dataset) {
 	st := &d.Status
-	if d.Spec.Protection == v1alpha1.ZeroLoss && st.CatchUp == nil && st.UnsettledAfter == 0 && snapshot.InSyncSet(d, st.Primary) {
+	if d.EffectiveProtection() == v1alpha1.ZeroLoss && st.PreviousPrimary != st.Primary && st.CatchUp == nil &&
+		st.UnsettledAfter == 0 && snapshot.InSyncSet(d, st.Primary) {
 		st.LosslessEpochs = append(st.LosslessEpochs[max(0, len(st.LosslessEpochs)+1-snapshot.LosslessEpochsKept):], st.Epoch)
 	}
 }

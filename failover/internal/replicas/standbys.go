@@ -21,5 +21,5 @@ func OnlyLosslessTarget(s *snapshot.Snapshot, datasets []*v1alpha1.Dataset, clus
 func MayBeAwaited(s *snapshot.Snapshot, d *v1alpha1.Dataset, m v1alpha1.DatasetMember) bool {
 	c, _ := s.Fleet.Cluster(m.Cluster)
 	refused := m.Link == v1alpha1.LinkAsynchronous && d.Spec.StandIn == v1alpha1.StandInNever
-	return !refused && !c.Maintenance && !Recloning(d, m.Cluster) && contentDifference(d, m.Cluster) == nil
+	return !refused && !c.AvoidedAsStandby() && !Recloning(d, m.Cluster) && contentDifference(d, m.Cluster) == nil
 }

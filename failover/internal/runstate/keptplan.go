@@ -37,7 +37,7 @@ func (c *Case) copyHook(h *v1alpha1.PlanHook) []v1alpha1.PlanHook {
 func (x *Step) keepPlan() {
 	run := x.Committed.Run
 	plan := planning.CurrentPlan(x.Snapshot, run)
-	if plan == nil || planning.KeptPlan(x.Snapshot, run) != nil || run.Spec.Action == v1alpha1.ActionMaintenance {
+	if plan == nil || planning.KeptPlan(x.Snapshot, run) != nil || run.Spec.Action.Drains() {
 		return
 	}
 	kept := &v1alpha1.RunPlan{Generation: plan.Generation, Spec: *plan.Spec.DeepCopy(), Validated: plan.Judged(),

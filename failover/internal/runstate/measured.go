@@ -1,6 +1,7 @@
 package runstate
 
 import (
+	"cmp"
 	"time"
 
 	"tripod.dev/tripod/failover/internal/detection"
@@ -24,6 +25,10 @@ func (c *Case) unavailableFor(d *v1alpha1.Dataset) (down time.Duration) {
 	}
 	if f, faulty := replicas.CurrentFault(c.Snapshot, d, d.Status.Primary); faulty && c.Detection.Classes[d.Status.Primary] == detection.Healthy {
 		down = max(down, f.Lasted)
+	}
+	if c.Attested(d.Status.Primary) { // a recovered hub counts leases from its own start
+		loss := c.Index().RegionLoss.Spec.RegionLoss
+		down = max(down, c.Now.Sub(cmp.Or(loss.LastContact, &loss.StoppedAt).Time))
 	}
 	return max(0, down)
 }

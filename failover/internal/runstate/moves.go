@@ -132,6 +132,9 @@ func ApprovedByParent(c *Case, target targets.Target, moving []*v1alpha1.Dataset
 	if parent == nil || parent.Status.Timeline.ApprovedAt == nil {
 		return nil
 	}
+	if c.RecoversRegion() {
+		return approvedByStatement(c, target, moving)
+	}
 	i := slices.IndexFunc(parent.Status.Applications, func(a v1alpha1.RunApplication) bool {
 		return a.Namespace == c.Committed.App.Namespace && a.Name == c.Committed.App.Name
 	})
@@ -155,7 +158,17 @@ func CountApprovals(c *Case, loss *v1alpha1.LossEstimate) approvals.Approved {
 	if at := run.Status.Timeline.AwaitingSince; at != nil {
 		since = at.Time
 	}
-	return approvals.CountApprovals(c.Snapshot, planning.ApprovalPolicy(c.Snapshot, run), run.Name, snapshot.StepApprove, &run.Spec, since, loss)
+	return CountApprovalsSince(c, since, loss)
+}
+
+// CountApprovalsSince counts the approvals from a given time. The signatures of a statement approve the plan runs that it starts.
+func CountApprovalsSince(c *Case, since time.Time, loss *v1alpha1.LossEstimate) approvals.Approved {
+	run := c.Committed.Run
+	given := c.Index().Approvals[run.Name]
+	if run.Spec.ForPlan() && c.RecoversRegion() {
+		given = slices.Concat(given, c.signatureApprovals())
+	}
+	return approvals.NewRequest(planning.ApprovalPolicy(c.Snapshot, run), &run.Spec, since, loss).Request.Count(given, c.Now, approvals.OfStep(snapshot.StepApprove))
 }
 
 // GrownLoss returns the target if the data loss now exceeds what approvers saw, or nil. A source that

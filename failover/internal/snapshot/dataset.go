@@ -26,7 +26,7 @@ func AwayFromHome(datasets []*v1alpha1.Dataset) []*v1alpha1.Dataset {
 }
 
 func RequiresTwoReplicas(d *v1alpha1.Dataset) bool {
-	return d.Spec.Protection == v1alpha1.ZeroLoss && d.Spec.MinimumReplicas > 1
+	return d.EffectiveProtection() == v1alpha1.ZeroLoss && d.Spec.MinimumReplicas > 1
 }
 
 // PromotionUnresolved is true for a dataset whose new primary may have started unobserved. Until it is proven

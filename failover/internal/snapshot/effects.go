@@ -198,4 +198,10 @@ type Effects struct {
 	Maintenance map[string]metav1.Condition
 	// TransferLeadership names the hub member that is to become the leader, or is empty.
 	TransferLeadership string
+	// Evacuated is the condition RegionEvacuated of each cluster that is to have it.
+	Evacuated map[string]metav1.Condition
+	// DemoteMember names the hub member that is to give up its vote, or is empty.
+	DemoteMember string
+	// AddMembers are to join the hub again.
+	AddMembers []v1alpha1.HubMember
 }

@@ -23,6 +23,9 @@ type index struct {
 	PlanRuns []*v1alpha1.RecoveryRun
 	// Maintenances are the maintenance runs that have not ended.
 	Maintenances []*v1alpha1.RecoveryRun
+	// RegionLoss is the latest of them that has begun on a statement, or nil. statedLosses indexes that statement.
+	RegionLoss   *v1alpha1.RecoveryRun
+	statedLosses map[types.NamespacedName]*v1alpha1.DatasetLoss
 	// SlotRuns are the unfinished runs that move slots. They move no primary, so RunsOf omits them.
 	SlotRuns []*v1alpha1.RecoveryRun
 	// Referenced holds the runs that a dataset names, or that have created an application's run.
@@ -77,6 +80,7 @@ func NewIndex(s *Snapshot) *index {
 		ix.placements[Key(p)] = p
 	}
 	ix.addRuns(s)
+	ix.addRegionLoss()
 	ix.addBackups(s)
 	return ix
 }
@@ -116,7 +120,7 @@ func (ix *index) addRuns(s *Snapshot) {
 		if IsAutomaticFailover(r) {
 			ix.addRejections(r)
 		}
-		if r.Spec.Action == v1alpha1.ActionMaintenance {
+		if r.Spec.Action.Drains() {
 			if !Finished(r.Status.Phase) {
 				ix.Maintenances = append(ix.Maintenances, r)
 			}

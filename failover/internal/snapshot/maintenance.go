@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -20,7 +21,7 @@ func StageOf(run *v1alpha1.RecoveryRun) v1alpha1.MaintenanceStage {
 		return ""
 	case stepSucceeded(run, StepReconnect):
 		return v1alpha1.MaintenanceRestoring
-	case m.DrainedAt != nil:
+	case m.DrainedAt != nil, run.Spec.RegionLoss != nil:
 		return v1alpha1.MaintenanceDrained
 	case stepSucceeded(run, StepExpireNames):
 		return v1alpha1.MaintenanceStoppingWorkloads
@@ -54,7 +55,7 @@ func MaintenanceHold(cluster string) string {
 func (s *Snapshot) DrainsNames(cluster string) bool {
 	c, _ := s.Fleet.Cluster(cluster)
 	return c.Maintenance && !slices.ContainsFunc(s.Index().Maintenances, func(run *v1alpha1.RecoveryRun) bool {
-		return StageOf(run) != "" && detection.InSite(c, run.Spec.From) && !stepSucceeded(run, StepScaleUp)
+		return StageOf(run) != "" && run.Spec.RegionLoss == nil && detection.InSite(c, run.Spec.From) && !stepSucceeded(run, StepScaleUp)
 	})
 }
 
@@ -81,7 +82,7 @@ func OriginOf(origins []v1alpha1.MaintenanceOrigin, name types.NamespacedName) s
 
 // maintenanceOf returns the journal of the maintenance that has started a run in a step, or nil.
 func (ix *index) maintenanceOf(run *v1alpha1.RecoveryRun, step string) *v1alpha1.MaintenanceStatus {
-	if parent := ix.ParentOf(run); parent != nil && parent.Status.Maintenance != nil && run.Name == StepRunName(parent, step) {
+	if parent := ix.ParentOf(run); parent != nil && parent.Status.Maintenance != nil && run.Name == StepRunName(parent, step, run.Spec.Plan) {
 		return parent.Status.Maintenance
 	}
 	return nil
@@ -97,13 +98,16 @@ func (ix *index) OriginsFor(run *v1alpha1.RecoveryRun) (origins []v1alpha1.Maint
 
 // DrainEndedBy is the user who has ended the maintenance for which a run moves primaries away, or empty.
 func (ix *index) DrainEndedBy(run *v1alpha1.RecoveryRun) string {
-	if m := ix.maintenanceOf(run, StepSwitchOver); m != nil {
+	if m := cmp.Or(ix.maintenanceOf(run, StepSwitchOver), ix.maintenanceOf(run, StepFailOver)); m != nil {
 		return m.EndedBy
 	}
 	return ""
 }
 
-// StepRunName depends on committed names alone, so that two leaders create one run.
-func StepRunName(maintenance *v1alpha1.RecoveryRun, step string) string {
+// StepRunName depends on committed names alone, so that two leaders create one run. An evacuation has a run for each plan.
+func StepRunName(maintenance *v1alpha1.RecoveryRun, step, plan string) string {
+	if maintenance.Spec.Action == v1alpha1.ActionEvacuate && plan != "" {
+		step += "." + plan
+	}
 	return FitName(maintenance.Name + "." + step)
 }

@@ -176,6 +176,8 @@ type Observed struct {
 	Synchronized bool
 	FencedPeers  []string
 	VolumeID     string
+	// HeldEpoch is the last epoch in which the replica was the primary, if it has a guard.
+	HeldEpoch int64
 	// Age is the time since the agent made the observation, on the leader's clock.
 	Age time.Duration
 	// Runs is how long the replica had continuously reported running before this observation, or 0 if it

@@ -48,6 +48,8 @@ type Snapshot struct {
 	Kubernetes map[string]*v1alpha1.KubernetesStatus
 	// Capacity holds the capacity verdicts by an Application's NAMESPACE/NAME and by cluster. No decision may depend on them.
 	Capacity map[string]map[string]v1alpha1.CapacityResult
+	// LossCapacity holds each cluster's verdicts for whole outages. No decision may depend on them.
+	LossCapacity map[string][]v1alpha1.LossCapacity
 	// StorageClasses is each cluster's mapping of the fleet's classes.
 	StorageClasses map[string]v1alpha1.StorageClasses
 

@@ -46,6 +46,8 @@ type Candidate struct {
 	missingRevisions int64
 	// partial is true if the cluster does not meet all requirements of the backup that it would restore.
 	partial bool
+	// stated is true if the statement of a region loss bounds the data loss.
+	stated bool
 }
 
 // Choose returns the best target for datasets that move together, or why there is none. A target in the
@@ -135,7 +137,10 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 		}
 		c.partial = c.partial || backups.WhyPartial(s, d, name, "") != ""
 		c.inSet, c.restores = c.inSet && snapshot.InSyncSet(d, name), c.restores || s.TraitsOf(d).FromBackup
-		if !replicas.Lossless(s, det, d, name) || snapshot.PromotionUnresolved(d) {
+		if stated, ok := StatedLoss(s, d, d.Status.Primary, name); ok {
+			c.stated = true
+			c.Sync, c.Loss, c.SoFar = false, snapshot.WorseLoss(c.Loss, stated), max(c.SoFar, stated.Seconds)
+		} else if !replicas.Lossless(s, det, d, name) || snapshot.PromotionUnresolved(d) {
 			if c.Sync = false; slices.Contains(d.Status.Quorum.Members(), name) {
 				c.absent = replicas.AbsentFromQuorum(s, det, d)
 			}
@@ -156,6 +161,8 @@ func NeedsApproval(app *v1alpha1.Application, c Candidate, to detection.Cluster)
 	switch {
 	case c.differs != "":
 		return fmt.Sprintf("%s. If this replica is promoted, its differing data permanently replaces the primary's", c.differs)
+	case c.stated:
+		return "the primary's region was declared lost"
 	case c.restores:
 		return fmt.Sprintf("the data in cluster %s would be restored from a backup", c.Cluster)
 	case c.unresolved != "" && c.inSet:

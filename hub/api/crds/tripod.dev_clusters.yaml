@@ -372,7 +372,8 @@ spec:
                     x-kubernetes-list-type: atomic
                 type: object
               conditions:
-                description: Conditions are Ready, Leased, Observable and Connected.
+                description: Conditions are Ready, Leased, Observable, Connected,
+                  Maintenance, RegionEvacuated and SurvivesRegionLoss.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -516,6 +517,35 @@ spec:
                   status reflects.
                 format: int64
                 type: integer
+              regionRisks:
+                description: RegionRisks lists up to 50 reasons why the condition
+                  SurvivesRegionLoss is False.
+                items:
+                  description: RegionRisk is something that would not survive the
+                    loss of a region, or would delay the recovery.
+                  properties:
+                    check:
+                      description: Check is OperatorKeys, HubMember, Replica, Lag,
+                        OnlyInRegion, Hook, or the name of a preflight check such
+                        as Capacity.
+                      type: string
+                    command:
+                      description: Command resolves the finding, or shows more about
+                        it.
+                      type: string
+                    message:
+                      description: Message describes the object's state.
+                      type: string
+                    object:
+                      description: Object is the kind and the name, such as "Dataset
+                        pay/ledger-db".
+                      type: string
+                  required:
+                  - check
+                  - message
+                  - object
+                  type: object
+                type: array
               vantages:
                 description: Vantages shows each hub member's connection to the cluster.
                 items:

@@ -641,6 +641,26 @@ spec:
                 description: RunUID distinguishes that run from later runs of the
                   same name.
                 type: string
+              standbyWaiver:
+                description: StandbyWaiver is the latest period in which the evacuation
+                  of a region let the primary commit without a standby.
+                properties:
+                  run:
+                    description: Run is the evacuation.
+                    type: string
+                  since:
+                    description: Since is when the waiver began.
+                    format: date-time
+                    type: string
+                  until:
+                    description: Until is when a standby had caught up, which ends
+                      the waiver.
+                    format: date-time
+                    type: string
+                required:
+                - run
+                - since
+                type: object
               syncGeneration:
                 description: SyncGeneration counts the changes of SyncTarget.
                 format: int64

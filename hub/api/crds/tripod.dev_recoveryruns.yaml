@@ -46,8 +46,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          RecoveryRun is one failover, switchover, failback, drill, maintenance or move of slots. A run for a whole site or plan creates a
-          child run for each application. Its spec is immutable.
+          RecoveryRun is one failover, switchover, failback, drill, maintenance, evacuation or move of slots. A run for a whole site or
+          plan creates a child run for each application. Its spec is immutable.
         properties:
           apiVersion:
             description: |-
@@ -70,8 +70,8 @@ spec:
             description: Spec is the request. It is immutable.
             properties:
               action:
-                description: Action is Failover, Switchover, Failback, Drill, Maintenance
-                  or MoveSlots.
+                description: Action is Failover, Switchover, Failback, Drill, Maintenance,
+                  MoveSlots or Evacuate.
                 enum:
                 - Failover
                 - Switchover
@@ -79,6 +79,7 @@ spec:
                 - Drill
                 - Maintenance
                 - MoveSlots
+                - Evacuate
                 type: string
               application:
                 description: |-
@@ -172,6 +173,160 @@ spec:
                   it.
                 maxLength: 1024
                 type: string
+              regionLoss:
+                description: RegionLoss is the signed statement on which an Evacuate
+                  fails over. Only the hub sets it.
+                properties:
+                  datasets:
+                    description: Datasets lists what each Dataset with a replica in
+                      the region may lose.
+                    items:
+                      description: DatasetLoss is what the loss of a region means
+                        for one Dataset.
+                      properties:
+                        application:
+                          description: Application is the Application that lists the
+                            Dataset.
+                          maxLength: 253
+                          type: string
+                        name:
+                          description: Name of the Dataset.
+                          maxLength: 253
+                          type: string
+                        namespace:
+                          description: Namespace of the Dataset.
+                          maxLength: 63
+                          type: string
+                        primary:
+                          description: Primary is the cluster of the last known primary.
+                          maxLength: 63
+                          type: string
+                        problem:
+                          description: Problem says why the Dataset cannot be recovered.
+                          maxLength: 256
+                          type: string
+                        seconds:
+                          description: Seconds is the time before stoppedAt whose
+                            acknowledged writes may be lost. It is absent if there
+                            is no known bound.
+                          format: int64
+                          type: integer
+                        target:
+                          description: Target is the cluster that will run the primary.
+                            It is empty if the Dataset cannot be recovered.
+                          maxLength: 63
+                          type: string
+                      required:
+                      - name
+                      - namespace
+                      - primary
+                      type: object
+                    maxItems: 4096
+                    type: array
+                  declaredAt:
+                    description: DeclaredAt is when the statement was written.
+                    format: date-time
+                    type: string
+                  declaredBy:
+                    description: DeclaredBy is the first operator.
+                    maxLength: 253
+                    type: string
+                  excludedMembers:
+                    description: ExcludedMembers lists the other hub members if the
+                      hub has no quorum. The hub is then recovered without them.
+                    items:
+                      description: HubMember is the name and location of a hub member.
+                      properties:
+                        address:
+                          description: Address is the member's host name or IP address.
+                          maxLength: 253
+                          type: string
+                        center:
+                          description: Center in which the member runs.
+                          maxLength: 253
+                          type: string
+                        name:
+                          description: Name of the member.
+                          maxLength: 253
+                          type: string
+                        region:
+                          description: Region in which the member runs.
+                          maxLength: 253
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    maxItems: 32
+                    type: array
+                  expiresAt:
+                    description: ExpiresAt is when the statement becomes void unless
+                      a second operator has signed it.
+                    format: date-time
+                    type: string
+                  hub:
+                    description: Hub is the hub's cluster ID, in hexadecimal digits.
+                    maxLength: 16
+                    type: string
+                  ignoredAddresses:
+                    description: IgnoredAddresses accept connections, but the operators
+                      attest that nothing in the region runs behind them.
+                    items:
+                      maxLength: 261
+                      type: string
+                    maxItems: 1024
+                    type: array
+                  incarnation:
+                    description: Incarnation is the hub generation in which the statement
+                      was made. A recovery begins the next one.
+                    format: int64
+                    type: integer
+                  lastContact:
+                    description: LastContact is when the hub member last heard from
+                      the region, if it knows that.
+                    format: date-time
+                    type: string
+                  member:
+                    description: Member is the hub member that carries out the statement.
+                    maxLength: 253
+                    type: string
+                  plan:
+                    description: Plan recovers the applications that it selects, unless
+                      they have a mandatory plan.
+                    maxLength: 253
+                    type: string
+                  reason:
+                    description: Reason says how the operator knows that the region
+                      has stopped.
+                    maxLength: 1024
+                    type: string
+                  region:
+                    description: Region is the lost region.
+                    maxLength: 63
+                    type: string
+                  stoppedAt:
+                    description: StoppedAt is the time by which the region had stopped.
+                      The data loss is bounded only if this is true.
+                    format: date-time
+                    type: string
+                  stoppedClusters:
+                    description: |-
+                      StoppedClusters lists the clusters that the operators attest to be without power. It omits the region's connected
+                      clusters, whose agents stop their own databases.
+                    items:
+                      maxLength: 63
+                      type: string
+                    maxItems: 1024
+                    type: array
+                required:
+                - declaredAt
+                - declaredBy
+                - expiresAt
+                - hub
+                - incarnation
+                - member
+                - region
+                - stoppedAt
+                type: object
               requester:
                 description: Requester is the authenticated user who requested the
                   run. It is empty if the hub started the run automatically.
@@ -277,6 +432,11 @@ spec:
               rule: 'self.action == ''MoveSlots'' ? has(self.slots) && has(self.application)
                 && has(self.from.cluster) && has(self.to.cluster) && self.from.cluster
                 == self.to.cluster : !has(self.slots)'
+            - message: 'an Evacuate must name one region in both from and to, and
+                only it can have a regionLoss: use tripodctl region'
+              rule: 'self.action == ''Evacuate'' ? !has(self.application) && has(self.from.region)
+                && !has(self.from.center) && !has(self.from.cluster) && self.to ==
+                self.from : !has(self.regionLoss)'
             - message: a break-glass request needs a reason
               rule: '!has(self.override) || has(self.reason) && size(self.reason.trim())
                 > 0'
@@ -666,6 +826,10 @@ spec:
                         namespace:
                           description: Namespace of the object.
                           type: string
+                        plan:
+                          description: Plan is the RecoveryPlan with which an evacuation
+                            moves the application.
+                          type: string
                       required:
                       - cluster
                       - name
@@ -702,6 +866,32 @@ spec:
                   endedBy:
                     description: EndedBy is the user who has ended the maintenance.
                     type: string
+                  hubMembers:
+                    description: HubMembers lists the hub members that must vote again
+                      when an evacuation ends.
+                    items:
+                      description: HubMember is the name and location of a hub member.
+                      properties:
+                        address:
+                          description: Address is the member's host name or IP address.
+                          maxLength: 253
+                          type: string
+                        center:
+                          description: Center in which the member runs.
+                          maxLength: 253
+                          type: string
+                        name:
+                          description: Name of the member.
+                          maxLength: 253
+                          type: string
+                        region:
+                          description: Region in which the member runs.
+                          maxLength: 253
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    type: array
                   services:
                     description: Services lists the ActiveOnly GlobalServices that
                       routed to the center or cluster when the maintenance started.
@@ -717,6 +907,10 @@ spec:
                           type: string
                         namespace:
                           description: Namespace of the object.
+                          type: string
+                        plan:
+                          description: Plan is the RecoveryPlan with which an evacuation
+                            moves the application.
                           type: string
                       required:
                       - cluster

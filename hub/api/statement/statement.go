@@ -82,7 +82,7 @@ func Sign(text []byte, operator string, key ed25519.PrivateKey) (Signature, erro
 	if _, err := Decode(text); err != nil {
 		return Signature{}, err
 	}
-	return Signature{Operator: operator, Value: ed25519.Sign(key, append([]byte(domain+operator+"\n"), text...))}, nil
+	return Signature{Operator: operator, Value: ed25519.Sign(key, signedBytes(domain, operator, text))}, nil
 }
 
 // Required is how many different operators must sign.
@@ -91,22 +91,9 @@ const Required = 2
 // Verify returns the operators whose signatures of text are good, and an error
 // when they are fewer than Required. keys are the registered ones, by operator.
 func Verify(text []byte, signatures []Signature, keys map[string]ed25519.PublicKey) ([]string, error) {
-	var good []string
-	used := map[string]string{} // key to operator
-	for _, s := range signatures {
-		key, ok := keys[s.Operator]
-		switch {
-		case !ok:
-			return nil, fmt.Errorf("operator %q has no key registered in this hub, so their signature cannot authorize a hub recovery. "+
-				"These operators have a registered key: %s", s.Operator, operators(keys))
-		case !ed25519.Verify(key, append([]byte(domain+s.Operator+"\n"), text...), s.Value):
-			return nil, fmt.Errorf("the signature of operator %q does not match this recovery statement: have the operator sign this exact file again", s.Operator)
-		case slices.Contains(good, s.Operator):
-			return nil, fmt.Errorf("operator %q signed the recovery statement twice: a second operator must sign", s.Operator)
-		case used[string(key)] != "":
-			return nil, fmt.Errorf("operators %q and %q signed with the same key: a second operator must sign with a key of their own", used[string(key)], s.Operator)
-		}
-		good, used[string(key)] = append(good, s.Operator), s.Operator
+	good, err := signers(domain, text, signatures, keys)
+	if err != nil {
+		return nil, err
 	}
 	if len(good) < Required {
 		return nil, fmt.Errorf("the hub recovery is not authorized yet, because the recovery statement has only %d of %d signatures. "+
@@ -126,4 +113,29 @@ func operators(keys map[string]ed25519.PublicKey) string {
 		return "nobody"
 	}
 	return strings.Join(names, ", ")
+}
+
+func signers(domain string, text []byte, signatures []Signature, keys map[string]ed25519.PublicKey) ([]string, error) {
+	var good []string
+	used := map[string]string{} // key to operator
+	for _, s := range signatures {
+		key, ok := keys[s.Operator]
+		switch {
+		case !ok:
+			return nil, fmt.Errorf("operator %q has no key registered in this hub, so their signature cannot authorize a hub recovery. "+
+				"These operators have a registered key: %s", s.Operator, operators(keys))
+		case !ed25519.Verify(key, signedBytes(domain, s.Operator, text), s.Value):
+			return nil, fmt.Errorf("the signature of operator %q does not match this recovery statement: have the operator sign this exact file again", s.Operator)
+		case slices.Contains(good, s.Operator):
+			return nil, fmt.Errorf("operator %q signed the recovery statement twice: a second operator must sign", s.Operator)
+		case used[string(key)] != "":
+			return nil, fmt.Errorf("operators %q and %q signed with the same key: a second operator must sign with a key of their own", used[string(key)], s.Operator)
+		}
+		good, used[string(key)] = append(good, s.Operator), s.Operator
+	}
+	return good, nil
+}
+
+func signedBytes(domain, operator string, text []byte) []byte {
+	return append([]byte(domain+operator+"\n"), text...)
 }

@@ -153,7 +153,7 @@ type ClusterTaint struct {
 type ClusterStatus struct {
 	// ObservedGeneration is the metadata.generation that this status reflects.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// Conditions are Ready, Leased, Observable and Connected.
+	// Conditions are Ready, Leased, Observable, Connected, Maintenance, RegionEvacuated and SurvivesRegionLoss.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
@@ -166,6 +166,8 @@ type ClusterStatus struct {
 	// Agent describes the network between this cluster's agent and the agents of
 	// other clusters. It is absent while the agent is too old to report it.
 	Agent *AgentStatus `json:"agent,omitempty"`
+	// RegionRisks lists up to 50 reasons why the condition SurvivesRegionLoss is False.
+	RegionRisks []RegionRisk `json:"regionRisks,omitempty"`
 	// BuriedRevision is the revision of the latest tombstone that the cluster has applied. The hub never sends the
 	// cluster a desired state that is older.
 	BuriedRevision int64 `json:"buriedRevision,omitempty"`

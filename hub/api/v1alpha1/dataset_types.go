@@ -219,6 +219,8 @@ type DatasetStatus struct {
 	Replacement *Replacement `json:"replacement,omitempty"`
 	// FirstStandby is set from a promotion until the new primary's first standby has joined the sync set.
 	FirstStandby *FirstStandby `json:"firstStandby,omitempty"`
+	// StandbyWaiver is the latest period in which the evacuation of a region let the primary commit without a standby.
+	StandbyWaiver *StandbyWaiver `json:"standbyWaiver,omitempty"`
 	// LastFailure is the last fault of a primary in a healthy cluster that led to a failover.
 	LastFailure *PrimaryFailure `json:"lastFailure,omitempty"`
 	// Verification holds the results of comparing each replica's table contents with the primary.

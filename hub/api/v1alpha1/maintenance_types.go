@@ -66,6 +66,8 @@ type MaintenanceStatus struct {
 	Applications []MaintenanceOrigin `json:"applications,omitempty"`
 	// Services lists the ActiveOnly GlobalServices that routed to the center or cluster when the maintenance started.
 	Services []MaintenanceOrigin `json:"services,omitempty"`
+	// HubMembers lists the hub members that must vote again when an evacuation ends.
+	HubMembers []HubMember `json:"hubMembers,omitempty"`
 	// DrainedAt is when the center or cluster first became safe to power off.
 	DrainedAt *metav1.MicroTime `json:"drainedAt,omitempty"`
 	// EndedBy is the user who has ended the maintenance.
@@ -90,6 +92,8 @@ type MaintenanceOrigin struct {
 	Name string `json:"name"`
 	// Cluster in which the object was active.
 	Cluster string `json:"cluster"`
+	// Plan is the RecoveryPlan with which an evacuation moves the application.
+	Plan string `json:"plan,omitempty"`
 }
 
 // SafeToPowerOff is true while the center or cluster of a maintenance run may be switched off.
@@ -98,12 +102,17 @@ func (r *RecoveryRun) SafeToPowerOff() bool {
 }
 
 // EndCommand is the command that ends a maintenance run.
-func (r *RecoveryRun) EndCommand() string { return "tripodctl maintenance end " + r.Spec.From.Name() }
+func (r *RecoveryRun) EndCommand() string {
+	if r.Spec.Action == ActionEvacuate {
+		return "tripodctl region return " + r.Spec.From.Region
+	}
+	return "tripodctl maintenance end " + r.Spec.From.Name()
+}
 
 // whyNotEnd says why an Approval with StepEnd would have no effect, or is empty.
 func (r *RecoveryRun) whyNotEnd() string {
 	switch {
-	case r.Spec.Action != ActionMaintenance:
+	case !r.Spec.Action.Drains():
 		return "is not a maintenance run, so there is no maintenance to end"
 	case r.Status.Phase.Finished(), r.Status.Phase == RunRestoring:
 		return "is in phase " + r.phaseText() + ", so its maintenance has already ended"

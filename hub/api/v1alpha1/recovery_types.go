@@ -142,8 +142,8 @@ type RecoveryPlanStatus struct {
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 }
 
-// RecoveryRun is one failover, switchover, failback, drill, maintenance or move of slots. A run for a whole site or plan creates a
-// child run for each application. Its spec is immutable.
+// RecoveryRun is one failover, switchover, failback, drill, maintenance, evacuation or move of slots. A run for a whole site or
+// plan creates a child run for each application. Its spec is immutable.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -179,7 +179,7 @@ type RecoveryRunList struct {
 func init() { register(&RecoveryRun{}, &RecoveryRunList{}) }
 
 // Action is what a run does.
-// +kubebuilder:validation:Enum=Failover;Switchover;Failback;Drill;Maintenance;MoveSlots
+// +kubebuilder:validation:Enum=Failover;Switchover;Failback;Drill;Maintenance;MoveSlots;Evacuate
 type Action string
 
 // Actions of a run.
@@ -218,6 +218,7 @@ func (p Place) Name() string { return cmp.Or(p.Cluster, p.Center, p.Region) }
 // +kubebuilder:validation:XValidation:rule="!has(self.backup) || self.action in ['Failover', 'Drill'] && has(self.application) && !has(self.insteadOf) && has(self.to.cluster) && has(self.from.cluster) && self.from.cluster == self.to.cluster && !has(self.from.center) && !has(self.from.region)",message="backup is only allowed for the Failover or Drill of one application, with the restoring cluster in both from and to: use tripodctl restore"
 // +kubebuilder:validation:XValidation:rule="self.action != 'Maintenance' || !has(self.application) && !has(self.from.region) && (has(self.from.center) ? !has(self.from.cluster) && !has(self.to.cluster) && has(self.to.center) && self.to.center == self.from.center : has(self.from.cluster) && has(self.to.cluster) && self.to.cluster == self.from.cluster)",message="a Maintenance must name one center or one cluster in both from and to, and no application: use tripodctl maintenance start"
 // +kubebuilder:validation:XValidation:rule="self.action == 'MoveSlots' ? has(self.slots) && has(self.application) && has(self.from.cluster) && has(self.to.cluster) && self.from.cluster == self.to.cluster : !has(self.slots)",message="slots is only allowed for the action MoveSlots, which also needs a cell as its application and the same cluster in from and to: use tripodctl cells move"
+// +kubebuilder:validation:XValidation:rule="self.action == 'Evacuate' ? !has(self.application) && has(self.from.region) && !has(self.from.center) && !has(self.from.cluster) && self.to == self.from : !has(self.regionLoss)",message="an Evacuate must name one region in both from and to, and only it can have a regionLoss: use tripodctl region"
 // +kubebuilder:validation:XValidation:rule="!has(self.override) || has(self.reason) && size(self.reason.trim()) > 0",message="a break-glass request needs a reason"
 // +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a run's spec is immutable: start another run"
 type RecoveryRunSpec struct {
@@ -235,7 +236,7 @@ type RecoveryRunSpec struct {
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=63
 	ParentUID types.UID `json:"parentUID,omitempty"`
-	// Action is Failover, Switchover, Failback, Drill, Maintenance or MoveSlots.
+	// Action is Failover, Switchover, Failback, Drill, Maintenance, MoveSlots or Evacuate.
 	Action Action `json:"action"`
 	// From is the site to move away from. It is empty in a drill or failback of a whole plan.
 	From Place `json:"from"`
@@ -250,6 +251,8 @@ type RecoveryRunSpec struct {
 	// Slots lists the moves of the action MoveSlots. The application is the source cell of the first move. The fields from
 	// and to must name the same cluster, so that an older hub member that does not know this action moves nothing.
 	Slots *SlotMoves `json:"slots,omitempty"`
+	// RegionLoss is the signed statement on which an Evacuate fails over. Only the hub sets it.
+	RegionLoss *RegionLoss `json:"regionLoss,omitempty"`
 	// PauseLimitSeconds is how long a switchover or a move of slots may block writes before it automatically rolls back to the source. The
 	// default is 10.
 	// +kubebuilder:validation:Minimum=1

@@ -71,8 +71,8 @@ func (r *RecoveryRun) UnderWay() bool {
 // maintenance, and with nothing else. A move of slots conflicts only with another one in its KeySpace.
 func (s *RecoveryRunSpec) Rivals(first *RecoveryRunSpec) bool {
 	switch {
-	case s.Action == ActionMaintenance || first.Action == ActionMaintenance:
-		return s.Action == first.Action
+	case s.Action.Drains() || first.Action.Drains():
+		return s.Action.Drains() && first.Action.Drains()
 	case s.Slots != nil || first.Slots != nil:
 		return s.Slots != nil && first.Slots != nil && s.Slots.KeySpace == first.Slots.KeySpace && s.Application.Namespace == first.Application.Namespace
 	case s.Application != first.Application:
@@ -119,7 +119,7 @@ func (s *RecoveryRunSpec) RefusedFor(first *RecoveryRun) (reason, message string
 	if s.Repeats(&first.Spec) {
 		return ReasonSameOrder, fmt.Sprintf("the same request is already in progress as run %s. Follow that run with tripodctl run %[1]s -w", first.Name)
 	}
-	if first.Spec.Action == ActionMaintenance {
+	if first.Spec.Action.Drains() {
 		return ReasonOtherRun, secondMaintenance(first)
 	}
 	message = fmt.Sprintf("run %s (%s) is in progress and conflicts with this request. Follow that run with tripodctl run %[1]s -w",
@@ -139,7 +139,7 @@ func (r *RecoveryRun) Destination() Place {
 	if len(r.Status.Datasets) > 0 {
 		return Place{Cluster: r.Status.Datasets[0].Target}
 	}
-	if r.Spec.Action == ActionMaintenance || r.Spec.Action == ActionMoveSlots {
+	if r.Spec.Action.Drains() || r.Spec.Action == ActionMoveSlots {
 		return Place{}
 	}
 	return r.Spec.To

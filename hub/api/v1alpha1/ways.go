@@ -220,7 +220,7 @@ func (r *RecoveryRun) unpausable() string {
 	switch st := &r.Status; {
 	case st.Phase == RunPaused && st.Reason != ReasonFenceUnproven && st.Reason != ReasonTargetLost:
 		return "is paused already"
-	case r.Spec.Action == ActionMaintenance:
+	case r.Spec.Action.Drains():
 		return "is a maintenance run, which cannot be paused. Pause the switchover run that it started instead"
 	case r.Spec.Action == ActionMoveSlots:
 		return "moves data between cells (shards) and cannot be paused. You can abort the run instead, and the completed moves stay in effect"

@@ -72,7 +72,7 @@ func (s *stamp) Admit(ctx context.Context, a admission.Attributes, _ admission.O
 		if order, ok := releaseOrderOf(object); ok {
 			return s.stampReleaseApproval(ctx, object, order, who)
 		}
-		if err := s.bind(ctx, object); err != nil {
+		if err := s.bind(ctx, object); err != nil || holdsSignature(a) {
 			return err
 		}
 		groups, err := s.keptGroups(ctx, object, who.GetGroups())
@@ -90,6 +90,9 @@ func (s *stamp) Admit(ctx context.Context, a admission.Attributes, _ admission.O
 					fmt.Errorf("spec.%s (%q) must be omitted, because only the hub can create child runs", field, parent))
 			}
 		}
+		if _, stated, _ := unstructured.NestedFieldNoCopy(object.Object, "spec", "regionLoss"); stated {
+			return admission.NewForbidden(a, errors.New("spec.regionLoss must be omitted, because two operators must sign it. Use tripodctl region declare-lost"))
+		}
 		names := map[string]any{"requester": who.GetName()}
 		unstructured.RemoveNestedField(object.Object, "spec", "impersonator")
 		if name := filters.Impersonator(ctx); name != "" {
@@ -98,6 +101,16 @@ func (s *stamp) Admit(ctx context.Context, a admission.Attributes, _ admission.O
 		return setSpec(object, names)
 	}
 	return nil
+}
+
+// holdsSignature is true for an Approval in which the hub records an operator's verified signature.
+func holdsSignature(a admission.Attributes) bool {
+	object, ok := a.GetObject().(*unstructured.Unstructured)
+	if !ok || !filters.IsHub(a.GetUserInfo()) {
+		return false
+	}
+	step, _, _ := unstructured.NestedString(object.Object, "spec", "step")
+	return step == v1alpha1.StepConfirmLoss
 }
 
 // keptGroups are as many of an approver's groups as an Approval holds, first those that its
@@ -153,7 +166,7 @@ func (s *stamp) bind(ctx context.Context, approval *unstructured.Unstructured) e
 // Validate refuses an approval that is no second person's, or is meant for another run.
 func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admission.ObjectInterfaces) error {
 	object, ok := a.GetObject().(*unstructured.Unstructured)
-	if !ok || a.GetSubresource() != "" || a.GetResource().GroupResource() != v1alpha1.Resource("approvals") {
+	if !ok || a.GetSubresource() != "" || a.GetResource().GroupResource() != v1alpha1.Resource("approvals") || holdsSignature(a) {
 		return nil
 	}
 	if filters.Impersonator(ctx) != "" {
@@ -194,7 +207,7 @@ func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admissio
 	steers := step == v1alpha1.StepResume || step == v1alpha1.StepRetry // the engine counts neither as an approval of the requester's
 	asked := ordered.Spec.OrderedBy(a.GetUserInfo().GetName())
 	switch {
-	case step == v1alpha1.StepEnd && ordered.Spec.Action == v1alpha1.ActionMaintenance:
+	case step == v1alpha1.StepEnd && ordered.Spec.Action.Drains():
 		return s.mayEnd(ctx, a, name)
 	case asked && (decision == string(v1alpha1.DecisionReject) || steers):
 		return nil

@@ -34,7 +34,7 @@ func (c *wordCheck) ValidateInitialization() error {
 
 // Validate implements admission.ValidationInterface.
 func (c *wordCheck) Validate(ctx context.Context, a admission.Attributes, _ admission.ObjectInterfaces) error {
-	if a.GetResource().GroupResource() != v1alpha1.Resource("approvals") {
+	if a.GetResource().GroupResource() != v1alpha1.Resource("approvals") || holdsSignature(a) {
 		return nil
 	}
 	word, err := typedObject[v1alpha1.Approval](a.GetObject())

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/fleetstate"
+	"tripod.dev/tripod/hub/rpc"
 	hubstore "tripod.dev/tripod/hub/store"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
@@ -45,7 +46,8 @@ func (r *Review) Operators() []string { return r.Store.Incarnations().Operators(
 
 // Register implements rpc.Restored.
 func (r *Review) Register(ctx context.Context, operator string, key ed25519.PublicKey) error {
-	return r.Store.Incarnations().Register(ctx, operator, key)
+	_, groups, _ := rpc.Caller(ctx) // the call was authenticated
+	return r.Store.Incarnations().RegisterWithGroups(ctx, operator, key, groups)
 }
 
 // Difference implements rpc.Restored.

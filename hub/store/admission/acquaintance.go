@@ -72,12 +72,12 @@ type Acquaintances struct {
 	saved bool
 }
 
-const acquaintancesFile = "acquaintances"
+const AcquaintancesFile = "acquaintances"
 
 // OpenAcquaintances reads them. What cannot be read is forgotten: it is the others' disks
 // that it tells about.
 func OpenAcquaintances(dataDir string, log *slog.Logger) *Acquaintances {
-	a := &Acquaintances{path: filepath.Join(dataDir, acquaintancesFile), log: log, known: map[string]Known{}, saved: true}
+	a := &Acquaintances{path: filepath.Join(dataDir, AcquaintancesFile), log: log, known: map[string]Known{}, saved: true}
 	text, err := os.ReadFile(a.path)
 	if err == nil {
 		err = json.Unmarshal(text, &a.known)

@@ -53,6 +53,8 @@ type Record struct {
 	// for nobody who does not know either. 0 for a member of the founding.
 	Term  uint64 `json:"term,omitempty"`
 	Index uint64 `json:"index,omitempty"`
+	// KeepBefore is the newer incarnation for which the data were discarded, or 0. Such data are kept until an operator deletes them.
+	KeepBefore uint64 `json:"keepBefore,omitempty"`
 	// Starts are the last ones since then, the present one included; see start.
 	Starts []start `json:"starts,omitempty"`
 }

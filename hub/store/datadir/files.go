@@ -67,6 +67,9 @@ func Open(cfg settings.Config) (_ *Dir, err error) {
 	if err := admission.DoubtAltered(cfg.DataDir); err != nil {
 		return nil, err
 	}
+	if err := keepObsolete(cfg.DataDir); err != nil {
+		return nil, err
+	}
 	if err := admission.SetAside(cfg.DataDir); err != nil {
 		return nil, err
 	}

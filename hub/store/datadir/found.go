@@ -12,6 +12,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/backup"
 	"tripod.dev/tripod/hub/api/statement"
+	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/hub/kernel"
 	"tripod.dev/tripod/hub/store/admission"
 	"tripod.dev/tripod/hub/store/commandset"
@@ -95,6 +96,33 @@ func (f Founding) Carry(text []byte, signatures []statement.Signature) error {
 		return err
 	}
 	if err := b.begin(f.restores(), drafted, text, signatures); err != nil {
+		return err
+	}
+	return b.install(f.Config.DataDir)
+}
+
+// RecoverFromRegionLoss is Carry for the statement that a region is lost. It does nothing if the incarnation that the
+// statement names has already ended, so a statement works once.
+func (f Founding) RecoverFromRegionLoss(loss *v1alpha1.RegionLoss, signatures []statement.Signature) error {
+	b, err := f.open()
+	if err != nil {
+		return err
+	}
+	defer b.discard()
+	next, err := f.statement(b)
+	if err != nil || next.Incarnation > uint64(loss.Incarnation)+1 {
+		return err
+	}
+	signers, err := statement.RegionSigners(loss, signatures, b.machine.Operators())
+	switch {
+	case err != nil:
+		return err
+	case len(signers) < statement.Required:
+		return fmt.Errorf("the statement has only %d of %d signatures", len(signers), statement.Required)
+	case next.Hub != loss.Hub || next.Member != loss.Member || next.Incarnation != uint64(loss.Incarnation)+1:
+		return fmt.Errorf("the statement is for member %s of hub %s in generation %d, and does not match this data", loss.Member, loss.Hub, loss.Incarnation)
+	}
+	if err := b.begin(false, next, statement.EncodeRegion(loss), signatures); err != nil {
 		return err
 	}
 	return b.install(f.Config.DataDir)
@@ -386,7 +414,7 @@ func (b *base) install(dataDir string) error {
 	if _, err := os.Stat(dataDir); errors.Is(err, os.ErrNotExist) {
 		return durable.Rename(b.config.DataDir, dataDir)
 	}
-	kept := fmt.Sprintf("%s.before-incarnation-%d", dataDir, incarnation)
+	kept := keptDir(dataDir, incarnation)
 	// In one step where the file system can, so that there is no moment without a
 	// data directory.
 	if err := kernel.Exchange(b.config.DataDir, dataDir); err == nil {

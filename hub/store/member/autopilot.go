@@ -27,10 +27,17 @@ type Config struct {
 	PreferredCenter string
 	// Maintenance, if set, names the centers to which the leadership must not move.
 	Maintenance Maintenance
+	// Evacuations, if set, names the regions whose members must not get a vote.
+	Evacuations Evacuations
 	// PreferAfter is for how long a member of the preferred center must have been
 	// healthy before leadership moves there; default 1 min.
 	PreferAfter time.Duration
 	Logger      *slog.Logger
+}
+
+// Evacuations tells whether a region is evacuated.
+type Evacuations interface {
+	Evacuated(region string) bool
 }
 
 // Autopilot is the leader's hand on the membership: it asks the members how far
@@ -213,6 +220,9 @@ func (a *Autopilot) peers(now time.Time) []Peer {
 			p.Steady = now.Sub(h.caughtUp)
 		}
 		p.Unable = unable(m, h, progress.Incarnation, a.config.Store.Level())
+		if !m.Voter && a.config.Evacuations != nil && a.config.Evacuations.Evacuated(m.Region) {
+			p.Unable = "the member's region is evacuated. It votes again after tripodctl region return " + m.Region
+		}
 		out = append(out, p)
 	}
 	return out

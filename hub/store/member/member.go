@@ -89,7 +89,7 @@ func (v *View) Status(now time.Time) Status {
 	default:
 		s.Problems = append(s.Problems, fmt.Sprintf(
 			"hub member %s knows no leader. To elect a leader, a majority of the %d voters must be running and able to reach each other on "+
-				"their Raft addresses",
+				"their Raft addresses. If a whole region is down, run tripodctl region status",
 			s.Name, voters(s.Members)))
 	}
 	return s

@@ -1,6 +1,7 @@
 package hubadmin
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
@@ -123,7 +124,7 @@ your key while the hub is healthy, because a hub without quorum cannot store a n
 		Example: `  tripodctl hub operator-key new operator.key
   tripodctl hub operator-key register operator.key`,
 	}
-	c.AddCommand(
+	c.AddCommand(newRemoveKeyCommand(conn),
 		&cobra.Command{
 			Use:     "new FILE",
 			Short:   "Create a private key file",
@@ -144,7 +145,7 @@ your key while the hub is healthy, because a hub without quorum cannot store a n
 			Example: "  tripodctl hub operator-key register operator.key",
 			Args:    cobra.ExactArgs(1),
 			RunE: func(cmd *cobra.Command, args []string) error {
-				key, err := readKey(args[0])
+				key, err := hubconn.ReadOperatorKey(args[0])
 				if err != nil {
 					return err
 				}
@@ -162,6 +163,29 @@ your key while the hub is healthy, because a hub without quorum cannot store a n
 	return c
 }
 
+func newRemoveKeyCommand(conn *hubconn.Connection) *cobra.Command {
+	return &cobra.Command{
+		Use:     "remove USER",
+		Short:   "Revoke a user's key",
+		Example: "  tripodctl hub operator-key remove alice",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, done, err := conn.Regions(nil)
+			if err != nil {
+				return err
+			}
+			defer done()
+			answer, err := api.RemoveOperatorKey(cmd.Context(), &hubv1.RemoveOperatorKeyRequest{Operator: args[0]})
+			if err != nil {
+				return fmt.Errorf("cannot remove the key: %w", hubconn.PlainError(err))
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), "the key of %s is revoked; operators who can sign a recovery of the hub: %s\n",
+				args[0], cmp.Or(strings.Join(answer.GetOperators(), ", "), "nobody"))
+			return nil
+		},
+	}
+}
+
 func newSignCommand() *cobra.Command {
 	var keyFile, operator string
 	c := &cobra.Command{
@@ -175,7 +199,7 @@ before they start again. NAME is the name under which your key was registered.`,
 		Example: "  tripodctl hub sign --key operator.key --as alice statement.json > alice.signature",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			key, err := readKey(keyFile)
+			key, err := hubconn.ReadOperatorKey(keyFile)
 			if err != nil {
 				return err
 			}
@@ -216,24 +240,4 @@ func makeKey(path string) error {
 		return fmt.Errorf("cannot write the key: %w", err)
 	}
 	return nil
-}
-
-func readKey(path string) (ed25519.PrivateKey, error) {
-	text, err := textfile.Read(path)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the key: %w", err)
-	}
-	block, _ := pem.Decode(text)
-	if block == nil {
-		return nil, fmt.Errorf("key file %s is not in PEM format: create a key with `tripodctl hub operator-key new`", path)
-	}
-	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the key %s: %w", path, err)
-	}
-	signer, ok := key.(ed25519.PrivateKey)
-	if !ok {
-		return nil, fmt.Errorf("key file %s does not contain an Ed25519 key. Create a key with `tripodctl hub operator-key new`", path)
-	}
-	return signer, nil
 }

@@ -31,7 +31,8 @@ func Explain(err error) error {
 	case apierrors.IsUnauthorized(err):
 		return fmt.Errorf("%w. The hub does not accept these credentials. A current admin.kubeconfig is in each hub member's data directory", err)
 	case apierrors.IsTooManyRequests(err), apierrors.IsTimeout(err), apierrors.IsServerTimeout(err), errors.As(err, &request) && request.Timeout():
-		return fmt.Errorf("%s. The hub may have no leader. Run `tripodctl hub status` to see which hub members are unreachable", withoutRequest(err, request))
+		return fmt.Errorf("%s. The hub may have no leader. Run `tripodctl hub status` to see which hub members are unreachable. "+
+			"If a whole region is down, run `tripodctl region status`", withoutRequest(err, request))
 	case request != nil:
 		return fmt.Errorf("%s. Check that tripod-hub is running and that port 6443 is reachable, or list other hub members with --hub or TRIPOD_HUB",
 			withoutRequest(err, request))

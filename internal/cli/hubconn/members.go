@@ -98,15 +98,24 @@ func (c *Connection) Admin() (hubv1.AdminClient, func(), error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	options, err := hubclient.Credentials(config)
+	conn, err := c.dialRPC(config)
 	if err != nil {
 		return nil, nil, err
 	}
+	return hubv1.NewAdminClient(conn), func() { _ = conn.Close() }, nil
+}
+
+func (c *Connection) dialRPC(config *rest.Config, extra ...grpc.DialOption) (*grpc.ClientConn, error) {
+	options, err := hubclient.Credentials(config)
+	if err != nil {
+		return nil, err
+	}
+	options = append(options, extra...)
 	var members []string
 	for _, m := range c.Members(config) {
 		host, _, err := net.SplitHostPort(m)
 		if err != nil {
-			return nil, nil, fmt.Errorf("the hub member address %q is invalid: %w", m, err)
+			return nil, fmt.Errorf("the hub member address %q is invalid: %w", m, err)
 		}
 		members = append(members, net.JoinHostPort(host, endpoint.RPCPort))
 	}
@@ -114,9 +123,9 @@ func (c *Connection) Admin() (hubv1.AdminClient, func(), error) {
 	conn, err := grpc.NewClient("passthrough:///hub", append(options,
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) }))...)
 	if err != nil {
-		return nil, nil, fmt.Errorf("cannot create a client for the hub's gRPC API: %w", err)
+		return nil, fmt.Errorf("cannot create a client for the hub's gRPC API: %w", err)
 	}
-	return hubv1.NewAdminClient(conn), func() { _ = conn.Close() }, nil
+	return conn, nil
 }
 
 // TrustedCAs returns the hub's current CAs in PEM. If the hub does not send them, as to a user without a

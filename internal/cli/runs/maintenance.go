@@ -157,7 +157,7 @@ func findMaintenance(ctx context.Context, api hubconn.API, notes io.Writer, site
 			return nil, fmt.Errorf("cannot list runs: %w", err)
 		}
 		if i := slices.IndexFunc(page.GetRuns(), func(run *hubv1.Run) bool {
-			return run.GetAction() == hubv1.Run_MAINTENANCE && run.GetEndTime() == nil && cmp.Or(site, run.GetSource()) == run.GetSource()
+			return drains(run) && run.GetEndTime() == nil && cmp.Or(site, run.GetSource()) == run.GetSource()
 		}); i >= 0 {
 			return api.Run(ctx, page.GetRuns()[i].GetName())
 		}
@@ -168,7 +168,7 @@ func findMaintenance(ctx context.Context, api hubconn.API, notes io.Writer, site
 	if site == "" {
 		fmt.Fprintln(notes, "no data center or cluster is under maintenance")
 	} else {
-		fmt.Fprintf(notes, "no maintenance is in progress under the name %s. Run `tripodctl maintenance status` to see what is under maintenance\n", site)
+		fmt.Fprintf(notes, "no maintenance or evacuation is in progress under the name %s. Run `tripodctl maintenance status` to see what is under maintenance\n", site)
 	}
 	return nil, exit.ErrNotReady
 }

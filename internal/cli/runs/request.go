@@ -137,7 +137,7 @@ func (o *request) await(cmd *cobra.Command, api hubconn.API, run *hubv1.Run) (er
 		if (run.GetAction() == hubv1.Run_SWITCHOVER || run.GetAction() == hubv1.Run_MOVE_SLOTS) && run.GetEndTime() == nil {
 			fmt.Fprintf(o.progress(cmd), "to abort the run while it is in progress: tripodctl run abort %s\n", name)
 		}
-		if run.GetAction() == hubv1.Run_MAINTENANCE {
+		if drains(run) {
 			run, err = o.awaitDrained(cmd, api, run)
 		} else {
 			run, err = o.wait(cmd, api, run, hubv1.Run_COMPLETED)

@@ -43,6 +43,8 @@ const (
 	Run_MAINTENANCE Run_Action = 6
 	// Moves slots, with their rows, between the cells of a KeySpace. No primary changes.
 	Run_MOVE_SLOTS Run_Action = 7
+	// Moves everything out of from_region, including the hub's majority, and back after ApproveRun with the step "end".
+	Run_EVACUATE Run_Action = 8
 )
 
 // Enum value maps for Run_Action.
@@ -56,6 +58,7 @@ var (
 		5: "RESTORE",
 		6: "MAINTENANCE",
 		7: "MOVE_SLOTS",
+		8: "EVACUATE",
 	}
 	Run_Action_value = map[string]int32{
 		"ACTION_UNSPECIFIED": 0,
@@ -66,6 +69,7 @@ var (
 		"RESTORE":            5,
 		"MAINTENANCE":        6,
 		"MOVE_SLOTS":         7,
+		"EVACUATE":           8,
 	}
 )
 
@@ -3482,7 +3486,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x06action\x18\x02 \x01(\x0e2\x19.tripod.hub.v1.Run.ActionR\x06action\x12\x1b\n" +
 	"\trun_count\x18\x03 \x01(\x05R\brunCount\x121\n" +
 	"\x06median\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x06median\x123\n" +
-	"\alongest\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\alongest\"\xfa\x14\n" +
+	"\alongest\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\alongest\"\x88\x15\n" +
 	"\x03Run\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\tR\x03uid\x121\n" +
@@ -3566,7 +3570,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x10copied_row_count\x18\b \x01(\x03R\x0ecopiedRowCount\x12\x1b\n" +
 	"\tlag_bytes\x18\t \x01(\x03R\blagBytes\x12/\n" +
 	"\x05pause\x18\n" +
-	" \x01(\v2\x19.google.protobuf.DurationR\x05pause\"\x85\x01\n" +
+	" \x01(\v2\x19.google.protobuf.DurationR\x05pause\"\x93\x01\n" +
 	"\x06Action\x12\x16\n" +
 	"\x12ACTION_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -3577,7 +3581,8 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\aRESTORE\x10\x05\x12\x0f\n" +
 	"\vMAINTENANCE\x10\x06\x12\x0e\n" +
 	"\n" +
-	"MOVE_SLOTS\x10\a\"_\n" +
+	"MOVE_SLOTS\x10\a\x12\f\n" +
+	"\bEVACUATE\x10\b\"_\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aRUNNING\x10\x01\x12\x16\n" +

@@ -130,9 +130,11 @@ type StandingResponse struct {
 	// What the next level waits for, in words, on the leader.
 	LevelWaits string `protobuf:"bytes,9,opt,name=level_waits,json=levelWaits,proto3" json:"level_waits,omitempty"`
 	// Why the receiver takes no part in any majority, in words; empty if it does.
-	Unadmitted    string `protobuf:"bytes,10,opt,name=unadmitted,proto3" json:"unadmitted,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Unadmitted string `protobuf:"bytes,10,opt,name=unadmitted,proto3" json:"unadmitted,omitempty"`
+	// incarnation_revision is the revision at which the incarnation began, or 0 for the first one.
+	IncarnationRevision int64 `protobuf:"varint,11,opt,name=incarnation_revision,json=incarnationRevision,proto3" json:"incarnation_revision,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *StandingResponse) Reset() {
@@ -233,6 +235,13 @@ func (x *StandingResponse) GetUnadmitted() string {
 		return x.Unadmitted
 	}
 	return ""
+}
+
+func (x *StandingResponse) GetIncarnationRevision() int64 {
+	if x != nil {
+		return x.IncarnationRevision
+	}
+	return 0
 }
 
 type AdmitRequest struct {
@@ -1089,7 +1098,7 @@ var File_raftlog_v1_member_proto protoreflect.FileDescriptor
 const file_raftlog_v1_member_proto_rawDesc = "" +
 	"\n" +
 	"\x17raftlog/v1/member.proto\x12\x11tripod.raftlog.v1\"\x11\n" +
-	"\x0fStandingRequest\"\xdc\x02\n" +
+	"\x0fStandingRequest\"\x8f\x03\n" +
 	"\x10StandingResponse\x12#\n" +
 	"\rapplied_index\x18\x01 \x01(\x04R\fappliedIndex\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12 \n" +
@@ -1105,7 +1114,8 @@ const file_raftlog_v1_member_proto_rawDesc = "" +
 	"\n" +
 	"unadmitted\x18\n" +
 	" \x01(\tR\n" +
-	"unadmitted\"h\n" +
+	"unadmitted\x121\n" +
+	"\x14incarnation_revision\x18\v \x01(\x03R\x13incarnationRevision\"h\n" +
 	"\fAdmitRequest\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x1b\n" +
 	"\tcaught_up\x18\x02 \x01(\bR\bcaughtUp\x12#\n" +

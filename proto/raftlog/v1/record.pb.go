@@ -180,7 +180,9 @@ type OperatorKey struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Operator string                 `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
 	// Ed25519, 32 bytes.
-	PublicKey     []byte `protobuf:"bytes,2,opt,name=public_key,json=publicKey,proto3" json:"public_key,omitempty"`
+	PublicKey []byte `protobuf:"bytes,2,opt,name=public_key,json=publicKey,proto3" json:"public_key,omitempty"`
+	// groups are those that the operator had when the key was registered.
+	Groups        []string `protobuf:"bytes,3,rep,name=groups,proto3" json:"groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -225,6 +227,13 @@ func (x *OperatorKey) GetOperator() string {
 func (x *OperatorKey) GetPublicKey() []byte {
 	if x != nil {
 		return x.PublicKey
+	}
+	return nil
+}
+
+func (x *OperatorKey) GetGroups() []string {
+	if x != nil {
+		return x.Groups
 	}
 	return nil
 }
@@ -639,11 +648,12 @@ const file_raftlog_v1_record_proto_rawDesc = "" +
 	"\aaddress\x18\x04 \x01(\tR\aaddress\x12!\n" +
 	"\fraft_address\x18\x05 \x01(\tR\vraftAddress\x12!\n" +
 	"\fpeer_address\x18\x06 \x01(\tR\vpeerAddress\x12\x1a\n" +
-	"\breplaces\x18\a \x01(\tR\breplacesJ\x04\b\b\x10\t\"H\n" +
+	"\breplaces\x18\a \x01(\tR\breplacesJ\x04\b\b\x10\t\"`\n" +
 	"\vOperatorKey\x12\x1a\n" +
 	"\boperator\x18\x01 \x01(\tR\boperator\x12\x1d\n" +
 	"\n" +
-	"public_key\x18\x02 \x01(\fR\tpublicKey\"(\n" +
+	"public_key\x18\x02 \x01(\fR\tpublicKey\x12\x16\n" +
+	"\x06groups\x18\x03 \x03(\tR\x06groups\"(\n" +
 	"\x04Seal\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\"\xba\x01\n" +
 	"\x11IncarnationRecord\x12 \n" +
