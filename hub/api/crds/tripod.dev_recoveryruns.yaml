@@ -435,8 +435,8 @@ spec:
             - message: 'an Evacuate must name one region in both from and to, and
                 only it can have a regionLoss: use tripodctl region'
               rule: 'self.action == ''Evacuate'' ? !has(self.application) && has(self.from.region)
-                && !has(self.from.center) && !has(self.from.cluster) && self.to ==
-                self.from : !has(self.regionLoss)'
+                && !has(self.from.center) && !has(self.from.cluster) && has(self.to.region)
+                && self.to.region == self.from.region : !has(self.regionLoss)'
             - message: a break-glass request needs a reason
               rule: '!has(self.override) || has(self.reason) && size(self.reason.trim())
                 > 0'
