@@ -3,10 +3,13 @@ package main
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/http"
 	"os"
+	"strings"
 	"sync"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"tripod.dev/tripod/test/multikind/internal/cellapi"
@@ -34,4 +37,29 @@ func startCell(ctx context.Context, mux *http.ServeMux, database *pgxpool.Pool) 
 		running.Wait()
 		global.Close()
 	}, nil
+}
+
+// reconcile runs the ledger's reconciliation once. Each argument has the form CELL=URL.
+func reconcile(ctx context.Context, arguments []string) error {
+	usage := errors.New("usage: ledger-api reconcile CELL=URL..., with the URL of every cell's primary")
+	if len(arguments) == 0 {
+		return usage
+	}
+	primaries := map[string]*pgx.Conn{}
+	job := cellapi.Reconciler{OnPrimary: func(_ context.Context, cell string, use func(*pgx.Conn) error) error { return use(primaries[cell]) }}
+	for _, argument := range arguments {
+		cell, url, _ := strings.Cut(argument, "=")
+		if url == "" {
+			return usage
+		}
+		conn, err := pgx.Connect(ctx, url)
+		if err != nil {
+			return err
+		}
+		defer conn.Close(ctx)
+		job.Cells, primaries[cell] = append(job.Cells, cell), conn
+	}
+	repaired, err := job.Run(ctx)
+	slog.Info("the reconciliation has ended", "restoredEntries", repaired)
+	return err
 }

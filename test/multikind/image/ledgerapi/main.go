@@ -9,7 +9,8 @@
 //	GET /stream    an endless stream of server-sent events
 //	GET /echo      a WebSocket that returns every message
 //
-// If the variable CELL is set, it also serves the routes of package cellapi.
+// If the variable CELL is set, it also serves the routes of package cellapi. "ledger-api reconcile CELL=URL..." serves
+// nothing, and reconciles the transfers between the primaries at these URLs.
 package main
 
 import (
@@ -37,6 +38,9 @@ func main() {
 func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
+	if len(os.Args) > 1 && os.Args[1] == "reconcile" {
+		return reconcile(ctx, os.Args[2:])
+	}
 	api := &api{since: time.Now()}
 	if url := os.Getenv("DATABASE_URL"); url != "" {
 		pool, err := pgxpool.New(ctx, url)

@@ -23,9 +23,9 @@ const (
 
 // credit is a row of the outbox, with the cell that owns its payee.
 type credit struct {
-	Transfer      string
-	Payee, Amount int64
-	Cell          string
+	Transfer             string
+	Payer, Payee, Amount int64
+	Cell                 string
 }
 
 // Run creates the tables, and then delivers the outbox until ctx ends. A pod whose database is a standby does neither.
@@ -49,7 +49,7 @@ func (s *Service) relay(ctx context.Context, transport http.RoundTripper) error 
 		return s.prepare(ctx)
 	}
 	// The table also holds rows that have moved away or are still arriving. Their owner delivers those.
-	rows, err := s.Database.Query(ctx, `SELECT transfer, payee, amount, cell FROM (
+	rows, err := s.Database.Query(ctx, `SELECT transfer, account, payee, amount, cell FROM (
 		SELECT *, row_number() OVER (PARTITION BY cell) AS n FROM outbox, tripod.owner(payee) cell
 		WHERE NOT pg_is_in_recovery() AND tripod.owns(account)) due WHERE n <= $1`, batchSize)
 	if err != nil {
@@ -103,7 +103,7 @@ func (s *Service) deliverAll(ctx context.Context, transport http.RoundTripper, c
 }
 
 func (s *Service) deliver(ctx context.Context, transport http.RoundTripper, c credit) error {
-	address := fmt.Sprintf("http://%s/accounts/%d/credits?id=%s&amount=%d", s.Host, c.Payee, url.QueryEscape(c.Transfer), c.Amount)
+	address := fmt.Sprintf("http://%s/accounts/%d/credits?id=%s&from=%d&amount=%d", s.Host, c.Payee, url.QueryEscape(c.Transfer), c.Payer, c.Amount)
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, nil)
 	if err != nil {
 		return err

@@ -4,7 +4,9 @@
 CREATE TABLE accounts (id bigint PRIMARY KEY, balance bigint NOT NULL DEFAULT 0);
 
 -- The column transfer is not unique here, because a constraint would hide the duplicates that the audit looks for.
-CREATE TABLE entries (account bigint, id uuid DEFAULT gen_random_uuid(), transfer text NOT NULL, amount bigint NOT NULL, PRIMARY KEY (account, id));
+-- Each entry names the other account, so either entry of a transfer is enough to restore the other one.
+CREATE TABLE entries (account bigint, id uuid DEFAULT gen_random_uuid(), transfer text NOT NULL, amount bigint NOT NULL, counterparty bigint,
+    PRIMARY KEY (account, id));
 
 -- The inbox lists the transfers that an account has booked. It moves with the account, so the new cell also recognizes a repeated request.
 CREATE TABLE inbox (account bigint, transfer text, PRIMARY KEY (account, transfer));
@@ -16,15 +18,30 @@ CREATE TABLE outbox (account bigint, transfer text, payee bigint NOT NULL, amoun
 CREATE TABLE rates (currency text PRIMARY KEY, rate numeric NOT NULL);
 
 -- book returns false, and changes nothing, if the account has already booked the transfer.
-CREATE FUNCTION book(account bigint, transfer text, amount bigint) RETURNS boolean LANGUAGE plpgsql AS $$
+CREATE FUNCTION book(account bigint, transfer text, amount bigint, counterparty bigint DEFAULT NULL, inbox_key text DEFAULT NULL)
+RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
-    INSERT INTO inbox VALUES (account, transfer) ON CONFLICT DO NOTHING;
+    INSERT INTO inbox VALUES (account, coalesce(inbox_key, transfer)) ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
         RETURN false;
     END IF;
     INSERT INTO accounts VALUES (account, amount) ON CONFLICT (id) DO UPDATE SET balance = accounts.balance + amount;
-    INSERT INTO entries (account, transfer, amount) VALUES (account, transfer, amount);
+    INSERT INTO entries (account, transfer, amount, counterparty) VALUES (account, transfer, amount, counterparty);
     RETURN true;
+END $$;
+
+-- settle books the second entry of a transfer, and returns false if that entry exists. A cell that has lost a debit accepts its ID
+-- again. The same ID with another amount or counterparty is therefore a separate transfer, and gets its own key in the inbox.
+CREATE FUNCTION settle(account bigint, transfer text, amount bigint, counterparty bigint) RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+    IF book(account, transfer, amount, counterparty) THEN
+        RETURN true;
+    END IF;
+    -- book has waited for any concurrent booking of this ID, so this statement sees its entry.
+    IF EXISTS (SELECT FROM entries e WHERE (e.account, e.transfer, e.amount, e.counterparty) = ($1, $2, $3, $4)) THEN
+        RETURN false;
+    END IF;
+    RETURN book(account, transfer, amount, counterparty, concat_ws('/', 'reused', counterparty, amount, transfer));
 END $$;
 
 -- try_enter reports whether this transaction may write a second account. A refusal must not reach the service, which would
@@ -49,10 +66,10 @@ BEGIN
     IF same_cell THEN -- Locking both accounts in order prevents deadlocks.
         INSERT INTO accounts VALUES (least(payer, payee)), (greatest(payer, payee)) ON CONFLICT (id) DO UPDATE SET balance = 0 WHERE false;
     END IF;
-    IF NOT book(payer, transfer, -amount) THEN
+    IF NOT book(payer, transfer, -amount, payee) THEN
         RETURN;
     ELSIF same_cell THEN
-        PERFORM book(payee, transfer, amount);
+        PERFORM settle(payee, transfer, amount, payer);
     ELSE
         INSERT INTO outbox VALUES (payer, transfer, payee, amount);
     END IF;

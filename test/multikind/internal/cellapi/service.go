@@ -2,7 +2,7 @@
 //
 //	GET  /accounts/N                                returns the balance
 //	POST /accounts/N/transfers?id=ID&to=M&amount=A  pays M; repeating an ID has no effect
-//	POST /accounts/N/credits?id=ID&amount=A         books a credit from another cell's outbox, also only once
+//	POST /accounts/N/credits?id=ID&from=M&amount=A  books a credit from another cell's outbox, also only once
 //	GET  /rates/CURRENCY                            reads the global cell's nearest replica
 //	PUT  /rates/CURRENCY?rate=R                     sets a rate, and must be sent to the global cell's own host
 package cellapi
@@ -102,11 +102,12 @@ func (s *Service) transfer(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Service) credit(w http.ResponseWriter, r *http.Request) error {
+	payer, err := strconv.ParseInt(r.FormValue("from"), 10, 64)
 	id, amount, ok := idAndAmount(r)
-	if !ok {
+	if !ok || err != nil {
 		return errBadRequest
 	}
-	if err := s.transact(r, nil, `SELECT book($1, $2, $3)`, id, amount); err != nil {
+	if err := s.transact(r, nil, `SELECT settle($1, $2, $3, $4)`, id, amount, payer); err != nil {
 		return err
 	}
 	return s.respond(w, "transfer", id)

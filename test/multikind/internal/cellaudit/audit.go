@@ -27,8 +27,13 @@ type Entry struct {
 
 // Booking is what an entry does. Transfer has the form PAYER/ID.
 type Booking struct {
-	Transfer        string
-	Account, Amount int64
+	Transfer                      string
+	Account, Amount, Counterparty int64
+}
+
+// counterpart returns the other booking of the same transfer.
+func (b Booking) counterpart() Booking {
+	return Booking{b.Transfer, b.Counterparty, -b.Amount, b.Account}
 }
 
 // Report is the result of an audit.
@@ -36,6 +41,12 @@ type Report struct {
 	Sent, Acknowledged int
 	// Lost counts the acknowledged transfers whose debit or credit is missing in the cell that owns the account.
 	Lost int
+	// LostTransfers lists them as their users saw them.
+	LostTransfers cellload.Transfers `json:",omitempty"`
+	// LossAllowed makes Err tolerate transfers that have lost both entries.
+	LossAllowed bool `json:",omitempty"`
+	// Unpaired counts the debits without a credit, and the credits without a debit.
+	Unpaired int
 	// Duplicated counts the entries that repeat another entry.
 	Duplicated int
 	// Misplaced counts the entries that exist only in a cell that does not own their account.
@@ -50,14 +61,20 @@ type Report struct {
 	Examples []string
 }
 
+// AfterLoss returns the report for cells that were reconciled after a failover that lost writes.
+func (r Report) AfterLoss() Report {
+	r.LossAllowed = true
+	return r
+}
+
 // Err is nil if the audit found no violation.
 func (r Report) Err() error {
-	if len(r.Examples) == 0 && r.Sum == 0 {
+	if (r.Lost == 0 || r.LossAllowed) && r.Unpaired+r.Duplicated+r.Misplaced+r.WrongBalances+r.WrongSlots == 0 && r.Sum == 0 {
 		return nil
 	}
-	return fmt.Errorf("the audit of the cells found %d lost transfers, %d duplicated and %d misplaced entries, %d wrong balances, "+
+	return fmt.Errorf("the audit of the cells found %d lost transfers, %d unpaired, %d duplicated and %d misplaced entries, %d wrong balances, "+
 		"%d slots without exactly one owner, and a sum of balances of %d: %s",
-		r.Lost, r.Duplicated, r.Misplaced, r.WrongBalances, r.WrongSlots, r.Sum, strings.Join(r.Examples, "; "))
+		r.Lost, r.Unpaired, r.Duplicated, r.Misplaced, r.WrongBalances, r.WrongSlots, r.Sum, strings.Join(r.Examples, "; "))
 }
 
 func (r *Report) count(counter *int, format string, values ...any) {
@@ -71,13 +88,19 @@ func Audit(transfers cellload.Transfers, all []Cell) Report {
 	r := Report{Sent: len(transfers)}
 	owners := r.checkOwners(all)
 	booked := r.checkRows(all, func(c Cell, account int64) bool { return owners[account%cells.Slots] == c.Name })
+	for b := range booked {
+		if booked[b.counterpart()] == 0 {
+			r.count(&r.Unpaired, "transfer %s has an entry on account %d, but none on account %d", b.Transfer, b.Account, b.Counterparty)
+		}
+	}
 	for _, t := range transfers {
 		if !t.Acknowledged {
 			continue
 		}
 		r.Acknowledged++
 		name := fmt.Sprintf("%d/%s", t.From, t.ID)
-		if debit, credit := booked[Booking{name, t.From, -t.Amount}], booked[Booking{name, t.To, t.Amount}]; debit == 0 || credit == 0 {
+		if debit, credit := booked[Booking{name, t.From, -t.Amount, t.To}], booked[Booking{name, t.To, t.Amount, t.From}]; debit == 0 || credit == 0 {
+			r.LostTransfers = append(r.LostTransfers, t)
 			r.count(&r.Lost, "transfer %s was acknowledged, but has %d debits and %d credits", name, debit, credit)
 		}
 	}
