@@ -410,6 +410,14 @@ groups:
       summary: KeySpace {{ $labels.namespace }}/{{ $labels.keyspace }} is not ready, so the requests of some users may fail.
       description: A cell is down or does not enforce the slot map, or the routing is invalid.
       runbook: tripodctl cells {{ $labels.namespace }}/{{ $labels.keyspace }}
+  - alert: TripodCellsNotReconciled
+    expr: max by (namespace, keyspace) (tripod_keyspace_unreconciled_cells) > 0
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: A failover may have lost writes in {{ $value }} cells of KeySpace {{ $labels.namespace }}/{{ $labels.keyspace }}, so its cells may disagree.
+      description: Reconcile the application's data, and then run tripodctl cells reconciled {{ $labels.namespace }}/{{ $labels.keyspace }}.
+      runbook: docs/cell-applications.md#after-a-failover-that-lost-writes
   - alert: TripodKeySpaceWouldNotSurviveCenterLoss
     expr: >-
       max by (namespace, keyspace) (tripod_keyspace_survives_center_loss) == 0 unless on (namespace, keyspace)

@@ -508,6 +508,14 @@ tests:
     exp_samples: [{labels: '{namespace="bank",keyspace="accounts"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_keyspace_unreconciled_cells{namespace="bank",keyspace="accounts"}', values: '0+0x9 2+0x10'}
+  promql_expr_test:
+  - {eval_time: 10m, expr: 'ALERTS{alertname="TripodCellsNotReconciled", alertstate="firing"}', exp_samples: []}
+  - eval_time: 11m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodCellsNotReconciled", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="bank",keyspace="accounts"}', value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'tripod_keyspace_ready{namespace="bank",keyspace="accounts"}', values: '1+0x9 0+0x10'}
   promql_expr_test:
   - {eval_time: 19m, expr: 'ALERTS{alertname="TripodKeySpaceNotReady", alertstate="firing"}', exp_samples: []}

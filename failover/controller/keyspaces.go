@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -21,9 +22,9 @@ type keySpaceReporter struct {
 	announce  func(ctx context.Context, of string, name types.NamespacedName, kind, reason, message string)
 	published map[types.NamespacedName]*v1alpha1.KeySpace
 
-	ready, survives, closed, slots *prometheus.GaugeVec
-	moves                          *prometheus.CounterVec
-	pauses                         *prometheus.HistogramVec
+	ready, survives, closed, slots, unreconciled *prometheus.GaugeVec
+	moves                                        *prometheus.CounterVec
+	pauses                                       *prometheus.HistogramVec
 }
 
 func newKeySpaceReporter() *keySpaceReporter {
@@ -36,6 +37,8 @@ func newKeySpaceReporter() *keySpaceReporter {
 			Help: "Slots whose writes are blocked by a move. Reported by the leader."}, []string{"namespace", "keyspace"}),
 		slots: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_cell_slots",
 			Help: "Slots that a cell owns, with the center of its primary. Reported by the leader."}, []string{"namespace", "keyspace", "cell", "center"}),
+		unreconciled: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_keyspace_unreconciled_cells",
+			Help: "Cells that may have lost writes in a failover, and that no operator has reconciled. Reported by the leader."}, []string{"namespace", "keyspace"}),
 		moves: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "tripod_slot_moves_total",
 			Help: "Moves of slots that ended with the result Moved or Returned."}, []string{"namespace", "keyspace", "result"}),
 		pauses: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "tripod_slot_move_pause_seconds",
@@ -44,7 +47,7 @@ func newKeySpaceReporter() *keySpaceReporter {
 }
 
 func (r *keySpaceReporter) collectors() []prometheus.Collector {
-	return []prometheus.Collector{r.ready, r.survives, r.closed, r.slots, r.moves, r.pauses}
+	return []prometheus.Collector{r.ready, r.survives, r.closed, r.slots, r.unreconciled, r.moves, r.pauses}
 }
 
 // publish reports what has changed, and removes the gauges of KeySpaces that are not listed.
@@ -59,12 +62,13 @@ func (r *keySpaceReporter) publish(ctx context.Context, keySpaces []*v1alpha1.Ke
 		} else if was.ResourceVersion != k.ResourceVersion {
 			r.measure(was, k)
 			r.announceReady(ctx, was, k)
+			r.announceLosses(ctx, was, k)
 			r.announceMove(ctx, name, was.Status.Move, k.Status.Move)
 		}
 		delete(previous, name)
 	}
 	for name := range previous {
-		for _, gauge := range []*prometheus.GaugeVec{r.ready, r.survives, r.closed, r.slots} {
+		for _, gauge := range []*prometheus.GaugeVec{r.ready, r.survives, r.closed, r.slots, r.unreconciled} {
 			gauge.DeletePartialMatch(prometheus.Labels{"namespace": name.Namespace, "keyspace": name.Name})
 		}
 	}
@@ -74,6 +78,7 @@ func (r *keySpaceReporter) measure(was, k *v1alpha1.KeySpace) {
 	for condition, gauge := range map[string]*prometheus.GaugeVec{v1alpha1.ConditionReady: r.ready, v1alpha1.ConditionSurvivesCenterLoss: r.survives} {
 		gauge.WithLabelValues(k.Namespace, k.Name).Set(map[bool]float64{true: 1}[meta.IsStatusConditionTrue(k.Status.Conditions, condition)])
 	}
+	r.unreconciled.WithLabelValues(k.Namespace, k.Name).Set(float64(len(k.Status.Losses)))
 	var closed slots.Set
 	if m := k.Status.Move; m != nil && m.ClosedAt != nil && m.OpenedAt == nil {
 		closed, _ = slots.Parse(m.Slots) // the engine closes only valid slots
@@ -96,11 +101,24 @@ func (r *keySpaceReporter) announceReady(ctx context.Context, was, k *v1alpha1.K
 	if ready == nil || (ready.Status == metav1.ConditionTrue) == meta.IsStatusConditionTrue(was.Status.Conditions, v1alpha1.ConditionReady) {
 		return
 	}
+	r.announceCondition(ctx, k, ready)
+}
+
+// announceLosses reports each change of the unreconciled losses.
+func (r *keySpaceReporter) announceLosses(ctx context.Context, was, k *v1alpha1.KeySpace) {
+	condition := meta.FindStatusCondition(k.Status.Conditions, v1alpha1.ConditionLossReconciled)
+	if condition == nil || slices.EqualFunc(was.Status.Losses, k.Status.Losses, func(a, b v1alpha1.CellLoss) bool { return a.ID() == b.ID() }) {
+		return
+	}
+	r.announceCondition(ctx, k, condition)
+}
+
+func (r *keySpaceReporter) announceCondition(ctx context.Context, k *v1alpha1.KeySpace, condition *metav1.Condition) {
 	kind := corev1.EventTypeWarning
-	if ready.Status == metav1.ConditionTrue {
+	if condition.Status == metav1.ConditionTrue {
 		kind = corev1.EventTypeNormal
 	}
-	r.announce(ctx, "KeySpace", client.ObjectKeyFromObject(k), kind, ready.Reason, ready.Message)
+	r.announce(ctx, "KeySpace", client.ObjectKeyFromObject(k), kind, condition.Reason, condition.Message)
 }
 
 // announceMove reports the end of a move.

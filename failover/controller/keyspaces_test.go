@@ -90,3 +90,39 @@ func TestAMoveOfSlotsDoesNotBlockAFailover(t *testing.T) {
 	})
 	h.until("copy restarted", func() bool { return h.runs()[0].Status.SlotMoves[0].Phase == v1alpha1.SlotsChecking })
 }
+
+func TestALossyFailoverOfACellIsReportedUntilItIsReconciled(t *testing.T) {
+	h := hubWithSlotMove(t, nil)
+	c := h.member("hub-north-2", h.Client)
+	defer h.lead(c)()
+	h.until("slots moved", func() bool { return h.protected() && h.completed() })
+	if err := h.Create(t.Context(), &v1alpha1.RecoveryRun{ObjectMeta: metav1.ObjectMeta{Name: "lossy"}, Spec: v1alpha1.RecoveryRunSpec{
+		Action: v1alpha1.ActionFailover, Requester: "ana", Application: v1alpha1.ApplicationReference{Namespace: "pay", Name: "ledger"},
+		From: v1alpha1.Place{Cluster: "north-1"}, To: v1alpha1.Place{Cluster: "south-1"}}}); err != nil {
+		t.Fatal(err)
+	}
+	h.until("approval requested", func() bool { return h.runs()[0].WaitsForPerson() })
+	h.create(&v1alpha1.Approval{ObjectMeta: metav1.ObjectMeta{Name: "yes", CreationTimestamp: metav1.Now()}, Spec: v1alpha1.ApprovalSpec{
+		Run: "lossy", Decision: v1alpha1.DecisionApprove, Approver: "bob", AcceptLoss: &v1alpha1.AcceptedLoss{Seconds: 600}}})
+	awaitReport := func(reason string, cells float64) {
+		h.until(reason, func() bool {
+			var events corev1.EventList
+			return testutil.ToFloat64(c.keySpaces.unreconciled.WithLabelValues("pay", "accounts")) == cells &&
+				h.List(t.Context(), &events) == nil && slices.ContainsFunc(events.Items, func(e corev1.Event) bool { return e.Reason == reason })
+		})
+	}
+	awaitReport("WritesMayBeLost", 1)
+	k := &v1alpha1.KeySpace{}
+	if err := h.Get(t.Context(), client.ObjectKey{Namespace: "pay", Name: "accounts"}, k); err != nil {
+		t.Fatal(err)
+	}
+	loss, patch := k.Status.Losses[0], client.MergeFrom(k.DeepCopy())
+	if loss.Cell != "ledger" || loss.Runs[0] != "lossy" || loss.Slots == "" || !loss.Since.Before(&loss.Until) {
+		t.Errorf("the loss is %+v", loss)
+	}
+	k.Annotations = map[string]string{v1alpha1.AnnotationReconciled: loss.ID()}
+	if err := h.Patch(t.Context(), k, patch); err != nil {
+		t.Fatal(err)
+	}
+	awaitReport("LossReconciled", 0)
+}

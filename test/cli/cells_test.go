@@ -38,6 +38,7 @@ func (f trafficFleet) testCells(t *testing.T) {
 	if *allCellTests {
 		run("the manual, with each command twice", testCellManual)
 		run("a team's move needs an approval", f.testApprovedMove)
+		run("an operator clears the loss of a failover", testReconciled)
 	}
 }
 
@@ -158,4 +159,19 @@ func (f trafficFleet) testApprovedMove(t *testing.T) {
 	name := runName(expect(t, moveSlots+"0-9 --to ledger-b --until-asked"+team, 3, "tripodctl approve"))
 	expect(t, "approve "+name, 0, "recorded")
 	expect(t, "run -w --timeout 2m "+name+team, 0, `0-9 +ledger-a +ledger-b +Moved`)
+}
+
+func testReconciled(t *testing.T) {
+	const reconciled = "cells reconciled bank/accounts"
+	expect(t, reconciled, 0, "no possible loss")
+	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
+	expect(t, "user-certificate tom --approve --out "+kubeconfig, 0, "")
+	name := runName(expect(t, "failover bank/ledger-a --to south-1 --timeout 1m --until-asked --kubeconfig "+kubeconfig, 3, "--accept-loss"))
+	expect(t, "approve "+name+" --accept-loss unknown", 0, "recorded")
+	row := `POSSIBLE-LOSS-IN.*\nledger-a .*` + name
+	awaitOutput(t, showCells, row)
+	t.Log(expect(t, showCells, 2, "sequence values may be issued again.*tripodctl "+reconciled))
+	expect(t, reconciled+asUser(t, "vera"), 1, "vera")
+	expect(t, reconciled, 0, row)
+	expect(t, reconciled, 0, "no possible loss")
 }

@@ -18,6 +18,8 @@ type cell struct {
 	global bool
 	// dataset is nil unless the cell has a primary that can receive commands.
 	dataset *v1alpha1.Dataset
+	// declared is the cell's Dataset in any state, or nil if it has none.
+	declared *v1alpha1.Dataset
 	// status starts as the committed one, and is updated with the responses that have arrived.
 	status v1alpha1.CellStatus
 	// responded is true once readMap has the map of the cell's database.
@@ -61,6 +63,7 @@ func (c *cell) findPrimary() (problem string) {
 		return fmt.Sprintf("Application %s has %d Datasets with the driver postgresql, but a cell needs exactly one", name, len(datasets))
 	}
 	d := datasets[0]
+	c.declared = d
 	c.status.Primary, c.status.Center = d.Status.Primary, c.CenterOf(d.Status.Primary)
 	switch {
 	case d.Status.Phase == v1alpha1.DatasetForming || snapshot.Bootstrapping(d):

@@ -66,6 +66,7 @@ func Reconcile(s *snapshot.Snapshot, det detection.Detection, k *v1alpha1.KeySpa
 		next.Status = *k.Status.DeepCopy()
 		x.beginFence(x.refusedAt)
 	}
+	x.reportLosses()
 	x.reportCells()
 	next.Status.ObservedGeneration = k.Generation
 	return &next, x.commands

@@ -341,6 +341,11 @@ spec:
                         database has confirmed.
                       format: int64
                       type: integer
+                    lossEpoch:
+                      description: LossEpoch is the Dataset's epoch after the last
+                        change of primary that the hub has checked for lost writes.
+                      format: int64
+                      type: integer
                     message:
                       description: Message says why the cell is not ready, and how
                         to fix it. It is empty for a ready cell.
@@ -402,7 +407,8 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               conditions:
-                description: Conditions are Ready, TemplateApplied and SurvivesCenterLoss.
+                description: Conditions are Ready, TemplateApplied, SurvivesCenterLoss
+                  and LossReconciled.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -499,6 +505,58 @@ spec:
                 type: array
                 x-kubernetes-list-map-keys:
                 - name
+                x-kubernetes-list-type: map
+              losses:
+                description: |-
+                  Losses lists the cells that may have lost acknowledged writes in a failover, and may now disagree with other cells.
+                  An entry stays until an operator runs "tripodctl cells reconciled".
+                items:
+                  description: CellLoss describes the writes that a cell may have
+                    lost in all failovers since it was last reconciled.
+                  properties:
+                    cell:
+                      description: Cell is the cell's name.
+                      maxLength: 40
+                      type: string
+                    fenceProof:
+                      description: |-
+                        FenceProof is how that was proven, or Attested if any of the failovers relied on an attestation. After a false
+                        attestation, the old primary may have acknowledged later writes, which are also lost.
+                      maxLength: 32
+                      type: string
+                    runs:
+                      description: Runs names the last eight of these failovers, oldest
+                        first. The runs may have been deleted.
+                      items:
+                        maxLength: 253
+                        type: string
+                      maxItems: 8
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    since:
+                      description: Since is the earliest time at which a lost write
+                        may have been acknowledged. It is absent if the loss has no
+                        known bound.
+                      format: date-time
+                      type: string
+                    slots:
+                      description: Slots are the slots that the cell owned when the
+                        hub recorded the failovers. A global cell has none.
+                      maxLength: 65536
+                      type: string
+                    until:
+                      description: Until is when the last old primary was proven to
+                        have stopped.
+                      format: date-time
+                      type: string
+                  required:
+                  - cell
+                  - until
+                  type: object
+                maxItems: 256
+                type: array
+                x-kubernetes-list-map-keys:
+                - cell
                 x-kubernetes-list-type: map
               move:
                 description: Move is the move in progress. A KeySpace has one at a

@@ -2,6 +2,7 @@ package v1alpha1
 
 import (
 	"slices"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -43,6 +44,9 @@ const (
 	LabelKeySpace = "tripod.dev/key-space"
 	// LabelCell names the cell for which the hub created an object from a KeySpace's template.
 	LabelCell = "tripod.dev/cell"
+	// AnnotationReconciled lists the entries of a KeySpace's status.losses that an operator has reconciled, separated by
+	// commas. Each has the form CELL@UNTIL. The hub removes those entries.
+	AnnotationReconciled = "tripod.dev/reconciled"
 )
 
 // Conditions of a KeySpace, in addition to Ready.
@@ -51,6 +55,9 @@ const (
 	ConditionTemplateApplied = "TemplateApplied"
 	// ConditionSurvivesCenterLoss is True when the other centers can take over the cells of any one center.
 	ConditionSurvivesCenterLoss = "SurvivesCenterLoss"
+	// ConditionLossReconciled is False from a failover that may have lost writes of a cell until an operator has reconciled
+	// the data. It is absent before the first such failover.
+	ConditionLossReconciled = "LossReconciled"
 )
 
 // Cell returns an entry of spec.cells, or nil.
@@ -293,7 +300,13 @@ type KeySpaceStatus struct {
 	// Preflight lists the checks of whether the cells survive the loss of each center.
 	// +listType=atomic
 	Preflight []PreflightCheck `json:"preflight,omitempty"`
-	// Conditions are Ready, TemplateApplied and SurvivesCenterLoss.
+	// Losses lists the cells that may have lost acknowledged writes in a failover, and may now disagree with other cells.
+	// An entry stays until an operator runs "tripodctl cells reconciled".
+	// +kubebuilder:validation:MaxItems=256
+	// +listType=map
+	// +listMapKey=cell
+	Losses []CellLoss `json:"losses,omitempty"`
+	// Conditions are Ready, TemplateApplied, SurvivesCenterLoss and LossReconciled.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
@@ -329,9 +342,37 @@ type CellStatus struct {
 	DatasetEpoch int64 `json:"datasetEpoch,omitempty"`
 	// ObservedGeneration is the KeySpace's generation at that confirmation.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
+	// LossEpoch is the Dataset's epoch after the last change of primary that the hub has checked for lost writes.
+	LossEpoch int64 `json:"lossEpoch,omitempty"`
 	// Message says why the cell is not ready, and how to fix it. It is empty for a ready cell.
 	Message string `json:"message,omitempty"`
 }
+
+// CellLoss describes the writes that a cell may have lost in all failovers since it was last reconciled.
+type CellLoss struct {
+	// Cell is the cell's name.
+	// +kubebuilder:validation:MaxLength=40
+	Cell string `json:"cell"`
+	// Runs names the last eight of these failovers, oldest first. The runs may have been deleted.
+	// +kubebuilder:validation:MaxItems=8
+	// +kubebuilder:validation:items:MaxLength=253
+	// +listType=atomic
+	Runs []string `json:"runs,omitempty"`
+	// Slots are the slots that the cell owned when the hub recorded the failovers. A global cell has none.
+	// +kubebuilder:validation:MaxLength=65536
+	Slots string `json:"slots,omitempty"`
+	// Since is the earliest time at which a lost write may have been acknowledged. It is absent if the loss has no known bound.
+	Since *metav1.Time `json:"since,omitempty"`
+	// Until is when the last old primary was proven to have stopped.
+	Until metav1.Time `json:"until"`
+	// FenceProof is how that was proven, or Attested if any of the failovers relied on an attestation. After a false
+	// attestation, the old primary may have acknowledged later writes, which are also lost.
+	// +kubebuilder:validation:MaxLength=32
+	FenceProof FenceProof `json:"fenceProof,omitempty"`
+}
+
+// ID identifies the entry in the annotation tripod.dev/reconciled. It changes with each further failover.
+func (l CellLoss) ID() string { return l.Cell + "@" + l.Until.UTC().Format(time.RFC3339) }
 
 // CellInstance holds the variables that the hub has chosen for a cell from the template.
 type CellInstance struct {

@@ -99,7 +99,7 @@ func printDetails(w io.Writer, k *v1alpha1.KeySpace, wide bool) error {
 		printLines(w, "passed", checks(k, v1alpha1.PreflightPassed)...)
 	}
 	printLines(w, "ready", output.Condition(k.Status.Conditions, v1alpha1.ConditionReady))
-	return cmp.Or(printCells(w, k), printCenters(w, k), printPinnedKeys(w, k), printMove(w, k.Status.Move), printCleanups(w, k))
+	return cmp.Or(printLosses(w, k.Status.Losses), printCells(w, k), printCenters(w, k), printPinnedKeys(w, k), printMove(w, k.Status.Move), printCleanups(w, k))
 }
 
 func printLines(w io.Writer, label string, lines ...string) {
@@ -167,4 +167,16 @@ func printCleanups(w io.Writer, k *v1alpha1.KeySpace) error {
 		rows = append(rows, []string{c.Cell, c.Slots, c.After.UTC().Format(time.RFC3339), output.OneLine(c.Message)})
 	}
 	return printSection(w, rows, "OLD-ROWS-IN", "SLOTS", "DELETED-AFTER", "PROBLEM")
+}
+
+func printLosses(w io.Writer, losses []v1alpha1.CellLoss) error {
+	var rows [][]string
+	for _, l := range losses {
+		since := "unknown"
+		if l.Since != nil {
+			since = l.Since.UTC().Format(time.RFC3339)
+		}
+		rows = append(rows, []string{l.Cell, since, l.Until.UTC().Format(time.RFC3339), string(l.FenceProof), strings.Join(l.Runs, ","), l.Slots})
+	}
+	return printSection(w, rows, "POSSIBLE-LOSS-IN", "SINCE", "UNTIL", "FENCE", "RUNS", "SLOTS")
 }
