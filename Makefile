@@ -60,7 +60,7 @@ help: ## List the targets
 	@awk 'BEGIN{FS=":.*## "} /^##@ /{printf "\n%s\n",substr($$0,5)} /^[a-z-]+:.*## /{printf "  %-24s %s\n",$$1,$$2}' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: toolbox build traefik ## Write in three centers and cut the power of one; ROUNDS=3 takes each in turn; EXAMPLE=ledger has one primary
+demo: toolbox build traefik ## Write in three centers and cut the power of one; ROUNDS=3 takes each in turn; EXAMPLE=ledger has one primary; EXAMPLE=region loses the north
 	$(MULTIKIND) demo --rounds $(ROUNDS) $(if $(EXAMPLE),--example $(EXAMPLE))
 
 .PHONY: demo-down
@@ -225,7 +225,7 @@ scenarios: toolbox build clients cloudnative-pg velero mcs-conformance ## Every 
 
 .PHONY: simulate
 simulate: ## Run the failover engine's seeded simulation; SEEDS=100000 FIRST=1
-	$(GO) test ./failover/sim -run TheInvariantsHold -count 1 -timeout 0 -v -seeds $(SEEDS) -days $(SEEDS) -first $(FIRST)
+	$(GO) test ./failover/sim -run 'TheInvariantsHold|GetsWritesBack' -count 1 -timeout 0 -v -seeds $(SEEDS) -days $(SEEDS) -first $(FIRST)
 
 .PHONY: simulate-cells
 simulate-cells: ## Simulate moves of slots during faults, and a KeySpace of 100 cells; MOVES=10000 FIRST=1
@@ -449,6 +449,10 @@ bench-peers: toolbox build patroni ## Six disasters on Tripod, Patroni, pg_auto_
 bench-placement: build ## Measure objects through hub and agent beside direct writes, a JSON line a row; BENCH="--only burst --unit 100" chooses
 	$(GO) build -o bin/bench ./test/bench
 	@bin/bench placement $(BENCH)
+
+.PHONY: bench-region
+bench-region: toolbox build traefik ## The loss and the evacuation of a region at real distances, a JSON line a row
+	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS15[1345][A-Z]'
 
 .PHONY: bench-size
 bench-size: toolbox build ## Takeover, copy, drill, switchover and failover beside the ledger's size, a JSON line a row; needs 60 GB of disk; TAKEN=20480 COPIED=8192 (MB) CLIENTS=2000 LOG=20 (MB/s)

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -46,7 +47,7 @@ func (w *world) add(name string, dependsOn ...string) *v1alpha1.Application {
 func (w *world) observe(d *v1alpha1.Dataset) {
 	var standbys []string
 	for _, m := range d.Spec.Members {
-		if m.Cluster != d.Status.Primary {
+		if m.Cluster != d.Status.Primary && !slices.Contains(w.poweredOff, m.Cluster) {
 			standbys = append(standbys, m.Cluster)
 			lagBytes, lagSeconds := int64(0), int64(0)
 			if m.Cluster == "south-1" {

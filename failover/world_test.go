@@ -17,16 +17,18 @@ import (
 // world is a committed store and a fleet in the simplest form: every write
 // succeeds, every command is answered at once unless a test says otherwise.
 type world struct {
-	t        *testing.T
-	s        Snapshot
-	det      Detection
-	revision int64
-	renewed  map[string][]renewal     // of each cluster, oldest first
-	since    map[string]time.Duration // uptime from which it is heard without a gap
-	answer   func(Command) (Result, bool)
-	sent     []Command
-	notes    []Note
-	drop     func(kind string) bool // loses one of the parallel writes
+	t   *testing.T
+	s   Snapshot
+	det Detection
+	// poweredOff lists the clusters whose standbys observe leaves out.
+	poweredOff []string
+	revision   int64
+	renewed    map[string][]renewal     // of each cluster, oldest first
+	since      map[string]time.Duration // uptime from which it is heard without a gap
+	answer     func(Command) (Result, bool)
+	sent       []Command
+	notes      []Note
+	drop       func(kind string) bool // loses one of the parallel writes
 }
 
 // renewal is one of a cluster's lease, and the store's revision when it was applied.

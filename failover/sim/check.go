@@ -135,6 +135,7 @@ func (c *checker) lost(s *site, when string) {
 
 // approved is the loss that a person has accepted for an epoch.
 func (c *checker) approved(epoch int64) (accepted time.Duration, approved bool) {
+	accepted, approved = c.w.disaster.statedLoss()
 	for r := range c.movers(epoch) {
 		for _, a := range c.w.truth.approvals {
 			if agrees(a, r) && a.Spec.AcceptLoss != nil && (a.Spec.Run == r.Name || c.w.plans.shows(a.Spec.Run, r, epoch)) {
@@ -333,7 +334,8 @@ func (c *checker) automatic(a, b v1alpha1.DatasetStatus) {
 		c.violate("I6", "epoch %d was committed for run %q, which does not exist", b.Epoch, b.Run)
 		return
 	}
-	if r.Status.Timeline.ApprovedAt != nil || slices.ContainsFunc(c.w.truth.approvals, func(a *v1alpha1.Approval) bool { return agrees(a, r) }) {
+	if r.Status.Timeline.ApprovedAt != nil || c.w.disaster.attests(a.Primary) ||
+		slices.ContainsFunc(c.w.truth.approvals, func(a *v1alpha1.Approval) bool { return agrees(a, r) }) {
 		return
 	}
 	if r.Spec.Action.Planned() {

@@ -38,6 +38,8 @@ type disaster struct {
 	struck time.Duration
 	// recovered is the only member of a recovered hub, or nil.
 	recovered *member
+	// statement is set when the hub carries out the statement that the north is lost.
+	statement *v1alpha1.RegionLoss
 	// runWritten is when the hub last wrote a run.
 	runWritten time.Duration
 }

@@ -185,6 +185,9 @@ func (c *checker) replicated(w write) {
 // noteSyncSet remembers the epochs in which a synchronous member has joined a ZeroLoss sync set,
 // and those that a role change began for a dataset that demands two replicas.
 func (c *checker) noteSyncSet(d *v1alpha1.Dataset) {
+	if c.w.disaster.statement != nil { // it lets primaries commit alone
+		return
+	}
 	st := d.Status
 	if d.Spec.Protection == v1alpha1.ZeroLoss && st.Phase == v1alpha1.DatasetSteady && slices.ContainsFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool {
 		return m.Cluster != st.Primary && m.Link != v1alpha1.LinkAsynchronous && slices.Contains(st.SyncSet, m.Cluster)

@@ -58,7 +58,8 @@ func (c *checker) instead(r *v1alpha1.RecoveryRun, a, b v1alpha1.DatasetStatus) 
 	if a.Run != r.Spec.InsteadOf {
 		c.violate("I6", "%s takes epoch %d from run %q, and was ordered instead of %s", r.Name, b.Epoch, a.Run, r.Spec.InsteadOf)
 	}
-	if !slices.ContainsFunc(c.w.truth.approvals, func(a *v1alpha1.Approval) bool { return agrees(a, r) && a.Spec.AcceptLoss != nil }) {
+	if !c.w.disaster.attests(a.Primary) &&
+		!slices.ContainsFunc(c.w.truth.approvals, func(a *v1alpha1.Approval) bool { return agrees(a, r) && a.Spec.AcceptLoss != nil }) {
 		c.violate("I2", "%s takes epoch %d from %s, which may have written, and nobody has accepted that", r.Name, b.Epoch, a.Primary)
 	}
 	if old := c.w.truth.runs[r.Spec.InsteadOf]; old != nil && old.Status.Phase != v1alpha1.RunPaused && !failover.Finished(old.Status.Phase) {

@@ -21,6 +21,8 @@ type operator struct {
 	w *world
 	// commands counts the commands so far. After breakAfter of them, the operators take one break.
 	commands, breakAfter int
+	// signed is a statement that the hub has yet to carry out.
+	signed *v1alpha1.RegionLoss
 }
 
 var (
@@ -33,13 +35,19 @@ var (
 
 func (o *operator) work() {
 	w := o.w
+	_, stated := w.disaster.statedLoss()
 	switch survivor := w.survivingMember(); {
+	case survivor != nil && w.disaster.lost[0] && w.disaster.lost[1] && w.chance(0.5):
+		o.declareNorthLost(survivor)
 	case survivor != nil:
 		w.recoverHub(survivor)
 	case w.leader < 0:
+	case o.signed != nil:
+		o.carryOutStatement()
 	case w.writesAreBack() && w.first().dataset.Status.Phase == v1alpha1.DatasetSteady:
 		w.result.Survived, w.until = true, w.now
 		return
+	case stated: // the statement must be enough
 	case o.commands == o.breakAfter:
 		o.breakAfter = -1
 		w.after(70*time.Second, o.returnFromBreak)
@@ -133,7 +141,7 @@ func (o *operator) failOver(command []string) bool {
 	spec := v1alpha1.RecoveryRunSpec{Application: reference(0), Action: v1alpha1.ActionFailover, Requester: "bob",
 		From: v1alpha1.Place{Cluster: from}, To: v1alpha1.Place{Cluster: command[1]}, InsteadOf: command[2]}
 	for _, r := range w.truth.runs {
-		if !r.Status.Phase.Finished() && r.Name != spec.InsteadOf && (r.Changed() || !spec.Displaces(&r.Spec)) {
+		if !r.Status.Phase.Finished() && !r.Spec.ForPlan() && r.Name != spec.InsteadOf && (r.Changed() || !spec.Displaces(&r.Spec)) {
 			return false
 		}
 	}

@@ -39,7 +39,7 @@ func (p *planCheck) committed(o, n *v1alpha1.RecoveryRun) {
 	case v1alpha1.RunPaused, v1alpha1.RunAwaitingApproval, v1alpha1.RunPreflight, v1alpha1.RunReturning:
 		p.stuck[n.Name] = true
 	}
-	if o == nil && n.Spec.Parent != "" {
+	if o == nil && n.Spec.Parent != "" && p.w.disaster.statement == nil { // a disaster's schedule has no plan
 		p.child(n)
 	}
 	if !n.Spec.ForPlan() {
@@ -243,7 +243,7 @@ func (c *checker) attested(a, b v1alpha1.DatasetStatus) {
 			by = append(by, w.Spec.Approver)
 		}
 	}
-	if len(by) < 2 {
+	if len(by) < 2 && !c.w.disaster.attests(b.PreviousPrimary) {
 		c.violate("I1", "epoch %d rests on the word that %s has no power, and only %v say so", b.Epoch, b.PreviousPrimary, by)
 	}
 }

@@ -96,6 +96,8 @@ type Result struct {
 	Survived, StoodIn bool
 	// HubRecovered: operators have recovered the hub from one member.
 	HubRecovered bool
+	// RegionDeclared is true if the operators have signed the statement that the north is lost.
+	RegionDeclared bool
 	// Quorum: one was committed.
 	Quorum bool
 	// Fetched counts the targets that fetched WAL from another standby.

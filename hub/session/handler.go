@@ -60,8 +60,7 @@ func (s *Server) hello(stream agentv1.Sessions_SessionServer) (*agentv1.Hello, e
 	incarnation := s.config.Incarnation()
 	if hello.GetIncarnation() > incarnation {
 		return nil, status.Errorf(codes.FailedPrecondition,
-			"hub member %q is obsolete, because the hub was recovered without it. Stop the member, empty its data directory, "+
-				"and add it again with `tripodctl hub add`",
+			"hub member %q is obsolete, because the hub was recovered without it. Add it again with `tripodctl region return` or `tripodctl hub add`",
 			s.config.Name)
 	}
 	return hello, nil

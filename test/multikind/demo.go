@@ -20,9 +20,11 @@ func demo(which *selection) *cobra.Command {
 			if rounds < 1 || rounds > 100 {
 				return fmt.Errorf("rounds is %d: use 1 to 100", rounds)
 			}
-			run := map[string]func(context.Context, scenario.DemoConfig) error{"cells": scenario.DemoCells, "ledger": scenario.Demo}[example]
+			run := map[string]func(context.Context, scenario.DemoConfig) error{
+				"cells": scenario.DemoCells, "ledger": scenario.Demo, "region": scenario.DemoRegion,
+			}[example]
 			if run == nil {
-				return fmt.Errorf("example is %q: use cells or ledger", example)
+				return fmt.Errorf("example is %q: use cells, ledger or region", example)
 			}
 			config, err := which.realLab()
 			if err != nil {
@@ -36,6 +38,7 @@ func demo(which *selection) *cobra.Command {
 	}
 	command.Flags().IntVar(&rounds, "rounds", rounds, "how many times a primary's center is lost; the centers alternate")
 	command.Flags().StringVar(&folder, "folder", folder, "where result.json and the clients' journals go")
-	command.Flags().StringVar(&example, "example", example, "cells has a primary in every center; ledger has one primary, and also shows other failures")
+	command.Flags().StringVar(&example, "example", example,
+		"cells has a primary in every center; ledger has one primary, and also shows other failures; region loses two centers")
 	return command
 }

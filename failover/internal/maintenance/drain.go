@@ -144,8 +144,9 @@ func isProtected(d *v1alpha1.Dataset) bool {
 // namesLeft returns the names that still resolve to a cluster inside, although they have an endpoint
 // elsewhere.
 func (x *Run) namesLeft() (found findings) {
+	stranded := x.strandedServices()
 	for _, g := range x.Services {
-		if len(g.EndpointsIn(x.clusters)) == 0 || x.onlyInside(g) {
+		if len(g.EndpointsIn(x.clusters)) == 0 || x.onlyInside(g) || slices.Contains(stranded, g) {
 			continue
 		}
 		command := fmt.Sprintf("kubectl -n %s describe globalservice %s", g.Namespace, g.Name)

@@ -115,6 +115,16 @@ func (x *Run) unrecoverable(app *v1alpha1.Application) bool {
 	})
 }
 
+// strandedServices returns the services of the unrecoverable applications. They have nowhere to route to.
+func (x *Run) strandedServices() (services []*v1alpha1.GlobalService) {
+	for _, app := range x.Applications {
+		if x.unrecoverable(app) {
+			services = append(services, x.ServicesOf(app)...)
+		}
+	}
+	return services
+}
+
 // earlierWork waits until earlier plan runs have ended, because they would compete with this run's. For a short time it also
 // waits for the targets' reports, which may show epochs that the surviving hub member has missed.
 func (x *Run) earlierWork() (found findings) {

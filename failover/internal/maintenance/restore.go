@@ -38,8 +38,8 @@ func (x *Run) disconnected() findings {
 	for _, cluster := range x.clusters {
 		if x.Detection.Classes[cluster] != detection.Healthy || !outages.Connected(x.Snapshot, cluster) {
 			if x.loss() != nil {
-				found = append(found, v1alpha1.MaintenanceFinding{Object: "Cluster " + cluster, Command: "tripodctl join-token " + cluster + " --rejoin",
-					Message: "is not connected and healthy yet, so power it on. If it was rebuilt, install its agent with a new token"})
+				found = append(found, v1alpha1.MaintenanceFinding{Object: "Cluster " + cluster, Command: "tripodctl agent-manifest " + cluster + " --rejoin",
+					Message: "is not connected and healthy yet, so power it on. If it was rebuilt, install its agent again"})
 				continue
 			}
 			found = append(found, v1alpha1.MaintenanceFinding{Object: "Cluster " + cluster, Command: "tripodctl run abort " + x.Committed.Run.Name,

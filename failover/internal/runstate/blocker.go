@@ -101,8 +101,8 @@ func NothingToMove(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 		message = fmt.Sprintf("no failback is needed, and nothing was changed. Every dataset of application %s/%s already has its primary in its home cluster",
 			spec.Application.Namespace, spec.Application.Name)
 	default:
-		message = fmt.Sprintf("no dataset of application %s/%s has its primary in %s%s, so the run had nothing to move and nothing was changed",
-			spec.Application.Namespace, spec.Application.Name, spec.From.Cluster, spec.From.Center)
+		message = fmt.Sprintf("no dataset of application %s/%s has its primary in %s, so the run had nothing to move and nothing was changed",
+			spec.Application.Namespace, spec.Application.Name, spec.From.Name())
 	}
 	return &Blocker{Abort, snapshot.ReasonNothingToDo, message}
 }

@@ -239,8 +239,8 @@ func unable(m store.MemberInfo, h *health, incarnation uint64, level uint32) str
 		return fmt.Sprintf("the member's tripod-hub is too old. It supports feature level %d, and the hub requires level %d, so upgrade %s",
 			h.standing.CommandVersion, level, m.Name)
 	case h.standing.Incarnation != 0 && h.standing.Incarnation != incarnation:
-		return fmt.Sprintf("the member missed the hub's latest recovery or restore (hub generation %d instead of %d). Stop the member, "+
-			"empty its data directory, and start it again", h.standing.Incarnation, incarnation)
+		return fmt.Sprintf("the member missed the hub's latest recovery or restore (hub generation %d instead of %d). It saves its data and restarts. "+
+			"If this persists, read its log", h.standing.Incarnation, incarnation)
 	}
 	return ""
 }

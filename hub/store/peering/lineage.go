@@ -33,11 +33,11 @@ func (e *lineageError) Error() string {
 			e.peer, e.theirs.ClusterID, e.mine.ClusterID)
 	case e.theirs.Incarnation > e.mine.Incarnation:
 		return fmt.Sprintf("the hub was recovered or restored without this member, so its data is obsolete (hub generation %d; member %q has %d). "+
-			"Stop this member, empty its data directory, and add it again with tripodctl hub add",
+			storeerr.HowToRejoin,
 			e.mine.Incarnation, e.peer, e.theirs.Incarnation)
 	default:
 		return fmt.Sprintf("the hub was recovered or restored without member %q, whose data is obsolete (hub generation %d instead of %d). "+
-			"Stop that member, empty its data directory, and add it again with tripodctl hub add",
+			storeerr.HowToRejoin,
 			e.peer, e.theirs.Incarnation, e.mine.Incarnation)
 	}
 }
@@ -150,6 +150,6 @@ func (i *Introduction) LeftBehind() error {
 	if newer == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w (hub generation %d instead of %d). Stop this member, empty its data directory, and add it again with tripodctl hub add",
+	return fmt.Errorf("%w (hub generation %d instead of %d). "+storeerr.HowToRejoin,
 		storeerr.ErrLeftBehind, i.self().Incarnation, newer)
 }

@@ -121,3 +121,6 @@ func OfContext(ctx context.Context) error {
 // the same Config: this member's data are not to be used any more, and the other members
 // fill it again.
 var ErrStartAgain = errors.New("this hub member will restart with an empty database and resynchronize from the other members automatically")
+
+// HowToRejoin is the next step after ErrLeftBehind.
+const HowToRejoin = "Add the member again with tripodctl region return or tripodctl hub add. It then saves its data, and rejoins"

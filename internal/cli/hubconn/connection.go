@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/url"
 	"os"
 	"slices"
@@ -81,7 +82,7 @@ func (c *Connection) KnownMembers() []Member {
 }
 
 // RESTConfig returns a configuration whose connections go to the first member
-// that answers.
+// that is ready, or else to the first that answers.
 func (c *Connection) RESTConfig() (*rest.Config, error) {
 	raw, name, err := c.load()
 	if err != nil {
@@ -99,8 +100,11 @@ func (c *Connection) RESTConfig() (*rest.Config, error) {
 	config.Timeout = 15 * time.Second
 	config.QPS, config.Burst = 100, 200
 	if members := c.Members(config); len(members) > 0 {
-		config.Dial = endpoint.Dialer(members)
 		config.ServerName = endpoint.ServerName
+		probing := rest.CopyConfig(config)
+		config.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			return endpoint.Dialer(readyFirst(ctx, probing, members))(ctx, network, address)
+		}
 	}
 	return config, nil
 }
@@ -187,7 +191,7 @@ func (c *Connection) SingleMemberConfig(ctx context.Context) (*rest.Config, erro
 	if err != nil {
 		return nil, err
 	}
-	member, err := FirstMember(ctx, c.Members(config))
+	member, err := FirstMember(ctx, readyFirst(ctx, config, c.Members(config)))
 	if err != nil {
 		return nil, err
 	}

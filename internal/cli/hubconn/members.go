@@ -111,17 +111,19 @@ func (c *Connection) dialRPC(config *rest.Config, extra ...grpc.DialOption) (*gr
 		return nil, err
 	}
 	options = append(options, extra...)
-	var members []string
-	for _, m := range c.Members(config) {
-		host, _, err := net.SplitHostPort(m)
-		if err != nil {
-			return nil, fmt.Errorf("the hub member address %q is invalid: %w", m, err)
+	members := c.Members(config)
+	dial := func(ctx context.Context, address string) (net.Conn, error) {
+		var addresses []string
+		for _, m := range readyFirst(ctx, config, members) {
+			host, _, err := net.SplitHostPort(m)
+			if err != nil {
+				return nil, fmt.Errorf("the hub member address %q is invalid: %w", m, err)
+			}
+			addresses = append(addresses, net.JoinHostPort(host, endpoint.RPCPort))
 		}
-		members = append(members, net.JoinHostPort(host, endpoint.RPCPort))
+		return endpoint.Dialer(addresses)(ctx, "tcp", address)
 	}
-	dial := endpoint.Dialer(members)
-	conn, err := grpc.NewClient("passthrough:///hub", append(options,
-		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) }))...)
+	conn, err := grpc.NewClient("passthrough:///hub", append(options, grpc.WithContextDialer(dial))...)
 	if err != nil {
 		return nil, fmt.Errorf("cannot create a client for the hub's gRPC API: %w", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"k8s.io/apimachinery/pkg/util/wait"
@@ -51,7 +52,7 @@ Exit codes:
 }
 
 func (s *signer) confirm(cmd *cobra.Command, region string) error {
-	shown, err := s.status(cmd.Context(), region)
+	shown, err := s.status(cmd.Context(), region, grpc.WaitForReady(true)) // the member may be restarting
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"sigs.k8s.io/yaml"
@@ -75,10 +76,10 @@ func (s *session) open(conn *hubconn.Connection, run func(cmd *cobra.Command, re
 	}
 }
 
-func (s *session) status(ctx context.Context, region string) (*hubv1.RegionStatus, error) {
+func (s *session) status(ctx context.Context, region string, options ...grpc.CallOption) (*hubv1.RegionStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	return s.GetRegionStatus(ctx, &hubv1.GetRegionStatusRequest{Region: region})
+	return s.GetRegionStatus(ctx, &hubv1.GetRegionStatusRequest{Region: region}, options...)
 }
 
 func newSavedObjectsCommand(conn *hubconn.Connection) *cobra.Command {

@@ -16,7 +16,7 @@ func PrintRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 	s := run.Status
 	switch {
 	case run.Spec.Action.Drains():
-		fmt.Fprintf(w, "%s: Maintenance of %s\n", run.Name, run.Spec.From.Name())
+		fmt.Fprintf(w, "%s: %s of %s\n", run.Name, strings.Replace(string(run.Spec.Action), "Evacuate", "Evacuation", 1), run.Spec.From.Name())
 	case run.Spec.Slots != nil:
 		fmt.Fprintf(w, "%s: MoveSlots in KeySpace %s (moves rows between shards)\n", run.Name, subject(run))
 	default:

@@ -167,7 +167,7 @@ func (l *Lab) join(ctx context.Context, plan center.Plan) error {
 		return nil
 	}
 	manifest, err := l.tripodctl(ctx, "agent-manifest", plan.Name, "--region", plan.Region, "--center", plan.Name,
-		"--image", programImages["tripod-agent"], "--agent-address", fmt.Sprintf("%s:%d", plan.Address, center.AgentPort))
+		"--rejoin", "--image", programImages["tripod-agent"], "--agent-address", fmt.Sprintf("%s:%d", plan.Address, center.AgentPort))
 	if err != nil {
 		return fmt.Errorf("join %s: %w", plan.Name, err)
 	}

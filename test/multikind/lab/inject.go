@@ -29,6 +29,9 @@ func (l *Lab) Inject(ctx context.Context, f fault.Fault) (fault.Effect, error) {
 	}
 	l.state = fresh.state
 	effect, err := l.inject(ctx, f)
+	if err == nil && f.Kind == fault.PowerOff && l.state.Hub {
+		err = l.redirectKubeconfig(f.Center)
+	}
 	if err != nil {
 		return fault.Effect{}, fmt.Errorf("inject %s: %w", f, err)
 	}

@@ -1,9 +1,11 @@
 package lab
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"os"
+	"slices"
 	"strconv"
 
 	"k8s.io/client-go/rest"
@@ -56,6 +58,10 @@ func (l *Lab) writeKubeconfig(hub *api.Config) error {
 	if err != nil {
 		return fmt.Errorf("encode kubeconfig: %w", err)
 	}
+	return l.saveKubeconfig(content)
+}
+
+func (l *Lab) saveKubeconfig(content []byte) error {
 	if err := replaceFile(l.Kubeconfig(), content, 0o600); err != nil {
 		return err
 	}
@@ -110,4 +116,16 @@ func mergeKubeconfigs(plans []center.Plan, direct map[string]*api.Config, hub *a
 	}
 	merged.CurrentContext = HubContext
 	return merged, nil
+}
+
+// redirectKubeconfig points the contexts that use the hub member of a center to a center with power, so that kubectl keeps working.
+func (l *Lab) redirectKubeconfig(lost string) error {
+	from := slices.IndexFunc(l.plans, func(p center.Plan) bool { return p.Name == lost })
+	to := slices.IndexFunc(l.plans, func(p center.Plan) bool { pid, _ := l.findInit(p); return pid != 0 })
+	content, err := os.ReadFile(l.Kubeconfig())
+	if err != nil || from < 0 || to < 0 {
+		return err
+	}
+	members := l.HubAddresses()
+	return l.saveKubeconfig(bytes.ReplaceAll(content, []byte("https://"+members[from]), []byte("https://"+members[to])))
 }

@@ -50,7 +50,7 @@ func disasters() []Scenario {
 	return slices.Concat(losses(), controlPlaneFailures(), fencingFailures(), isolationScenarios(),
 		singleFailures(), nodeFailures(), operations(), runbooks(), backups(), databases(), adoption(), volumes(),
 		standbys(), takeovers(), viewing(), monitoring(), mariadbs(), verifications(), maintenances(), console(), hubOutages(),
-		multiClusterServices(), inspectionScenarios(), gatewayRoutes(), cellScenarios(), releaseScenarios(), cloudNativePGScenarios())
+		multiClusterServices(), inspectionScenarios(), gatewayRoutes(), cellScenarios(), releaseScenarios(), cloudNativePGScenarios(), regionScenarios())
 }
 
 func losses() []Scenario {

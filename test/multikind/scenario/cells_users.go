@@ -150,13 +150,18 @@ func (b *Bank) OnPrimary(ctx context.Context, cell string, use func(*pgx.Conn) e
 	if primary == nil {
 		return fmt.Errorf("cell %s has no primary", cell)
 	}
-	conn, err := pgx.Connect(ctx, fmt.Sprintf("postgresql://%s:%s@%s/%s?sslmode=require&connect_timeout=5&target_session_attrs=primary",
-		cells.User, cells.Password, primary.Address, cells.Database))
+	conn, err := connectToPrimary(ctx, primary.Address)
 	if err != nil {
 		return err
 	}
 	defer conn.Close(ctx)
 	return use(conn)
+}
+
+// connectToPrimary fails unless the cell's database at an address is a primary.
+func connectToPrimary(ctx context.Context, address string) (*pgx.Conn, error) {
+	return pgx.Connect(ctx, fmt.Sprintf("postgresql://%s:%s@%s/%s?sslmode=require&connect_timeout=5&target_session_attrs=primary",
+		cells.User, cells.Password, address, cells.Database))
 }
 
 // Audit stops all users, waits until the outboxes are empty, and compares the transfers with the primaries of all cells.

@@ -49,8 +49,6 @@ func losePrimary(t *testing.T, leader bool) {
 	audit(t, b)
 }
 
-const remoteCenter = "south-1"
-
 // S4: the hub's leader cannot reach a cluster, the cluster reaches the hub and
 // its users. One vantage is not enough: nothing happens.
 func TestS4OneWayPartition(t *testing.T) {

@@ -29,11 +29,13 @@ type DemoConfig struct {
 
 // DemoResult is _demo/result.json. The figures on top are the worst round's.
 type DemoResult struct {
-	RTOSeconds     float64 `json:"rtoSeconds"`
-	DetectSeconds  float64 `json:"detectSeconds"`
-	FenceSeconds   float64 `json:"fenceSeconds"`
-	PromoteSeconds float64 `json:"promoteSeconds"`
-	RouteSeconds   float64 `json:"routeSeconds"`
+	// Region is what each cell lost together with the northern region.
+	Region         []CellLoss `json:"region,omitempty"`
+	RTOSeconds     float64    `json:"rtoSeconds"`
+	DetectSeconds  float64    `json:"detectSeconds"`
+	FenceSeconds   float64    `json:"fenceSeconds"`
+	PromoteSeconds float64    `json:"promoteSeconds"`
+	RouteSeconds   float64    `json:"routeSeconds"`
 	validate.Report
 	EvidenceVerified bool     `json:"evidenceVerified"`
 	Rounds           []Result `json:"rounds"`

@@ -21,26 +21,11 @@ const cellRTOObjective = 15.0
 // DemoCells boots a fleet, deploys the ledger as three cells, cuts the power of one center in each round, and audits.
 // It fails if the audit finds a violation, or a failover misses its objective.
 func DemoCells(ctx context.Context, config DemoConfig) error {
-	tell, chapter := narrate(config.Out)
-	chapter("Three centers, a Kubernetes cluster in each, a hub across them")
-	f, err := Boot(ctx, config.Lab, tell)
+	bank, chapter, err := bootCells(ctx, config)
 	if err != nil {
 		return err
 	}
-	chapter("A ledger whose accounts are divided among three cells, with one primary in each center")
-	noGateways := FindTraefik(f.config.BinDir)
-	if noGateways != nil {
-		if traefikRequired() {
-			return noGateways
-		}
-		tell("users call their cells directly instead of through gateways, because " + noGateways.Error())
-	}
-	bank, err := f.DeployCells(ctx, noGateways == nil)
-	if err != nil {
-		return err
-	}
-	f.show(ctx, config.Out, "cells", keySpaceName)
-
+	f := bank.fleet
 	result, centers := DemoResult{Failures: []FailureResult{}}, f.Lab.Centers()
 	for round := 1; round <= config.Rounds; round++ {
 		lost := centers[(round-1)%len(centers)].Name
@@ -60,6 +45,31 @@ func DemoCells(ctx context.Context, config DemoConfig) error {
 	printCells(config.Out, result.Cells, audit)
 	fmt.Fprintf(config.Out, nextWithCells, cells.Host, centers[0].Address, bank.entryPort(bank.keySpace, 700), filepath.Join(config.Folder, "result.json"))
 	return errors.Join(f.offerConsole(ctx, config.Out), audit.Err(), result.checkFailovers(cellRTOObjective))
+}
+
+// bootCells runs the first two chapters of a demo with cells.
+func bootCells(ctx context.Context, config DemoConfig) (*Bank, func(chapter string), error) {
+	tell, chapter := narrate(config.Out)
+	chapter("Three centers, a Kubernetes cluster in each, a hub across them")
+	f, err := Boot(ctx, config.Lab, tell)
+	if err != nil {
+		return nil, nil, err
+	}
+	chapter("A ledger whose accounts are divided among three cells, with one primary in each center")
+	noGateways := FindTraefik(f.config.BinDir)
+	if noGateways != nil {
+		if traefikRequired() {
+			return nil, nil, noGateways
+		}
+		tell("users call their cells directly instead of through gateways, because " + noGateways.Error())
+	}
+	bank, err := f.DeployCells(ctx, noGateways == nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	f.show(ctx, config.Out, "cells", keySpaceName)
+
+	return bank, chapter, nil
 }
 
 func (b *Bank) demoRound(ctx context.Context, round int, lost string, result *DemoResult, out io.Writer) error {
@@ -99,9 +109,13 @@ func printCells(out io.Writer, results []CellResult, audit cellaudit.Report) {
 	for _, r := range results {
 		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%d\t%d\t%.2f s\n", r.Round, r.Lost, r.Cell, strings.Join(r.Primaries, ", then "), r.Transfers, r.Retried, r.PauseSeconds)
 	}
+	printAudit(w, audit)
+	_ = w.Flush()
+}
+
+func printAudit(w io.Writer, audit cellaudit.Report) {
 	fmt.Fprintf(w, "\ntransfers acknowledged\t%d\nacknowledged and lost (RPO)\t%d\nbooked twice\t%d\nbooked in the wrong cell\t%d\nsum of all balances kept\t%t\n",
 		audit.Acknowledged, audit.Lost, audit.Duplicated, audit.Misplaced, audit.Sum == 0)
-	_ = w.Flush()
 }
 
 const nextWithCells = `

@@ -20,7 +20,7 @@ const keptObjects = 30
 // know nothing of the objects, so they must elect no leader.
 func TestEmptiedDiskUnderAHubMember(t *testing.T) {
 	f := fleet(t)
-	emptied, stale := city[0], city[1]
+	emptied, stale := northernCenters[0], northernCenters[1]
 	if err := f.LeadFrom(t.Context(), remoteCenter); err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +31,7 @@ func TestEmptiedDiskUnderAHubMember(t *testing.T) {
 	f.loseMember(t, emptied)
 	f.inject(t, fault.Fault{Kind: fault.PowerOn, Center: stale})
 	f.inject(t, fault.Fault{Kind: fault.PowerOn, Center: emptied})
-	for _, center := range city {
+	for _, center := range northernCenters {
 		named := f.statusSays(center, 2, "member hub-"+emptied+" does not count toward quorum")
 		if err := f.await(t.Context(), time.Minute, "hub-"+center+" names the emptied member", named); err != nil {
 			t.Error(err)
@@ -53,7 +53,7 @@ func TestEmptiedDiskUnderAHubMember(t *testing.T) {
 func TestOldCopyUnderAHubMember(t *testing.T) {
 	const inFolder = stopped + "\ncd " + hubFolder + "\n"
 	f := fleet(t)
-	center := city[1]
+	center := northernCenters[1]
 	if err := f.LeadFrom(t.Context(), remoteCenter); err != nil {
 		t.Fatal(err)
 	}

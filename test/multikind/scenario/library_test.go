@@ -72,14 +72,14 @@ func (f *Fleet) bookAddress(center string, i int) string {
 	return net.JoinHostPort(f.address(center), strconv.Itoa(firstBookPort+i))
 }
 
-func (f *Fleet) bookObjects(i int) []client.Object {
+func (f *Fleet) bookObjects(stock bookStock, i int) []client.Object {
 	meta := metav1.ObjectMeta{Namespace: library, Name: bookName(i), Labels: map[string]string{"part-of": library}}
 	set := &v1alpha1.Dataset{ObjectMeta: *meta.DeepCopy(), Spec: v1alpha1.DatasetSpec{Driver: "register", Protection: v1alpha1.MaxAvailability}}
-	for _, c := range shelfCenters {
+	for _, c := range stock.centers {
 		set.Spec.Members = append(set.Spec.Members, v1alpha1.DatasetMember{Cluster: c, Address: f.bookAddress(c, i),
 			Parameters: map[string]string{"port": strconv.Itoa(firstBookPort + i)}})
 	}
-	if i == brokenBook {
+	if i == stock.broken {
 		set.Spec.Members[1].Parameters["refuses"] = "promote"
 	}
 	app := &v1alpha1.Application{ObjectMeta: meta, Spec: v1alpha1.ApplicationSpec{Datasets: []string{bookName(i)},
@@ -92,14 +92,14 @@ func (f *Fleet) bookObjects(i int) []client.Object {
 
 // deployLibrary forms all books, with their primaries in the first of the centers. They
 // are taken away with the test.
-func deployLibrary(t *testing.T, f *Fleet) {
+func deployLibrary(t *testing.T, f *Fleet, stock bookStock, drop func()) {
 	t.Helper()
 	// The books are in memory: nothing loses its power here, and all centers share one
 	// disk, which a thousand copies that sync would keep from the hub's log.
-	f.driveRegisters(t, registers{namespace: library, serve: "rack, --control=:7801, --journal=:7802, --takes=1s", volume: "medium: Memory",
+	f.driveRegisters(t, registers{namespace: library, centers: stock.centers, serve: "rack, --control=:7801, --journal=:7802, --takes=1s", volume: "medium: Memory",
 		drive: func(center string) []string {
 			return []string{"--rack=" + net.JoinHostPort(f.address(center), rackControl)}
-		}}, func() { dropLibrary(t, f) })
+		}}, drop)
 	api, err := f.API()
 	if err != nil {
 		t.Fatal(err)
@@ -113,9 +113,9 @@ func deployLibrary(t *testing.T, f *Fleet) {
 	}
 	create, ctx := errgroup.WithContext(t.Context())
 	create.SetLimit(16)
-	for i := range books {
+	for i := range stock.count {
 		create.Go(func() error {
-			for _, o := range f.bookObjects(i) {
+			for _, o := range f.bookObjects(stock, i) {
 				if err := createOnce(ctx, api, o); err != nil {
 					return fmt.Errorf("create %T %s: %w", o, o.GetName(), err)
 				}
@@ -126,8 +126,8 @@ func deployLibrary(t *testing.T, f *Fleet) {
 	if err := create.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	f.tell(fmt.Sprintf("%d applications with a dataset each are created", books))
-	f.booksProtected(t)
+	f.tell(fmt.Sprintf("%d applications with a dataset each are created", stock.count))
+	f.booksProtected(t, stock)
 }
 
 // createOnce creates an object also where the hub changes its leader in between: then
@@ -146,9 +146,9 @@ func createOnce(ctx context.Context, api client.Client, o client.Object) error {
 }
 
 // booksProtected waits until every book is Steady with both copies in its sync set.
-func (f *Fleet) booksProtected(t *testing.T) {
+func (f *Fleet) booksProtected(t *testing.T, stock bookStock) {
 	t.Helper()
-	err := f.awaitEvery(t.Context(), booksEvery, booksWithin, "every book is Steady in "+shelfCenters[0]+", with both copies in its sync set",
+	err := f.awaitEvery(t.Context(), booksEvery, booksWithin, "every book is Steady in "+stock.centers[0]+", with both copies in its sync set",
 		func(ctx context.Context) (string, error) {
 			api, err := f.API()
 			if err != nil {
@@ -161,14 +161,14 @@ func (f *Fleet) booksProtected(t *testing.T) {
 			ready, last := 0, ""
 			for i := range all.Items {
 				d := &all.Items[i]
-				if d.Status.Phase == v1alpha1.DatasetSteady && d.Status.Primary == shelfCenters[0] && len(d.Status.SyncSet) == len(shelfCenters) {
+				if d.Status.Phase == v1alpha1.DatasetSteady && d.Status.Primary == stock.centers[0] && len(d.Status.SyncSet) == len(stock.centers) {
 					ready++
 					continue
 				}
 				last = fmt.Sprintf("%s is %s in %q at epoch %d, sync set %v: %s", d.Name, d.Status.Phase, d.Status.Primary, d.Status.Epoch, d.Status.SyncSet, states(d))
 			}
-			if ready < books {
-				return fmt.Sprintf("%d of %d; %s", ready, books, last), nil
+			if ready < stock.count {
+				return fmt.Sprintf("%d of %d; %s", ready, stock.count, last), nil
 			}
 			return "", nil
 		})
@@ -304,4 +304,10 @@ func (r *readers) audit(t *testing.T, old, now string) {
 	}
 	t.Logf("audit: %d lines of %d books were acknowledged; %d lost, %d double, %d by two", acknowledged, books, lost, double, late)
 	shared.played.Lost, shared.played.Duplicated, shared.played.TwoEpochs = &lost, &double, &late
+}
+
+// bookStock says how many books a library has, where their replicas are, and which one cannot be promoted.
+type bookStock struct {
+	count, broken int
+	centers       []string
 }

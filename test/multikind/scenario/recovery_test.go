@@ -20,9 +20,6 @@ const (
 	hubConfig = hubFolder + "/config.yaml"
 )
 
-// city is the centers that are lost together with the hub's majority.
-var city = []string{"north-1", "north-2"}
-
 // S9: the city is gone with the hub's majority. The minority refuses writes and
 // moves nothing; recovery needs two operators; the members that come back are
 // read-only, lead nobody, and rejoin as new; nothing that was acknowledged is lost.
@@ -42,16 +39,16 @@ func TestS9TheCityIsGoneWithTheMajority(t *testing.T) {
 	if err := b.AwaitTransfers(t.Context(), 100, time.Minute); err != nil {
 		t.Fatal(err)
 	}
-	for _, center := range city {
+	for _, center := range northernCenters {
 		f.inject(t, fault.Fault{Kind: fault.PowerOff, Center: center})
 	}
 	f.refusesWrites(t)
 	f.inject(t, fault.Fault{Kind: fault.Kill, Process: "hub", Center: remoteCenter})
 	f.begin(t, operators, "recover --lost hub-north-1,hub-north-2", incarnation+1)
-	if err := f.Throughout(t.Context(), 10*time.Second, "nothing is moved", unmoved(f, before, city...)); err != nil {
+	if err := f.Throughout(t.Context(), 10*time.Second, "nothing is moved", unmoved(f, before, northernCenters...)); err != nil {
 		t.Error(err)
 	}
-	for _, center := range city {
+	for _, center := range northernCenters {
 		f.inject(t, fault.Fault{Kind: fault.PowerOn, Center: center})
 	}
 	f.leftBehind(t)
@@ -167,7 +164,7 @@ func (f *Fleet) begin(t *testing.T, operators []operator, action string, incarna
 // that they neither lead nor write.
 func (f *Fleet) leftBehind(t *testing.T) {
 	t.Helper()
-	for _, center := range city {
+	for _, center := range northernCenters {
 		err := f.await(t.Context(), time.Minute, "hub-"+center+" knows that it was left behind", func(ctx context.Context) (string, error) {
 			text, err := f.Tripodctl(ctx, "hub", "status", "--hub", f.address(center))
 			if err != nil || strings.Contains(text, "without this member, whose data is obsolete") {
@@ -187,7 +184,7 @@ func (f *Fleet) leftBehind(t *testing.T) {
 // rejoin empties the members that were left behind, and lets them join as new.
 func (f *Fleet) rejoin(t *testing.T) {
 	t.Helper()
-	for _, center := range city {
+	for _, center := range northernCenters {
 		f.loseMember(t, center)
 		must(t)(f.Tripodctl(t.Context(), "hub", "add", "hub-"+center, "--region", "north", "--center", center, "--address",
 			f.address(center), "--hub", f.address(remoteCenter)))

@@ -72,10 +72,10 @@ func TestS11TheHubIsRestoredFromAnOldBackup(t *testing.T) {
 	nothingDeleted(t, f, placed)
 	f.hasExtra(t)
 	// The copies remember decisions of the hub that was lost; those of this one count.
-	if err := f.AwaitProtected(t.Context(), 2*time.Minute, city...); err != nil {
+	if err := f.AwaitProtected(t.Context(), 2*time.Minute, northernCenters...); err != nil {
 		t.Fatal(err)
 	}
-	says(t, must(t)(f.Tripodctl(t.Context(), "switchover", "pay/ledger", "--to", city[1-slices.Index(city, before.Status.Primary)])), "Completed")
+	says(t, must(t)(f.Tripodctl(t.Context(), "switchover", "pay/ledger", "--to", northernCenters[1-slices.Index(northernCenters, before.Status.Primary)])), "Completed")
 	audit(t, b)
 }
 
@@ -89,12 +89,12 @@ func (f *Fleet) goOn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	other := city[1-slices.Index(city, d.Status.Primary)]
-	if err := f.AwaitProtected(t.Context(), 2*time.Minute, city...); err != nil {
+	other := northernCenters[1-slices.Index(northernCenters, d.Status.Primary)]
+	if err := f.AwaitProtected(t.Context(), 2*time.Minute, northernCenters...); err != nil {
 		t.Fatal(err)
 	}
 	must(t)(f.Tripodctl(t.Context(), "failover", "pay/ledger", "--to", other))
-	if err := f.AwaitProtected(t.Context(), 2*time.Minute, city...); err != nil {
+	if err := f.AwaitProtected(t.Context(), 2*time.Minute, northernCenters...); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -111,7 +111,7 @@ func (f *Fleet) loseEverything(t *testing.T) {
 	t.Helper()
 	keep := fmt.Sprintf("%s\ncd %s && mv data/pki . && rm -rf data && mkdir data && mv pki data/", stopped, hubFolder)
 	f.inject(t, fault.Fault{Kind: fault.Kill, Process: "hub", Center: remoteCenter})
-	for _, center := range city {
+	for _, center := range northernCenters {
 		f.loseMember(t, center)
 	}
 	f.inside(t.Context(), t, remoteCenter, keep)

@@ -35,6 +35,7 @@ var shelfCenters = []string{"north-1", "north-2"}
 // registers are copies in the shelf's centers: the Deployment register of a namespace, and
 // the driver beside the agents.
 type registers struct {
+	centers   []string // the default is shelfCenters
 	namespace string
 	serve     string // the arguments of what holds the copies
 	volume    string // of the emptyDir that they are in
@@ -121,15 +122,20 @@ func deployShelf(t *testing.T, f *Fleet) *v1alpha1.Dataset {
 // for them would complain of each.
 func (f *Fleet) driveRegisters(t *testing.T, r registers, drop func()) {
 	t.Helper()
-	drop()
+	if r.centers == nil {
+		r.centers = shelfCenters
+	}
 	var driven []string
-	t.Cleanup(func() {
-		for _, c := range driven {
-			restoreAgents(t, f, c)
-		}
-	})
-	t.Cleanup(drop)
-	for _, c := range shelfCenters {
+	if drop != nil { // otherwise the lab is discarded
+		drop()
+		t.Cleanup(func() {
+			for _, c := range driven {
+				restoreAgents(t, f, c)
+			}
+		})
+		t.Cleanup(drop)
+	}
+	for _, c := range r.centers {
 		must(t)(f.Kubectl(t.Context(), strings.NewReader(r.workload()), "--context", "direct-"+c, "apply", "--server-side", "-f", "-"))
 		drive := []string{"drive", "--socket=/run/drivers/register.sock"}
 		if r.drive != nil {
@@ -142,7 +148,7 @@ func (f *Fleet) driveRegisters(t *testing.T, r registers, drop func()) {
 		must(t)(f.agents(t.Context(), c, "patch", "deployment/tripod-agent", "--type=json", "--patch", fmt.Sprintf(besideAgent, arguments)))
 		driven = append(driven, c)
 	}
-	for _, c := range shelfCenters {
+	for _, c := range r.centers {
 		must(t)(f.agents(t.Context(), c, "rollout", "status", "deployment/tripod-agent", "--timeout=4m"))
 		must(t)(f.Kubectl(t.Context(), nil, "--context", "direct-"+c, "-n", r.namespace, "rollout", "status", "deployment/register", "--timeout=2m"))
 	}

@@ -22,7 +22,7 @@ func TestS22AThousandApplicationsInOrder(t *testing.T) {
 	f := fleet(t)
 	source, target := shelfCenters[0], shelfCenters[1]
 	another := f.people(t, "ann")[0]
-	deployLibrary(t, f)
+	deployLibrary(t, f, bookStock{count: books, centers: shelfCenters, broken: brokenBook}, func() { dropLibrary(t, f) })
 	r := f.startReaders(t)
 	f.booksWritten(t, r, source)
 

@@ -1,0 +1,179 @@
+package failover
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/failover/internal/region"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// declareNorthLost creates the run "loss" as the hub does, with ann's signature and those of others.
+func (w *world) declareNorthLost(plan string, others ...string) *v1alpha1.RegionLoss {
+	w.poweredOff = north
+	site, stoppedAt := v1alpha1.Place{Region: "north"}, w.s.Now.Add(-time.Minute)
+	loss := &v1alpha1.RegionLoss{Region: "north", StoppedClusters: north, DeclaredBy: "ann", DeclaredAt: metav1.NewMicroTime(w.s.Now),
+		StoppedAt: metav1.NewMicroTime(stoppedAt), Datasets: region.Losses(&w.s, region.Outage{Region: "north", StoppedAt: stoppedAt})}
+	w.start("loss", v1alpha1.RecoveryRunSpec{Action: v1alpha1.ActionEvacuate, From: site, To: site, Plan: plan, RegionLoss: loss})
+	for _, name := range append(others, "ann") {
+		w.sign(name)
+	}
+	return loss
+}
+
+func (w *world) sign(name string) {
+	w.say("loss", v1alpha1.StepConfirmLoss, v1alpha1.DecisionApprove, name)
+}
+
+func (w *world) wantNoPromotion(why string, silent ...string) {
+	w.t.Helper()
+	if w.beat(200, silent...); w.count(VerbPromote) != 0 {
+		w.t.Fatalf("a replica was promoted %s", why)
+	}
+}
+
+func (w *world) inSouth(app string, change func(*Observed)) {
+	key := Copy{Dataset: snapshot.Key(w.dbOf(app)), Cluster: "south-1"}
+	o := w.s.Observed[key]
+	change(&o)
+	w.s.Observed[key] = o
+}
+
+func TestOneStatementRecoversEveryApplicationInWaves(t *testing.T) {
+	w := recoveredHub(t, "a", "b", "c")
+	w.s.Applications[1].Spec.Failover.AcrossRegions = v1alpha1.FailoverManual
+	w.writePlan("bank", v1alpha1.RecoveryPlanSpec{Waves: []v1alpha1.PlanWave{
+		{Name: "first", Applications: named("c")}, {Name: "second", Applications: named("b")}, {Name: "third", Applications: named("a")}}})
+	w.declareNorthLost("bank")
+	w.wantNoPromotion("with one signature", north...)
+	w.sign("ben")
+	if w.until("loss", v1alpha1.RunDrained, north...); w.moved() != "c b a" {
+		t.Errorf("the order is %q", w.moved())
+	}
+	for _, d := range w.s.Datasets {
+		if st := d.Status; st.Primary != "south-1" || st.FenceProof != v1alpha1.FenceAttested || !st.StandbyWaiver.InEffect() || slices.Contains(st.LosslessEpochs, st.Epoch) {
+			t.Errorf("dataset %s: %+v", d.Name, st)
+		}
+	}
+	w.beat(100, north...)
+	for range 100 {
+		if w.pass(time.Second, north...); len(w.turn().Runs) > 0 {
+			t.Fatal("the run writes while it waits for the region")
+		}
+	}
+}
+
+func TestAPlanGetsItsApproversAfterAStatement(t *testing.T) {
+	w := recoveredHub(t, "a")
+	plan := v1alpha1.RecoveryPlanSpec{}
+	plan.Approvals.Required = 2
+	w.writePlan("bank", plan)
+	w.declareNorthLost("bank", "ben")
+	if w.wantNoPromotion("with one of two approvals", north...); !w.s.FindRun("loss").WaitsForPerson() {
+		t.Error("the run does not say that it waits for a person")
+	}
+	w.sign("cleo")
+	w.until("loss", v1alpha1.RunDrained, north...)
+}
+
+func TestAHeartbeatEndsTheAttestationOfAStatement(t *testing.T) {
+	w := recoveredHub(t, "a")
+	w.declareNorthLost("", "ben")
+	w.pass(time.Second)
+	w.pass(time.Minute, north...)
+	w.wantNoPromotion("on a statement that a heartbeat has disproved", north...)
+}
+
+func TestAStatementReplacesTheRunsThatWait(t *testing.T) {
+	w := recoveredHub(t, "a", "b")
+	w.awaitAttestations()
+	w.declareNorthLost("", "ben")
+	if w.until("loss", v1alpha1.RunDrained, north...); w.dbOf("a").Status.Primary != "south-1" || w.dbOf("b").Status.Phase != v1alpha1.DatasetSteady {
+		t.Errorf("the datasets are %+v and %+v", w.dbOf("a").Status, w.dbOf("b").Status)
+	}
+}
+
+func TestAnUnrecoverableApplicationIsNamedAndHoldsUpNoOther(t *testing.T) {
+	w := recoveredHub(t, "a", "b")
+	w.inSouth("a", func(o *Observed) { o.Copy, o.State = v1alpha1.CopyPartial, v1alpha1.StateCatchingUp })
+	w.declareNorthLost("", "ben")
+	warning := w.until("loss", v1alpha1.RunDrained, north...).Status.Maintenance.Warnings[0]
+	if w.moved() != "b" || warning.Object != "Dataset pay/a-db" || !strings.Contains(warning.Message, "incomplete") {
+		t.Errorf("%q has moved, and the warning is %+v", w.moved(), warning)
+	}
+}
+
+func TestAStatementSurvivesAnEpochThatTheHubMemberMissed(t *testing.T) {
+	w := recoveredHub(t, "a")
+	w.inSouth("a", func(o *Observed) { o.Epoch = 4 })
+	w.declareNorthLost("", "ben")
+	if w.until("loss", v1alpha1.RunDrained, north...); w.dbOf("a").Status.Epoch <= 4 {
+		t.Errorf("the new primary has epoch %d, which its replica would refuse", w.dbOf("a").Status.Epoch)
+	}
+}
+
+func TestAStatementRestoresTheNewestBackupOutsideTheRegion(t *testing.T) {
+	w := shelvedWorld(t)
+	w.s.Fleet.Members = w.s.Fleet.Members[2:]
+	w.pass(time.Minute, north...)
+	w.s.Policies[0].Status.Stores[0].AvailableIn = nil
+	if shown := w.declareNorthLost("", "ben").Datasets[0].Seconds; shown == nil || *shown < 3600 || *shown > 3605 {
+		t.Fatalf("the statement does not show the backup's age: %+v", w.s.FindRun("loss").Spec.RegionLoss.Datasets)
+	}
+	if w.until("loss.fail-over", v1alpha1.RunCompleted, north...); !slices.Equal(w.restores(), []string{"far in south-1"}) {
+		t.Errorf("the restored backups are %v", w.restores())
+	}
+}
+
+func TestZeroLossReturnsWithTheRegion(t *testing.T) {
+	w := recoveredHub(t, "a")
+	w.declareNorthLost("", "ben")
+	w.until("loss", v1alpha1.RunDrained, north...)
+	if w.beat(100, north...); w.dbOf("a").EffectiveProtection() == v1alpha1.ZeroLoss {
+		t.Fatal("the primary waits for a standby in the lost region")
+	}
+	w.poweredOff = nil
+	w.beat(200)
+
+	if d := w.dbOf("a"); d.EffectiveProtection() != v1alpha1.ZeroLoss || len(d.Status.SyncSet) < 2 || d.Status.Primary != "south-1" {
+		t.Errorf("with its standbys back, the dataset is %+v", d.Status)
+	}
+}
+
+func TestTheRisksOfLosingARegion(t *testing.T) {
+	for want, change := range map[string]func(*world, region.Operators){
+		"":             func(*world, region.Operators) {},
+		"OperatorKeys": func(_ *world, operators region.Operators) { delete(operators, "ben") },
+		"HubMember":    func(w *world, _ region.Operators) { w.s.Fleet.Members = w.s.Fleet.Members[:2] },
+		"Replica":      func(w *world, _ region.Operators) { w.dbOf("a").Spec.Members = w.dbOf("a").Spec.Members[:2] },
+		"Lag":          func(w *world, _ region.Operators) { w.s.Applications[0].Spec.Objectives.RPOSeconds = new(int32(5)) },
+		"OnlyInRegion": func(w *world, _ region.Operators) { w.addName("portal", "", north...) },
+		"Images": func(w *world, _ region.Operators) {
+			w.s.Applications[0].Status.Preflight = []v1alpha1.PreflightCheck{{Check: "Images", Target: "south-1", Result: v1alpha1.PreflightFailed}}
+		},
+		"Capacity": func(w *world, _ region.Operators) {
+			var verdict v1alpha1.LossCapacity
+			verdict.Loss, verdict.Verdict = "region/north", v1alpha1.CapacityDoesNotFit
+			w.s.LossCapacity = map[string][]v1alpha1.LossCapacity{"south-1": {verdict}}
+		},
+	} {
+		w, operators := newPlanWorld(t), region.Operators{"ann": nil, "ben": nil}
+		w.add("a")
+		w.beat(3)
+		w.s.Fleet.Voters = []HubVoter{{Name: w.s.Fleet.Members[2].Name, Region: "south"}}
+		change(w, operators)
+		var got string
+		risks := region.Risks(&w.s, "north", operators)
+		for _, risk := range risks {
+			got += risk.Check
+		}
+		if got != want {
+			t.Errorf("the risks are %+v, want %q", risks, want)
+		}
+	}
+}
