@@ -34,6 +34,8 @@ type Core struct {
 	claim    *agentv1.RoleGrant
 	revision int64
 	deadline Instant
+	// claimIncarnation is that of the hub that last confirmed the claim. A command may have raised the memory's already.
+	claimIncarnation uint64
 	// narrowed are the standbys that every commit waits for while the memory still has a quorum. A
 	// start of the database forgets them.
 	narrowed []string
@@ -72,8 +74,8 @@ func (c *Core) Deadline() Instant {
 }
 
 // Learn takes in an answer to a proof that was asked for at asked. It reports
-// whether the memory changed. The deadline counts from asked, so that a late
-// answer cannot lengthen it.
+// whether the memory changed or the primary role was revoked, also with an error.
+// The deadline counts from asked, so that a late answer cannot lengthen it.
 func (c *Core) Learn(asked Instant, proof *agentv1.Proof) (changed bool, err error) {
 	role := proof.GetRole()
 	if proof.GetIncarnation() < c.memory.Incarnation {
@@ -84,11 +86,17 @@ func (c *Core) Learn(asked Instant, proof *agentv1.Proof) (changed bool, err err
 		// Absence is no instruction: the claim ends at its deadline.
 		return false, nil
 	}
+	if proof.GetIncarnation() > c.claimIncarnation && role.GetRole() != agentv1.Role_ROLE_PRIMARY {
+		// The previous hub may have kept running behind a partition, so a recovered hub revokes the primary role at any epoch.
+		changed = c.advance(proof.GetIncarnation(), role.GetEpoch()) || c.claim.GetRole() == agentv1.Role_ROLE_PRIMARY
+		c.claim = nil
+	}
 	if role.GetEpoch() < c.memory.Epoch {
-		return false, fmt.Errorf("the lease (permission to run the primary) was issued before the latest change of primary (failover epoch %d, now %d): %w",
+		return changed, fmt.Errorf("the lease (permission to run the primary) was issued before the latest change of primary (failover epoch %d, now %d): %w",
 			role.GetEpoch(), c.memory.Epoch, ErrOlder)
 	}
-	changed = c.advance(proof.GetIncarnation(), role.GetEpoch())
+	changed = c.advance(proof.GetIncarnation(), role.GetEpoch()) || changed
+	c.claimIncarnation = proof.GetIncarnation()
 	c.take(asked.Add(time.Duration(proof.GetRemainingMillis())*time.Millisecond), proof)
 	return proof.GetRevision() >= c.revision && c.hear(role) || changed, nil
 }
@@ -124,7 +132,10 @@ func (c *Core) hear(role *agentv1.RoleGrant) bool {
 	}
 	// What a copy holds came from the primary it followed: another epoch's
 	// sync set says nothing about it until the copy follows that primary.
-	if c.memory.Known.Epoch != 0 && k.Epoch != c.memory.Known.Epoch && c.memory.Follows != role.GetPrimaryAddress() {
+	// Two incarnations of the hub can give the same epoch to different primaries.
+	hasFollowed := c.memory.Known.Epoch != 0 || c.memory.Follows != ""
+	samePrimary := k.Epoch == c.memory.Known.Epoch && k.Primary == c.memory.Known.Primary
+	if hasFollowed && !samePrimary && c.memory.Follows != role.GetPrimaryAddress() {
 		return false
 	}
 	c.memory.Known = k

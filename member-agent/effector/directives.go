@@ -240,7 +240,7 @@ func (e *Effector) perform(ctx context.Context, drv driver.Driver, d *agentv1.Di
 func (e *Effector) promote(ctx context.Context, drv driver.Driver, role *agentv1.RoleGrant, c driver.Call) (*driver.Observation, string, error) {
 	k := keyOf(role.GetDataset())
 	c.Primary = e.cfg.Cluster
-	e.grants.promote(k, role, time.Now())
+	e.grants.promote(k, role, c.Incarnation, time.Now())
 	for urgent := false; ; urgent = true {
 		changed := e.grants.changes()
 		p := e.grants.proof(k, time.Now())

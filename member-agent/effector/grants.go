@@ -26,8 +26,9 @@ type grants struct {
 
 // promotion is a committed PROMOTE that came before the next grant.
 type promotion struct {
-	role  *agentv1.RoleGrant
-	until time.Time
+	role        *agentv1.RoleGrant
+	incarnation uint64
+	until       time.Time
 }
 
 func newGrants() *grants {
@@ -92,10 +93,10 @@ func (s *grants) epoch(k key) int64 {
 }
 
 // promote records a committed PROMOTE, which substitutes for the next grant.
-func (s *grants) promote(k key, role *agentv1.RoleGrant, now time.Time) {
+func (s *grants) promote(k key, role *agentv1.RoleGrant, incarnation uint64, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.promotion[k] = promotion{role, now.Add(promotionGrace)}
+	s.promotion[k] = promotion{role, incarnation, now.Add(promotionGrace)}
 	s.notifyLocked()
 }
 
@@ -103,7 +104,7 @@ func (s *grants) promote(k key, role *agentv1.RoleGrant, now time.Time) {
 //
 // A directive to promote is also a committed decision, and arrives up to a tick before the grant that
 // names the role. It may substitute for that grant only while the current grant names the dataset at the
-// same epoch. Then the lease was renewed before any later epoch was committed, and whoever commits one
+// same incarnation and epoch. Then the lease was renewed before any later epoch was committed, and whoever commits one
 // counts that renewal (docs/safety.md#the-lease, #promotion). So a delayed directive never uses a lease
 // that was renewed after its epoch ended.
 func (s *grants) proof(k key, now time.Time) *agentv1.Proof {
@@ -117,7 +118,8 @@ func (s *grants) proof(k key, now time.Time) *agentv1.Proof {
 		Revision: s.latest.GetRevision(), Pace: s.latest.GetPace()}
 	role := s.byKey[k]
 	p.Role = role
-	if next, ok := s.promotion[k]; ok && now.Before(next.until) && next.role.GetEpoch() == role.GetEpoch() && role.GetRole() == agentv1.Role_ROLE_REPLICA {
+	next := s.promotion[k]
+	if now.Before(next.until) && next.incarnation == p.Incarnation && next.role.GetEpoch() == role.GetEpoch() && role.GetRole() == agentv1.Role_ROLE_REPLICA {
 		p.Role = proto.CloneOf(next.role)
 		p.Role.Role = agentv1.Role_ROLE_PRIMARY
 	}

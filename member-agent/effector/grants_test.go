@@ -32,6 +32,9 @@ func TestProof(t *testing.T) {
 			promotion: promote(2), want: agentv1.Role_ROLE_REPLICA},
 		"a directive of a later epoch waits for its grant": {grant: granted(1, 1, agentv1.Role_ROLE_REPLICA),
 			promotion: promote(2), want: agentv1.Role_ROLE_REPLICA},
+		"a directive of the previous hub does not use a recovered hub's lease": {
+			grant:     &agentv1.Grant{Incarnation: 2, Roles: granted(1, 2, agentv1.Role_ROLE_REPLICA).Roles},
+			promotion: promote(2), want: agentv1.Role_ROLE_REPLICA},
 		"a cluster that is being fenced is not made primary by it": {grant: granted(1, 2, agentv1.Role_ROLE_NONE),
 			promotion: promote(2), want: agentv1.Role_ROLE_NONE},
 	}
@@ -40,7 +43,7 @@ func TestProof(t *testing.T) {
 			g := newGrants()
 			g.update(tt.grant, now.Add(4*time.Second))
 			if tt.promotion != nil {
-				g.promote(ledgerKey, tt.promotion, now)
+				g.promote(ledgerKey, tt.promotion, 1, now)
 			}
 			p := g.proof(ledgerKey, now.Add(tt.after))
 			if (p == nil) != tt.none || p.GetRole().GetRole() != tt.want {
@@ -62,5 +65,17 @@ func TestAnOlderGrantDoesNotReplaceANewerOne(t *testing.T) {
 	}
 	if g.update(&agentv1.Grant{Incarnation: 0, Revision: 9}, now.Add(time.Hour)) {
 		t.Error("a grant of an older incarnation was taken")
+	}
+}
+
+func TestAgentReportsAHigherEpochOnlyFromAnEarlierIncarnation(t *testing.T) {
+	s := &replica{incarnation: 1, epoch: 3}
+	for _, tt := range []struct {
+		incarnation uint64
+		epoch, want int64
+	}{{1, 2, 0}, {2, 2, 3}, {2, 3, 0}} {
+		if got := s.foreignEpoch(&agentv1.Proof{Incarnation: tt.incarnation, Role: &agentv1.RoleGrant{Epoch: tt.epoch}}); got != tt.want {
+			t.Errorf("%+v: got %d", tt, got)
+		}
 	}
 }

@@ -117,6 +117,9 @@ func (s *replica) admit(incarnation uint64, epoch, revision int64) error {
 		s.revision = 0
 		s.retry, s.backoff = time.Time{}, 0
 	}
+	if incarnation > s.incarnation {
+		s.followed = 0 // the same epoch may have another primary now
+	}
 	s.incarnation, s.epoch = incarnation, epoch
 	if revision != 0 && revision < s.revision {
 		return fmt.Errorf("dataset %s: a newer request from the hub has superseded this request (revision %d, now %d): %w",
@@ -124,6 +127,17 @@ func (s *replica) admit(incarnation uint64, epoch, revision int64) error {
 	}
 	s.revision = max(s.revision, revision)
 	return nil
+}
+
+// foreignEpoch returns the epoch of an earlier incarnation for which admit rejects the current hub's directives, or 0.
+// The hub must pass that epoch, and the driver may not have stored it. current may be nil.
+func (s *replica) foreignEpoch(current *agentv1.Proof) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.incarnation < current.GetIncarnation() && s.epoch > current.GetRole().GetEpoch() {
+		return s.epoch
+	}
+	return 0
 }
 
 // follows reports whether a resync in this process found that the replica has the primary's history at
@@ -195,6 +209,7 @@ func (e *Effector) keep(s *replica, o driver.Observation) *agentv1.DatasetObserv
 	status, _, _ := e.guards.Host(s.key.namespace, s.key.name).Status()
 	o.CopyID, o.Crashes = cmp.Or(status.GetCopyId(), o.CopyID), status.GetHealth().GetCrashes()
 	o.GuardSilent = o.GuardKnown && !o.Guarded && (status == nil || status.GetInit())
+	o.Epoch = max(o.Epoch, s.foreignEpoch(e.grants.proof(s.key, time.Now())))
 	return s.keep(o, time.Now())
 }
 
