@@ -47,12 +47,14 @@ type memory struct {
 // promote returns the memory of the primary that the call asks for. m is from before the call.
 func (m memory) promote(c driver.Call, now time.Time) (memory, error) {
 	mark, err := m.Admit(c)
+	// To raise the epoch, the hub fences the primary and then promotes it in the same epoch.
+	resumes := m.Mode == modeFenced && m.HeldEpoch > 0 && m.Precedes(c)
 	switch {
 	case err != nil:
 		return m, err
 	case m.Mode == modeClosed && mark == m.Mark:
 		return m, refuse(c, "this replica was demoted after the hub requested the promotion, so the request is outdated")
-	case (m.Mode == modeFenced || m.Mode == modeReplica) && c.Epoch == m.Epoch:
+	case (m.Mode == modeFenced || m.Mode == modeReplica) && c.Epoch == m.Epoch && !resumes:
 		return m, refuse(c, "another cluster has the primary role")
 	case !m.Whole && c.Epoch > 1:
 		return m, refuse(c, "the storage has never reported a fully synchronized replica in this cluster")

@@ -78,7 +78,11 @@ func (d *Driver) Observe(ctx context.Context, dataset driver.Dataset) driver.Obs
 func (t target) observe(ctx context.Context, dataset driver.Dataset) driver.Observation {
 	ctx, cancel := context.WithTimeout(ctx, observeLimit)
 	defer cancel()
-	return t.hook.Observe(ctx, dataset)
+	o := t.hook.Observe(ctx, dataset)
+	if o.HeldEpoch == 0 && (leads(o) || o.State == driver.StateClosed) { // the field is optional for a hook
+		o.HeldEpoch = o.Epoch
+	}
+	return o
 }
 
 // change does an admitted call in the dataset's turn.

@@ -31,3 +31,8 @@ func (m Mark) Admit(c driver.Call) (Mark, error) {
 	}
 	return next, nil
 }
+
+// Precedes reports whether the hub of the mark's incarnation decided the call at a later revision.
+func (m Mark) Precedes(c driver.Call) bool {
+	return c.Incarnation == m.Incarnation && m.Revision != 0 && c.Revision > m.Revision
+}

@@ -21,6 +21,9 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) driver.Observa
 		return o
 	}
 	o.Epoch, o.Copy, o.CopyID, o.Checks = m.state.Epoch, driver.CopyWhole, string(m.GetUID()), preflight(m.Cluster, set.Peers)
+	if m.state.in(phasePrimary, phasePrepared, phaseClosed) {
+		o.HeldEpoch = m.state.Epoch
+	}
 	if m.Text("status", "currentPrimary") == "" {
 		o.State, o.Copy = driver.StateCopying, driver.CopyPartial
 		o.Message = fmt.Sprintf("the operator is creating the first instance of Cluster %s; see the log of its Job", set.Key())

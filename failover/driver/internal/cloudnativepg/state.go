@@ -54,6 +54,8 @@ func switchoverSource(c driver.Call) string {
 
 func (s state) promote(c driver.Call, isReplica bool) (state, error) {
 	mark, err := s.Admit(c)
+	// To raise the epoch, the hub fences the primary and then promotes it in the same epoch.
+	resumes := s.Phase == phaseFenced && s.Source == c.Dataset.Cluster && s.Precedes(c)
 	switch {
 	case err != nil:
 		return s, err
@@ -63,7 +65,7 @@ func (s state) promote(c driver.Call, isReplica bool) (state, error) {
 		return s, refuse("the replica has diverged or has never replicated. Choose another cluster")
 	case s.Phase == phaseClosed && mark == s.Mark:
 		return s, refuse("a switchover has closed the primary, and only a later decision of the hub can reopen it")
-	case s.in(phaseFenced, phaseAttaching, phaseReplica) && c.Epoch == s.Epoch:
+	case s.in(phaseFenced, phaseAttaching, phaseReplica) && c.Epoch == s.Epoch && !resumes:
 		return s, refuse("another cluster has the primary role")
 	case s.in(phasePrimary, phasePrepared) && c.Epoch == s.Epoch:
 		s.Mark = mark

@@ -36,7 +36,7 @@ func TestRandomCallsKeepTheInvariants(t *testing.T) {
 				"a stale call was accepted":            c.Epoch < s.Epoch || c.Epoch == s.Epoch && c.Revision < s.Revision,
 				"the call is not idempotent":           err != nil || again != next,
 				"a diverged replica was used again":    s.Phase == phaseDiverged && next.Phase != phaseDiverged,
-				"the role returned without a decision": gainsRole && c.Epoch == s.Epoch && (s.Phase != phaseClosed || c.Revision == s.Revision),
+				"the role returned without a decision": gainsRole && c.Epoch == s.Epoch && (!s.in(phaseClosed, phaseFenced) || s.Source != "north" || c.Revision == s.Revision),
 				"a switchover's target opened early":   verb == "promote" && len(c.SyncSet) > 1 && s.Phase != phasePrimary && next.Phase == phasePrimary,
 				"an undemoted primary was attached":    verb == "follow" && !isReplica && next.Phase != phaseDiverged,
 			} {
@@ -110,5 +110,17 @@ func TestFinalPositionIsPastTheStartOfTheShutdownCheckpoint(t *testing.T) {
 	}
 	if _, err := finalPosition(base64.StdEncoding.EncodeToString([]byte("{}"))); err == nil {
 		t.Error("a token without a position was accepted")
+	}
+}
+
+func TestFencedPrimaryIsPromotedInTheSameEpochOnlyAtALaterRevision(t *testing.T) {
+	c := driver.Call{Incarnation: 2, Epoch: 5, Revision: 7, Dataset: driver.Dataset{Cluster: "south"}}
+	fenced, _ := state{Phase: phasePrimary, Source: "south"}.fence(c)
+	if _, err := fenced.promote(c, false); !errors.Is(err, driver.ErrRefused) {
+		t.Errorf("a promotion at the fence's revision returned %v", err)
+	}
+	c.Revision++
+	if _, err := fenced.promote(c, false); err != nil {
+		t.Error(err)
 	}
 }

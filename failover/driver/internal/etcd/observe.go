@@ -77,6 +77,9 @@ func describe(s mirror.State, status mirror.Status) driver.Observation {
 	} else if s.Partial {
 		o.Copy = driver.CopyPartial
 	}
+	if s.Phase == mirror.PhasePrimary || s.Phase == mirror.PhasePromoted || s.Phase == mirror.PhaseClosed {
+		o.HeldEpoch = s.Order.Epoch
+	}
 	switch s.Phase {
 	case mirror.PhasePrimary, mirror.PhasePromoted:
 		// An unopened primary has acknowledged nothing that Awaits lack. Reporting them makes the hub open it even if the run is deleted.
