@@ -33,6 +33,10 @@ type Kind struct {
 	// Unguarded says how the database in a volume's folder runs after a release. It is nil for
 	// a database that cannot be released. The place has neither Volume nor Processes.
 	Unguarded func(at Place, folder string) unguarded.Database
+	// OpenSaved prepares a saved data directory for reading. It may be nil. The place has neither Volume nor Processes.
+	OpenSaved func(Place, SavedData) (SavedServer, error)
+	// DeleteSaved deletes a saved data directory that has files elsewhere, too. It may be nil.
+	DeleteSaved func(volume, directory string) error
 }
 
 // Place is where a copy runs.

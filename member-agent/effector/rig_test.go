@@ -178,6 +178,8 @@ type fleet struct {
 	syncSet     []string
 	revision    int64
 	silent      map[string]bool
+	incarnation uint64
+	protection  agentv1.Protection
 	// lease is the duration of each grant; see withShortLease.
 	lease time.Duration
 	// failsafe: the grants of the primary role offer pledges.
@@ -197,7 +199,8 @@ func newFleet(t *testing.T, names ...string) *fleet {
 	must(t, err)
 	must(t, os.Chmod(dir, 0o755))
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	f := &fleet{t: t, dir: dir, ca: newHub(t), centers: map[string]*center{}, silent: map[string]bool{}, lease: patientTTL}
+	f := &fleet{t: t, dir: dir, ca: newHub(t), centers: map[string]*center{}, silent: map[string]bool{}, lease: patientTTL,
+		incarnation: 1, protection: agentv1.Protection_PROTECTION_ZERO_LOSS}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	t.Cleanup(func() { cancel(); running.Wait() })
@@ -360,7 +363,7 @@ func (f *fleet) grantAll() {
 	defer f.mu.Unlock()
 	for name, c := range f.centers {
 		if !f.silent[name] {
-			c.effector.Grant(&agentv1.Grant{Incarnation: 1, Revision: f.revision, TtlMillis: f.lease.Milliseconds(),
+			c.effector.Grant(&agentv1.Grant{Incarnation: f.incarnation, Revision: f.revision, TtlMillis: f.lease.Milliseconds(),
 				Roles: []*agentv1.RoleGrant{f.roleLocked(name)}}, time.Now().Add(f.lease))
 		}
 	}
@@ -368,7 +371,7 @@ func (f *fleet) grantAll() {
 
 func (f *fleet) roleLocked(name string) *agentv1.RoleGrant {
 	r := &agentv1.RoleGrant{Dataset: dataset, Epoch: f.epoch, Role: agentv1.Role_ROLE_REPLICA, Driver: cmp.Or(f.driver, "postgresql"),
-		Address: f.centers[name].address, Parameters: f.parameters, Primary: f.primary, SyncSet: f.syncSet, Protection: agentv1.Protection_PROTECTION_ZERO_LOSS}
+		Address: f.centers[name].address, Parameters: f.parameters, Primary: f.primary, SyncSet: f.syncSet, Protection: f.protection}
 	if c := f.centers[f.primary]; c != nil {
 		r.PrimaryAddress = c.address
 	}
@@ -401,7 +404,7 @@ var dataset = &agentv1.DatasetKey{Namespace: "pay", Name: "ledger-db"}
 // direct has an agent carry out a verb at the committed state.
 func (f *fleet) direct(name string, verb agentv1.Verb, timeout time.Duration, change func(*agentv1.Directive)) *agentv1.DirectiveResult {
 	f.mu.Lock()
-	d := &agentv1.Directive{Incarnation: 1, Epoch: f.epoch, Dataset: dataset, Verb: verb,
+	d := &agentv1.Directive{Incarnation: f.incarnation, Epoch: f.epoch, Dataset: dataset, Verb: verb,
 		Role: f.roleLocked(name), DeadlineMillis: timeout.Milliseconds()}
 	f.mu.Unlock()
 	if change != nil {

@@ -21,6 +21,7 @@ var notRunVerbatim = map[section]string{
 	{"backups", "Fail over by restoring a backup"}: "S59",
 	{"etcd", ""}:                                     "etcd's own commands; S24 and make test-etcd-standby",
 	{"cloudnativepg", ""}:                            "S146, S147 and S150",
+	{"databases", "Read the saved data"}:             "TestRegionLossOnPostgreSQL in member-agent/effector",
 	{"gateway-api", "With OpenSSL"}:                  "member-agent/internal/routing/gatewayapi",
 	{"gateway-api", "Install Traefik"}:               "S104, with local copies of the CRDs",
 	{"import", ""}:                                   "S148",

@@ -13,7 +13,7 @@ import (
 // Kind is MariaDB as tripod-guard knows it. Programs is the folder above bin and sbin.
 func Kind() guard.Kind {
 	return guard.Kind{Name: server.Name, Programs: installation(), Port: 3306, User: "mysql",
-		Open: open, Unguarded: mysqlfamily.Unguarded}
+		Open: open, Unguarded: mysqlfamily.Unguarded, OpenSaved: openSaved}
 }
 
 func open(at guard.Place) (guard.Database, error) {
@@ -43,4 +43,10 @@ func installation() string {
 		return "/usr"
 	}
 	return mysqlfamily.Installation("mariadbd")
+}
+
+// openSaved enables the binlog, because crash recovery needs it to commit the last transactions.
+func openSaved(at guard.Place, data guard.SavedData) (guard.SavedServer, error) {
+	return mysqlfamily.OpenSaved(at, data, "sbin/mariadbd", "mariadb", "--log-bin="+binaryLogs, "--relay-log="+relayLogs,
+		"--skip-slave-start", "--transaction-read-only", "--innodb-log-file-size=32M")
 }

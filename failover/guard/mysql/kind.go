@@ -12,7 +12,7 @@ import (
 // Kind is MySQL as tripod-guard knows it. Programs is the directory above bin and sbin.
 func Kind() guard.Kind {
 	return guard.Kind{Name: mysqlserver.Name, Programs: mysqlfamily.Installation("mysqld"), Port: 3306, User: "mysql",
-		Open: open, Unguarded: mysqlfamily.Unguarded}
+		Open: open, Unguarded: mysqlfamily.Unguarded, OpenSaved: openSaved}
 }
 
 // place is one replica's volume and its environment.
@@ -41,4 +41,11 @@ func open(at guard.Place) (guard.Database, error) {
 			Gauge: &mysqlfamily.Gauge{Place: shared}, Vacant: adopter.Vacant, Verifier: newVerifier(e), SemisyncQuorum: true},
 		Wait: e.goroutines.Wait, Rehearse: mysqlfamily.Rehearsal{Place: shared, Engine: e, Copier: adopter}.Run,
 	}, nil
+}
+
+// openSaved enables the binlog, because crash recovery needs it to commit the last transactions.
+func openSaved(at guard.Place, data guard.SavedData) (guard.SavedServer, error) {
+	return mysqlfamily.OpenSaved(at, data, serverBinary(at.Programs), "mysql", "--log-bin="+binaryLogs, "--relay-log="+relayLogs,
+		"--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--skip-replica-start", "--super-read-only", "--loose-mysqlx=OFF",
+		"--secure-file-priv=NULL", "--innodb-redo-log-capacity=32M", "--auto-generate-certs=OFF", "--performance-schema=OFF")
 }

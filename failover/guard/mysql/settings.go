@@ -49,13 +49,17 @@ var required = []string{
 	"--skip-name-resolve", "--loose-mysqlx=OFF", "--secure-file-priv=NULL",
 }
 
+// serverBinary is relative to the installation.
+func serverBinary(installation string) string {
+	if mysqlfamily.Exists(filepath.Join(installation, "sbin/mysqld")) {
+		return "sbin/mysqld"
+	}
+	return "bin/mysqld"
+}
+
 // mysqld describes a server process for a data directory.
 func (p place) mysqld(directory string, args ...string) process.Spec {
-	path := "sbin/mysqld"
-	if !mysqlfamily.Exists(filepath.Join(p.Programs, path)) {
-		path = "bin/mysqld"
-	}
-	return p.Tool(path, slices.Concat(defaults, args, []string{"--basedir=" + p.Programs, "--datadir=" + directory})...)
+	return p.Tool(serverBinary(p.Programs), slices.Concat(defaults, args, []string{"--basedir=" + p.Programs, "--datadir=" + directory})...)
 }
 
 func optionArguments(options map[string]string) (args []string, err error) {

@@ -30,6 +30,7 @@ func Kind() guard.Kind {
 		},
 		Open:      func(at guard.Place) (guard.Database, error) { return openAt(configAt(at), at) },
 		Unguarded: func(at guard.Place, folder string) unguarded.Database { return Unguarded(configAt(at), folder) },
+		OpenSaved: openSaved, DeleteSaved: deleteSaved,
 	}
 }
 

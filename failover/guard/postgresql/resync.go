@@ -176,7 +176,7 @@ func (e *Copies) Copy(ctx context.Context, source *agentv1.SourceFacts, epoch in
 	if err := os.Rename(e.data(), old); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return e.recoverSwap()
+	return errors.Join(durable.SyncDir(filepath.Dir(old)), e.recoverSwap())
 }
 
 // baseCopy fills the folder fresh, or leaves nothing of it.

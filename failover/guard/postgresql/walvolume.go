@@ -37,9 +37,12 @@ func (p *place) createWALDirectory() (string, error) {
 
 // removeDataDirectory removes a data directory that is no longer needed, with its WAL on the WAL
 // volume. The WAL goes first, so that the link to it survives a crash and the removal can be repeated.
-func (p *place) removeDataDirectory(data string) error {
+func (p *place) removeDataDirectory(data string) error { return removeWithWAL(data, p.data()) }
+
+// removeWithWAL never removes the WAL of the live data directory.
+func removeWithWAL(data, live string) error {
 	target, _ := os.Readlink(filepath.Join(data, "pg_wal")) // pg_wal is usually no link
-	current, _ := os.Readlink(p.data("pg_wal"))
+	current, _ := os.Readlink(filepath.Join(live, "pg_wal"))
 	target, volume := filepath.Clean(target), filepath.Clean(walVolume())
 	if walVolume() == "" || !strings.HasPrefix(target+"/", volume+"/") || target == filepath.Clean(current) {
 		return os.RemoveAll(data)

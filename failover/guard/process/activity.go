@@ -18,6 +18,19 @@ func cpuTicks(fields []string) int {
 	return user + system
 }
 
+// supervised reports whether the process with these stat fields descends from this one. A process that
+// kubectl exec has started does not, and its activity says nothing about the database.
+func supervised(fields []string) bool {
+	for len(fields) > parentField {
+		parent, _ := strconv.Atoi(fields[parentField])
+		if parent == os.Getpid() {
+			return true
+		}
+		fields = statFields(parent)
+	}
+	return false
+}
+
 // Activity tells whether the descendants of this process work. It is not safe for
 // concurrent use.
 type Activity struct{ ticks map[int]int }
@@ -29,7 +42,7 @@ func (a *Activity) Look() (titles []string, active bool) {
 	a.ticks = map[int]int{}
 	for _, pid := range Descendants() {
 		fields := statFields(pid)
-		if len(fields) <= systemTimeField {
+		if len(fields) <= systemTimeField || !supervised(fields) {
 			continue
 		}
 		a.ticks[pid] = cpuTicks(fields)

@@ -22,7 +22,7 @@ func (s *Sampler) Sample() (idle, suspended bool) {
 	s.ticks, idle = map[int]int{}, true
 	for _, pid := range sampled(slices.DeleteFunc(allProcesses(), func(pid int) bool { return pid == self })) {
 		fields := statFields(pid)
-		if len(fields) <= systemTimeField {
+		if len(fields) <= systemTimeField || !supervised(fields) {
 			continue
 		}
 		state := fields[stateField]

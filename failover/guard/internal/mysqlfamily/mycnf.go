@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -50,11 +51,13 @@ func namedArguments(text string, names ...string) (args []string) {
 
 // The options in mycnf.Fixed are stored on the volume. A clone, a crash recovery and a release need
 // them without the dataset's parameters, and an edit of my.cnf must not change them.
-func (p *Place) fixedOptionsFile() string { return p.Volume.Path("tripod", "fixed-options") }
+func fixedOptionsFile(volume string) string { return filepath.Join(volume, "tripod", "fixed-options") }
 
 // FixedArguments returns the arguments that every server on this volume needs.
-func (p *Place) FixedArguments() ([]string, error) {
-	text, err := os.ReadFile(p.fixedOptionsFile())
+func (p *Place) FixedArguments() ([]string, error) { return fixedArguments(p.Volume.Path()) }
+
+func fixedArguments(volume string) ([]string, error) {
+	text, err := os.ReadFile(fixedOptionsFile(volume))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -65,7 +68,7 @@ func (p *Place) saveFixedOptions(text string) error {
 	if _, err := mycnf.Parse(text); err != nil {
 		return err
 	}
-	return durable.WriteFile(p.fixedOptionsFile(), []byte(strings.Join(namedArguments(text, mycnf.Fixed...), "\n")), 0o600)
+	return durable.WriteFile(fixedOptionsFile(p.Volume.Path()), []byte(strings.Join(namedArguments(text, mycnf.Fixed...), "\n")), 0o600)
 }
 
 func (p *Place) inheritFixedOptions(ctx context.Context, source *server.Client) error {
