@@ -61,6 +61,7 @@ func setMetadata(o *unstructured.Unstructured, labels, annotations map[string]st
 func copyOf(key Key, source, live *unstructured.Unstructured, words dictionary, stop bool) *unstructured.Unstructured {
 	o := Content(source)
 	halt.Restore(o)
+	removeAnnotations(o, annotationUnsaved)
 	words.translate(o)
 	there := &unstructured.Unstructured{}
 	if live != nil {

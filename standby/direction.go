@@ -43,7 +43,16 @@ func (p *Planner) Direct() (v1alpha1.StandbyStatus, *Hold) {
 		next.Active, next.Epoch, next.Checkpoints, next.Clusters = primary, max(next.Epoch, newest.epoch)+1, nil, nil
 		return next, nil
 	}
-	if newest.epoch >= next.Epoch && newest.active != next.Active {
+	overtaken := newest.epoch >= next.Epoch && newest.active != next.Active
+	if overtaken && w.Sites[newest.active].declaredLost() && !w.Sites[next.Active].declaredLost() {
+		// The region was only cut off, and its hub moved the application. The operators' declaration outranks that move.
+		witness(w, p.survey.selection, &next)
+		if next.Epoch = newest.epoch + 1; !slices.Contains(next.Former, newest.active) {
+			next.Former = append(next.Former, newest.active)
+		}
+		return next, nil
+	}
+	if overtaken {
 		next.Clusters = nil // what was found before must not hold up the remedy
 		where := fmt.Sprintf("%s in cluster %s", slices.MinFunc(p.inventories[cluster].marks[newest].UnsortedList(), compareKeys), cluster)
 		return next, &Hold{"Overtaken", fmt.Sprintf(

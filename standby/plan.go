@@ -40,6 +40,9 @@ type Write struct {
 	Wanted *unstructured.Unstructured
 	// Managers are to own the fields, so that Helm and Argo CD meet no conflict where the application runs next.
 	Managers []metav1.ManagedFieldsEntry
+	// SaveFor names the application if Live may have edits that were never copied. The write must then fail unless
+	// the cluster has stored the result of Saved.
+	SaveFor string
 }
 
 // objectPlan computes the outcome for one object in one cluster.
@@ -57,6 +60,7 @@ func planObject(t tenancy, key Key) *outcome {
 	if root, found := applicationOwner(p.selection, p.here, key); found && p.yieldedTo(root.key) == "" {
 		p.owner = root.identity
 	}
+	inspectSaved(p)
 	p.applyTombstone()
 	if p.cluster == p.status.Active {
 		p.start()
@@ -75,6 +79,9 @@ func (p *objectPlan) dictionary() dictionary {
 
 func (p *objectPlan) setWrite(act Act, wanted, managedAs *unstructured.Unstructured) {
 	p.write, p.busy = &Write{Act: act, Key: p.key, Live: p.live, Wanted: wanted}, true
+	if act == Bury && wasOriginal(p) || act == Copy && mayHaveEdits(p) {
+		p.write.SaveFor = p.App.Name
+	}
 	if managedAs != nil {
 		p.write.Managers = slices.DeleteFunc(managedAs.GetManagedFields(), func(entry metav1.ManagedFieldsEntry) bool {
 			return entry.Manager == FieldManager || entry.Subresource == "status"
@@ -119,6 +126,7 @@ func (p *objectPlan) start() {
 	p.counted = true
 	if m := markOf(p.live); m.app != "" && !p.busy {
 		wanted := Content(p.live)
+		removeAnnotations(wanted, annotationUnsaved)
 		if released := !awaitsScaleTarget(p) && halt.Release(wanted, Holder); released || m != p.mark || awaitsManagers(p.live, p.live) {
 			p.mark.put(wanted)
 			p.setWrite(Start, wanted, p.live)
@@ -140,6 +148,9 @@ func (p *objectPlan) stop() {
 	}
 	if wanted := Content(p.live); halt.Stop(wanted, Holder) {
 		p.mark.put(wanted)
+		if mayHaveEdits(p) {
+			_ = unstructured.SetNestedField(wanted.Object, "true", "metadata", "annotations", annotationUnsaved) // metadata is a map
+		}
 		p.setWrite(Stop, wanted, p.live)
 		p.reportf(checkObjects, "the hub is stopping workload %s, because this cluster is a standby", p.key)
 	}

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -75,6 +76,15 @@ func (s Site) storageClasses() v1alpha1.StorageClasses {
 		return nil
 	}
 	return s.Cluster.Spec.StorageClasses
+}
+
+// declaredLost is true from the operators' declaration that the cluster's region is lost until its return begins.
+func (s Site) declaredLost() bool {
+	if s.Cluster == nil {
+		return false
+	}
+	evacuated := meta.FindStatusCondition(s.Cluster.Status.Conditions, v1alpha1.ConditionRegionEvacuated)
+	return evacuated != nil && evacuated.Reason == "Lost"
 }
 
 func (s Site) missingImages() []string {

@@ -23,6 +23,7 @@ func TestStandbyApplicationsOnRealAPIServers(t *testing.T) {
 	}
 	r := newRig(t)
 	t.Run("a deletion between two leaders is followed", r.deletionBetweenLeaders)
+	t.Run("edits that were not copied are saved", r.editsAreSaved)
 	r.lead(t)
 	for name, play := range map[string]func(*testing.T){
 		"every usual kind goes there and back":        r.thereAndBack,

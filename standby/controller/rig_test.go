@@ -130,6 +130,12 @@ func (r *rig) newTeam(t *testing.T, namespace, more string) team {
 // move does what the engine does.
 func (m team) move(to string) {
 	m.t.Helper()
+	m.setPrimary(to)
+	m.has("a", application, "active: "+to)
+}
+
+func (m team) setPrimary(to string) {
+	m.t.Helper()
 	var datasets v1alpha1.DatasetList
 	m.until("the application has a place", func() (bool, any) {
 		err := m.clients["a"].List(m.t.Context(), &datasets, client.InNamespace(m.namespace))
@@ -137,7 +143,6 @@ func (m team) move(to string) {
 	})
 	must(m.t, m.clients["a"].Status().Patch(m.t.Context(), &datasets.Items[0],
 		client.RawPatch(types.MergePatchType, []byte(`{"status":{"phase":"Steady","primary":"`+to+`"}}`))))
-	m.has("a", application, "active: "+to)
 }
 
 func (m team) object(name, body string) *unstructured.Unstructured {

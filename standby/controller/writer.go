@@ -16,6 +16,7 @@ import (
 	jsonpatch "github.com/evanphx/json-patch/v5"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -173,12 +174,32 @@ func (w *writer) together(ctx context.Context, writes []standby.Write, confirm f
 	var group errgroup.Group
 	for _, write := range writes {
 		group.Go(func() error {
-			stored, err := carryOut(ctx, w.site.client(api, write.Key.Resource), write)
+			var stored *unstructured.Unstructured
+			err := w.save(ctx, api, write)
+			if err == nil {
+				stored, err = carryOut(ctx, w.site.client(api, write.Key.Resource), write)
+			}
 			w.note(write, stored, err)
 			return ctx.Err()
 		})
 	}
 	return group.Wait()
+}
+
+var errNotSaved = errors.New("the object's current version must be saved in a Secret first")
+
+// save stores the object that a write replaces, if the plan requires that. It is idempotent.
+func (w *writer) save(ctx context.Context, api dynamic.Interface, write standby.Write) error {
+	if write.SaveFor == "" {
+		return nil
+	}
+	secret, secrets := write.Saved(), api.Resource(corev1.SchemeGroupVersion.WithResource("secrets")).Namespace(w.site.namespace)
+	if _, err := secrets.Create(ctx, secret, metav1.CreateOptions{FieldManager: standby.FieldManager}); err == nil {
+		w.log.Info("the hub saved an object of a formerly active cluster before replacing it", "object", write.Key.String(), "secret", secret.GetName())
+	} else if !apierrors.IsAlreadyExists(err) {
+		return fmt.Errorf("%w: %s", errNotSaved, reasonOf(err, true))
+	}
+	return nil
 }
 
 func (w *writer) note(write standby.Write, stored *unstructured.Unstructured, err error) {
@@ -214,6 +235,8 @@ func (w *writer) note(write standby.Write, stored *unstructured.Unstructured, er
 func reasonOf(err error, secret bool) string {
 	var answer apierrors.APIStatus
 	switch {
+	case errors.Is(err, errNotSaved):
+		return err.Error()
 	case !errors.As(err, &answer):
 		return "the cluster's API server does not answer"
 	case apierrors.IsForbidden(err) && strings.Contains(answer.Status().Message, " cannot "):

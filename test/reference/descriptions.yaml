@@ -78,6 +78,9 @@ keys:
   tripod.dev/seal: A seal by which Tripod recognizes a Job or a placed object as one that it wrote.
   tripod.dev/serving: True on a pod that may receive requests. During a pod update, the workload's Services select this label.
   tripod.dev/set-aside: On a PersistentVolume that a restore has replaced, names the namespace. The volume remains until an operator deletes it.
+  tripod.dev/standby-saved: Marks a Secret that holds an object of a standby application, which the hub saved before replacing it.
+  tripod.dev/standby-saved-from: On a Secret with a saved object, names the original as APPLICATION/RESOURCE/NAME.
+  tripod.dev/standby-unsaved: Marks a stopped workload in a formerly active cluster that the hub must save before replacing it.
   tripod.dev/usable-clusters: On a ReleaseOrder, the clusters in which its checks and migrations may run, by namespace. The hub sets it from the requester's permissions.
   tripod.dev/velero: The value `true` marks the namespace in which Velero runs, if it is not named `velero`.
   tripod.dev/volume-drill: Marks the snapshot, claim and pod that a volume's drill has created.
