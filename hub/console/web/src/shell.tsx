@@ -18,6 +18,7 @@ import { ObjectPage } from "./pages/object";
 import { Objects } from "./pages/objects";
 import { PlacementPage, Placements } from "./pages/placements";
 import { PlanPage, Plans } from "./pages/plans";
+import { Regions, RegionsLink } from "./pages/regions";
 import { ReleaseOrderPage } from "./pages/releaseorder";
 import { ReleaseOrders } from "./pages/releaseorders";
 import { ReleaseReport } from "./pages/releasereport";
@@ -36,6 +37,8 @@ function pageOf([section = "", first, second, third]: string[]) {
       return <FleetMap on="desk" />;
     case "wall":
       return <FleetMap on="wall" />;
+    case "regions":
+      return <Regions />;
     case "clusters":
       return first ? <ClusterPage name={first} /> : <Clusters />;
     case "applications":
@@ -98,7 +101,7 @@ export function Shell() {
         </a>
         {person.value && !wall && <Sections current={path[0] ?? ""} />}
         <Own wall={wall} />
-        {person.value && <Standing quiet={page === "" || wall} />}
+        {person.value && <Standing quiet={page === "" || wall} onRegions={page === "regions"} />}
       </header>
       <main ref={main} tabIndex={-1}>
         {person.value ? <Guarded key={page} path={path} /> : <SignIn />}
@@ -117,6 +120,7 @@ function Sections({ current }: { current: string }) {
     runs: t("Runs", "任务"),
     plans: t("Plans", "预案"),
     inspection: t("Inspection", "巡检"),
+    regions: t("Regions", "区域"),
     clusters: t("Clusters", "集群"),
     placements: t("Placements", "分发"),
     releases: t("Releases", "发布"),
@@ -151,14 +155,15 @@ function Own({ wall }: { wall: boolean }) {
   );
 }
 
-/** The map's verdict on every other page while it is not good, and for screen readers always. */
-function Standing({ quiet }: { quiet: boolean }) {
+/** The map's verdict on every other page while it is not good, and for screen readers always. Without a leader, it links to the Regions page. */
+function Standing({ quiet, onRegions }: { quiet: boolean; onRegions: boolean }) {
   const { tone, label } = fleet.value.verdict;
   const shown = !quiet && tone !== "good";
   return (
     <div class={shown ? `standing ${tone}` : "unseen"} role="status">
       {shown && <Mark tone={tone} />}
       {shown ? <a href="#/">{label}</a> : label}
+      {shown && !onRegions && <RegionsLink />}
     </div>
   );
 }

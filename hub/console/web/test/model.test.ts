@@ -4,16 +4,18 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { duration, language } from "../src/language";
-import { segmentsOf, spanText } from "../src/model/cells";
+import { keySpaceProblems, segmentsOf, spanText } from "../src/model/cells";
 import { csvOf } from "../src/model/csv";
 import { runHealth } from "../src/model/health";
 import { levelReached } from "../src/model/levels";
 import { rpoOf, rtoOf } from "../src/model/measured";
+import { datasetLoss, greatestLossFirst, regionReadiness, type RegionDataset } from "../src/model/regions";
 import { releaseActions, stageGrid } from "../src/model/releases";
 import { survey, type Facts } from "../src/model/survey";
 import { timelineOf } from "../src/model/timeline";
 import { trafficOf } from "../src/model/traffic";
 import { columnsOf, wavesOf } from "../src/model/waves";
+import { attestationTexts } from "../src/model/words";
 
 /** Conditions as "Ready=False:Reason". */
 const status = (...all: string[]) => ({
@@ -53,6 +55,19 @@ const verdicts: [string, Partial<Facts>, string, RegExp][] = [
   ["nor one that has not read yet", { loading: true }, "unknown", /Reading/],
   ["nor one without rights", { allowed: false }, "unknown", /may not/],
   ["a hub without a leader", { led: false }, "bad", /no leader/],
+  ["a missing leader explains why nothing can be read", { led: false, loading: true, failing: true }, "bad", /no leader/],
+  [
+    "a risk of the region is no fault of its cluster",
+    { clusters: [cluster("north-1", "Ready=True", "SurvivesRegionLoss=False:Lag")] },
+    "good",
+    /well/,
+  ],
+  [
+    "a region whose centers are all lost",
+    { clusters: [lost, cluster("north-2", "Ready=Unknown", "Leased=False:Expired")] },
+    "bad",
+    /Region r is not responding/,
+  ],
   [
     "a lost center comes before what follows from it",
     { clusters: [lost], applications: [app("a", "Unavailable:PrimaryLost")] },
@@ -193,7 +208,7 @@ test("the console explains traffic as tripodctl does", () => {
 
 test("a run that completed without the proof of its route does not look good", () => {
   language.value = "en";
-  const { tone, label } = runHealth({ status: { phase: "Completed", reason: "RouteUnproven" } } as RecoveryRun);
+  const { tone, label } = runHealth({ spec: {}, status: { phase: "Completed", reason: "RouteUnproven" } } as RecoveryRun);
   assert.deepEqual([tone, label], ["warn", "Completed · The route is not proven"]);
 });
 
@@ -241,4 +256,44 @@ test("a stage shows the last group that has started in each cluster", () => {
   const applications = [{ name: "web", clusters: [{ cluster: "a" }, { cluster: "b" }, { cluster: "c" }] }];
   const { stages, rows } = stageGrid({ status: { steps, applications } } as ReleaseOrder);
   assert.deepEqual([stages, rows.map((row) => row.stepIn("all")?.groupPercent)], [["all"], [50, 25, undefined]]);
+});
+
+test("a lost or evacuated region is never called a maintenance", () => {
+  const shown = (phase: string, regionLoss: object | undefined, ...conditions: string[]) => {
+    const evacuation = { metadata: { name: "e" }, spec: { action: "Evacuate", from: { region: "r" }, regionLoss }, status: { phase } } as RecoveryRun;
+    const down = cluster("north-1", "Ready=Unknown", "Leased=False:Expired", "Maintenance=True:Drained", ...conditions);
+    const { verdict, clusters } = survey({ ...well, clusters: [down], runs: [evacuation] });
+    return [verdict.label, clusters.get("north-1")?.label, runHealth(evacuation).label];
+  };
+  assert.deepEqual(shown("Drained", {}, "RegionEvacuated=True:Lost"), ["Region r is declared lost", "Declared lost", "Running without the region"]);
+  assert.deepEqual(shown("Drained", undefined, "RegionEvacuated=True:Planned"), ["All is well", "Evacuated", "Safe to power off"]);
+  assert.deepEqual(shown("Restoring", {}), ["Loss of region r: Returning to service", "Returning to service", "Returning to service"]);
+});
+
+test("a region is ready for its loss only if no cluster disagrees", () => {
+  const tone = (...statuses: string[]) => regionReadiness(statuses.map((one) => cluster("c", `SurvivesRegionLoss=${one}`)))[0]?.tone;
+  assert.deepEqual([tone("True"), tone("True", "False"), tone("Unknown")], ["good", "warn", "unknown"]);
+});
+
+test("an unknown loss is listed before every bounded loss", () => {
+  const datasets = [...["0", "9", "10", undefined].map((lossSeconds) => ({ target: "south-1", lossSeconds })), { target: "" }] as RegionDataset[];
+  assert.deepEqual(
+    datasets.sort(greatestLossFirst).map((dataset) => datasetLoss(dataset).label),
+    ["Cannot be recovered", "An unknown amount of writes", "The last 10\u00a0s of writes", "The last 9\u00a0s of writes", "Nothing"],
+  );
+});
+
+test("only the failover of a whole site asks for the site's name", () => {
+  const field = (spec: object) => attestationTexts({ spec: { action: "Failover", ...spec } } as RecoveryRun).field;
+  assert.match(field({ from: { region: "north" } }), /the region/);
+  assert.match(field({ from: { region: "north", center: "north-1" } }), /the center/);
+  assert.match(field({ from: { region: "north" }, application: { namespace: "pay", name: "a" } }), /the cluster/);
+});
+
+test("every condition of a KeySpace that is not True is a problem", () => {
+  const problems = keySpaceProblems({ status: status("Novel=False", "SurvivesCenterLoss=Unknown", "Ready=False", "Other=True") } as KeySpace);
+  assert.deepEqual(
+    problems.map(({ label }) => label),
+    ["Not ready", "Novel: No", "Survives the loss of a center: Not known"],
+  );
 });

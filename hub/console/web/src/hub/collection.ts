@@ -1,6 +1,7 @@
 import { signal } from "@preact/signals";
 import type { Metadata } from "api-types";
-import { door, pause } from "./doors";
+import { t } from "../language";
+import { door, led, pause, waitForLeader } from "./doors";
 import { forbidden, Refusal, request, socket } from "./request";
 
 type Item = { metadata: Metadata };
@@ -19,6 +20,7 @@ export const keyOf = ({ metadata }: Item): string => (metadata.namespace ? `${me
  * All objects of one kind that the person may read, kept current from the first use on.
  * Watches are WebSockets, because a browser opens only six plain connections to `tripodctl console`.
  * Versions are the same at every member, so a watch goes on at the next one without a new list.
+ * Lists wait for a leader. Without one they would hang, and occupy the six connections that the Regions page needs.
  */
 export class Collection<T extends Item> {
   readonly #shown = signal<ReadonlyMap<string, T> | undefined>(undefined);
@@ -49,10 +51,13 @@ export class Collection<T extends Item> {
 
   /** Why the items are missing or old. */
   get problem(): unknown {
+    if (!led.value && !this.#shown.value)
+      return new Error(t("This data cannot be read while the hub has no leader.", "Hub 没有主节点时无法读取此数据。"));
     return [...this.#failures.value.values()][0];
   }
 
   async #start() {
+    await waitForLeader();
     const whole = this.path;
     const ofNamespace = this.ofNamespace;
     const own = ofNamespace && (await request(`${whole}limit=1`).then(() => false, forbidden)) ? await ownNamespaces() : [];
@@ -77,6 +82,7 @@ export class Collection<T extends Item> {
   }
 
   async #list(path: string): Promise<string> {
+    await waitForLeader();
     const part = new Map<string, T>();
     for (let next = ""; ;) {
       type Page = { items: T[]; metadata: { resourceVersion: string; continue?: string } };

@@ -1,8 +1,8 @@
 // The slot map, the shares and the health of a KeySpace.
 import type { KeySpace, RecoveryRun } from "api-types";
 import { t } from "../language";
-import { condition, type Health, type Tone } from "./health";
-import { slotPhaseName } from "./words";
+import { condition, worstFirst, type Condition, type Health, type Tone } from "./health";
+import { conditionName, slotPhaseName } from "./words";
 
 export type SlotMove = NonNullable<NonNullable<KeySpace["status"]>["move"]>;
 export type Span = { first: number; last: number };
@@ -47,17 +47,25 @@ export function centerShares(k: KeySpace): Map<string, number> {
   return new Map([...slots].sort(([a], [b]) => a.localeCompare(b)).map(([center, count]) => [center, percentOf(k, count)]));
 }
 
-/** The worst problem is first. */
+/** Returns every condition that is not True, including those of a newer hub. The worst problem is first. */
 export function keySpaceProblems(k: KeySpace): Health[] {
-  const labels = {
+  const labels: Record<string, string> = {
     Ready: t("Not ready", "未就绪"),
     TemplateApplied: t("The template is not applied", "模板未能应用"),
     SurvivesCenterLoss: t("Would not survive the loss of a center", "无法承受单个数据中心故障"),
   };
-  return Object.entries(labels).flatMap(([type, label]) => {
-    const found = condition(k, type);
-    return found?.status === "False" ? { tone: "warn" as const, label, message: found.message } : [];
-  });
+  const problem = ({ type, status, message }: Condition): Health => {
+    const name = conditionName(type);
+    return status === "False"
+      ? { tone: "warn", label: labels[type] ?? t(`${name}: No`, `${name}：否`), message }
+      : { tone: "unknown", label: t(`${name}: Not known`, `${name}：未知`), message };
+  };
+  const types = new Set([...Object.keys(labels), ...(k.status?.conditions ?? []).map(({ type }) => type)]);
+  return [...types]
+    .flatMap((type) => condition(k, type) ?? [])
+    .filter(({ status }) => status !== "True")
+    .map(problem)
+    .sort(worstFirst);
 }
 
 export function keySpaceHealth(k: KeySpace): Health {

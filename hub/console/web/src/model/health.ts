@@ -22,18 +22,36 @@ function failed(of: Conditioned, type: string): Condition | undefined {
 
 export const isLost = (cluster: Cluster): boolean => failed(cluster, "Leased")?.reason === "Expired";
 export const underMaintenance = (cluster: Cluster): boolean => condition(cluster, "Maintenance") !== undefined;
+/** Lost or Planned, until the return of the cluster's region begins. */
+export const evacuationReason = (cluster: Cluster): string | undefined => condition(cluster, "RegionEvacuated")?.reason;
+export const isDeclaredLost = (cluster: Cluster): boolean => evacuationReason(cluster) === "Lost";
 /** A drained cluster may be switched off, so its silence is no fault. */
-export const isDrained = (cluster: Cluster): boolean => condition(cluster, "Maintenance")?.reason === "Drained";
+export const isDrained = (cluster: Cluster): boolean => condition(cluster, "Maintenance")?.reason === "Drained" && !isDeclaredLost(cluster);
+/** The regions that have an unfinished evacuation. */
+export const evacuatedRegions = (runs: RecoveryRun[]): string[] =>
+  runs.flatMap((run) => (run.spec.action === "Evacuate" && isOpen(run) ? (run.spec.from.region ?? []) : []));
+/** A waiver suspends ZeroLoss even while the condition Protected reports another problem. */
+export function commitsAlone(dataset: Dataset): boolean {
+  const waiver = dataset.spec.protection === "ZeroLoss" ? dataset.status?.standbyWaiver : undefined;
+  return failed(dataset, "Protected")?.reason === "CommitsAlone" || (waiver !== undefined && !waiver.until);
+}
 export const isHeld = ({ spec: { hold } }: Cluster, now: number): boolean => hold !== undefined && (!hold.until || Date.parse(hold.until) > now);
 
+/** An evacuation also sets the condition Maintenance, which outlasts RegionEvacuated during the return. */
+function outOfServiceLabel(cluster: Cluster, evacuated: readonly string[]): string {
+  if (evacuationReason(cluster)) return isDrained(cluster) ? t("Evacuated", "已撤离") : t("Being evacuated", "正在撤离");
+  return evacuated.includes(cluster.spec.region) ? t("Returning to service", "正在恢复服务") : t("Under maintenance", "维护中");
+}
+
 /** That the members in down do not hear a cluster is no news about the cluster. */
-export function clusterHealth(cluster: Cluster, down: readonly string[], now: number): Health {
+export function clusterHealth(cluster: Cluster, down: readonly string[], evacuated: readonly string[], now: number): Health {
   const ready = condition(cluster, "Ready");
   const deaf = cluster.status?.vantages?.some((v) => !v.connected && !down.includes(v.member)) || down.length === 0;
   const partial = deaf ? failed(cluster, "Connected") : undefined;
   if (cluster.spec.admission === "Pending") return { tone: "ask", label: t("Awaiting admission", "等待准入") };
   if (!ready || ready.reason === "NotJoined") return { tone: "unknown", label: t("Not joined", "尚未加入"), message: ready?.message };
-  const maintenance: Health = { tone: "held", label: t("Under maintenance", "维护中") };
+  const maintenance: Health = { tone: "held", label: outOfServiceLabel(cluster, evacuated) };
+  if (isDeclaredLost(cluster)) return { tone: "bad", label: t("Declared lost", "已声明故障") };
   if (isDrained(cluster)) return maintenance;
   if (isLost(cluster)) return { tone: "bad", label: t("Lost", "失联"), message: ready.message };
   if (ready.status === "False") return { tone: "bad", label: t("Not ready", "未就绪"), message: ready.message };
@@ -47,10 +65,20 @@ export function clusterHealth(cluster: Cluster, down: readonly string[], now: nu
 export const isOpen = (run: RecoveryRun): boolean => run.status?.phase !== "Completed" && run.status?.phase !== "Aborted";
 export const waitsForPerson = (run: RecoveryRun): boolean => isOpen(run) && condition(run, "WaitsForPerson")?.status === "True";
 
+/** The state of an unfinished evacuation. lost is true if operators have declared the region lost. */
+export function evacuationHealth(phase: string | undefined, lost: boolean, safeToPowerOff: boolean): Health {
+  if (phase === "Restoring") return { tone: "busy", label: t("Returning to service", "正在恢复服务") };
+  if (phase !== "Drained") return { tone: "busy", label: lost ? t("Recovering the applications", "正在恢复应用") : t("Being evacuated", "正在撤离") };
+  if (lost) return { tone: "warn", label: t("Running without the region", "已脱离该区域运行") };
+  return safeToPowerOff ? { tone: "held", label: phaseName(phase) } : { tone: "warn", label: t("Not safe to switch off", "暂不可断电") };
+}
+
 export function runHealth(run: RecoveryRun): Health {
   const phase = run.status?.phase;
   const message = run.status?.summary ?? run.status?.message;
   if (waitsForPerson(run)) return { tone: "ask", label: t("Waiting for an operator", "等待人工处理"), message };
+  if (run.spec.action === "Evacuate" && isOpen(run))
+    return { ...evacuationHealth(phase, run.spec.regionLoss !== undefined, !failed(run, "SafeToPowerOff")), message };
   if (phase === "Drained" && failed(run, "SafeToPowerOff")) return { tone: "warn", label: t("Not safe to switch off", "暂不可断电"), message };
   if (phase === "Drained") return { tone: "held", label: phaseName(phase), message };
   if (run.status?.reason === "RouteUnproven")

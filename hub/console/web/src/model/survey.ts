@@ -5,6 +5,8 @@ import { keySpaceProblems } from "./cells";
 import {
   applicationHealth,
   clusterHealth,
+  evacuatedRegions,
+  isDeclaredLost,
   isDrained,
   isLost,
   isOpen,
@@ -83,10 +85,12 @@ export function groupBy<T>(items: Iterable<T>, key: (item: T) => string): Map<st
 export function survey(facts: Facts): Survey {
   const members = facts.members?.members ?? [];
   const down = members.filter((m) => !m.reachable).map((m) => m.name);
-  const clusters = facts.clusters.map((cluster) => ({ name: cluster.metadata.name, cluster, ...clusterHealth(cluster, down, facts.now) }));
+  const evacuated = evacuatedRegions(facts.runs);
+  const clusters = facts.clusters.map((cluster) => ({ name: cluster.metadata.name, cluster, ...clusterHealth(cluster, down, evacuated, facts.now) }));
   const [centers, applications] = [centersOf(clusters, members), applicationsOf(facts)];
   const findings = [
     ...ofHub(facts),
+    ...ofRegions(centers),
     ...ofPlaces(centers),
     ...ofApplications(applications),
     ...ofPlacements(facts),
@@ -130,10 +134,13 @@ function applicationsOf({ applications, datasets, runs }: Facts): ApplicationRow
   return rows.sort((a, b) => worstFirst(a, b) || byName(a.key, b.key));
 }
 
-function doubtOf({ silentSince, loading, failing, allowed }: Facts): Health | undefined {
+const noLeader = (): Health => ({ tone: "bad", label: t("The hub has no leader, so no failover can happen", "Hub 没有主节点，暂时无法决策") });
+
+function doubtOf({ silentSince, led, loading, failing, allowed }: Facts): Health | undefined {
   const tone = "unknown";
   if (silentSince !== undefined)
     return { tone, label: t(`No contact with the hub since ${clock(silentSince)}`, `自 ${clock(silentSince)} 起与 Hub 失去联系`) };
+  if (!led) return noLeader();
   if (failing) return { tone, label: t("The hub's state cannot be read", "Hub 无法提供最新状态") };
   if (loading) return { tone, label: t("Reading the fleet…", "正在读取…") };
   return allowed
@@ -151,7 +158,7 @@ function verdictOf(findings: Finding[], things: number): Health {
 
 function ofHub({ led, members }: Facts): Finding[] {
   const findings: Finding[] = [];
-  if (!led) findings.push({ tone: "bad", label: t("The hub has no leader, so no failover can happen", "Hub 没有主节点，暂时无法决策") });
+  if (!led) findings.push({ ...noLeader(), page: ["regions"] });
   if (members?.sealed)
     findings.push({
       tone: "ask",
@@ -176,6 +183,17 @@ function together<T extends Health>(rows: T[], one: (row: T) => Finding, all: (r
     (row) => row.label,
   );
   return [...troubled].flatMap(([label, same]) => (same.length > 2 ? all(same, label) : same.map(one)));
+}
+
+/** Reports the regions that are declared lost, or whose centers are all lost. ofPlaces reports a single center. */
+function ofRegions(centers: Center[]): Finding[] {
+  const withClusters = centers.filter((center) => center.clusters.length > 0);
+  return [...groupBy(withClusters, (center) => center.region)].flatMap(([region, own]): Finding[] => {
+    const finding = (label: string): Finding[] => [{ tone: "bad", label, page: ["regions"] }];
+    if (own.some((center) => center.clusters.some((row) => isDeclaredLost(row.cluster))))
+      return finding(t(`Region ${region} is declared lost`, `区域 ${region} 已声明故障`));
+    return own.length > 1 && own.every((center) => center.lost) ? finding(t(`Region ${region} is not responding`, `区域 ${region} 无应答`)) : [];
+  });
 }
 
 function ofPlaces(centers: Center[]): Finding[] {

@@ -86,7 +86,13 @@ export const stepName = dictionary({
   "drain-names": ["Route DNS names to other clusters", "将域名指向其他集群"],
   "wait-for-ttl": ["Wait for the DNS TTL", "等待 DNS TTL 过期"],
   "stop-workloads": ["Stop the divided workloads", "停止按份额分配的工作负载"],
-  end: ["End of the maintenance", "结束维护"],
+  "move-votes": ["Move the hub's majority", "迁移 Hub 多数派"],
+  "end-runs": ["End the runs from before the loss", "结束故障前的任务"],
+  "fail-over": ["Fail the applications over", "对应用执行故障切换"],
+  "commit-alone": ["Allow writes without the lost standbys", "允许主库在失去备库时写入"],
+  "rejoin-hub": ["Let the hub members rejoin", "Hub 成员重新加入"],
+  "confirm-loss": ["Signed the loss of a region", "签署区域故障声明"],
+  end: ["Return to service", "恢复服务"],
   reconnect: ["Wait for the clusters", "等待集群恢复连接"],
   "start-workloads": ["Start the workloads", "启动工作负载"],
   "catch-up-replicas": ["Let the replicas catch up", "等待副本追平数据"],
@@ -149,6 +155,11 @@ export const checkName = dictionary({
   Order: ["Order", "执行顺序"],
   Approvals: ["Approvers", "审批人"],
   Safety: ["Safety rules", "安全规则"],
+  OperatorKeys: ["Operator keys", "操作员密钥"],
+  HubMember: ["Hub members", "Hub 成员"],
+  Replica: ["Replicas", "副本"],
+  Lag: ["Replication lag", "复制延迟"],
+  OnlyInRegion: ["Exists only in the region", "仅存在于该区域"],
   Hook: ["Hook", "钩子"],
 });
 
@@ -214,6 +225,10 @@ export const protectionText = dictionary({
     "A write is acknowledged only after a second center has it. Writes block while no synchronous standby is available.",
     "每笔写入须经另一中心确认后才生效；同步副本不可用时，写入将等待。",
   ],
+  CommitsAlone: [
+    "ZeroLoss is suspended, because a region is out of service. The primary commits without a standby until one has caught up, so another failure may lose writes.",
+    "因有区域停止服务，ZeroLoss 已暂停。在备库追平之前，主库单独提交，再次故障可能丢失写入。",
+  ],
   MaxAvailability: [
     "A write is acknowledged after a second center has it. If the synchronous standby stays unavailable, writes continue without it.",
     "每笔写入经另一中心确认后生效；同步副本持续不可用时，写入将不再等待它。",
@@ -243,6 +258,9 @@ export const conditionName = dictionary({
   Observable: ["Observable", "可观测"],
   Connected: ["Connected to all hub members", "与所有成员连通"],
   Maintenance: ["Maintenance", "维护"],
+  RegionEvacuated: ["Region out of service", "区域已停止服务"],
+  TemplateApplied: ["Template applied", "模板已应用"],
+  SurvivesCenterLoss: ["Survives the loss of a center", "可承受单个数据中心故障"],
   Scheduled: ["Scheduled", "已调度"],
   Applied: ["Applied", "已下发"],
   Healthy: ["Healthy", "健康"],
@@ -333,15 +351,35 @@ export const exclusionText = dictionary({
 export const placeName = (place: { cluster?: string; center?: string; region?: string } | undefined): string =>
   place?.cluster ?? place?.center ?? place?.region ?? "";
 
-export const targetOf = (run: RecoveryRun): string =>
-  run.status?.datasets?.[0]?.target ?? (run.spec.action === "Maintenance" ? "" : placeName(run.spec.to));
+/** As Action.Drains in hub/api/v1alpha1. */
+export const drains = ({ spec }: RecoveryRun): boolean => spec.action === "Maintenance" || spec.action === "Evacuate";
+
+export const targetOf = (run: RecoveryRun): string => run.status?.datasets?.[0]?.target ?? (drains(run) ? "" : placeName(run.spec.to));
 
 /** NAMESPACE/NAME for a run that moves slots, and otherwise empty. */
 export const keySpaceOf = ({ spec }: RecoveryRun): string => (spec.slots ? `${spec.application?.namespace}/${spec.slots.keySpace}` : "");
 
+/** The texts of a power-off attestation. As in RecoveryRun.ToAttest, the failover of a whole site requires the site's name. */
+export function attestationTexts({ spec }: RecoveryRun): { question: string; field: string; consent: string } {
+  const site = !spec.application && spec.action === "Failover" ? placeName(spec.from) : "";
+  const kind = !site || spec.from.cluster ? t("cluster", "集群") : spec.from.center ? t("center", "数据中心") : t("region", "区域");
+  return {
+    question: site
+      ? t(`Is all of ${kind} ${site} powered off?`, `${kind} ${site} 是否已全部断电？`)
+      : t("Is the old primary's cluster powered off?", "原主库所在集群是否已断电？"),
+    field: t(`Type the name of the ${kind} that is powered off`, `请输入已断电的${kind}名称`),
+    consent: t(
+      `I confirm that every machine of this ${kind} is powered off and will stay off.`,
+      `我已确认该${kind}的所有机器均已断电，并将保持断电。`,
+    ),
+  };
+}
+
 export function runTitle(run: RecoveryRun): string {
   const { spec } = run;
   if (spec.slots) return t(`Slot move in ${keySpaceOf(run)}`, `${keySpaceOf(run)} 槽位迁移`);
+  if (spec.regionLoss) return t(`Loss of region ${spec.from.region}`, `区域 ${spec.from.region} 故障`);
+  if (spec.action === "Evacuate") return t(`Evacuation of region ${spec.from.region}`, `区域 ${spec.from.region} 撤离`);
   const subject = spec.application
     ? `${spec.application.namespace}/${spec.application.name}`
     : placeName(spec.from) || spec.plan || placeName(spec.to);

@@ -6,7 +6,7 @@ import { person } from "../hub/login";
 import { mayApprove } from "../hub/permissions";
 import { request } from "../hub/request";
 import { duration, some, t } from "../language";
-import { runTitle, stepName } from "../model/words";
+import { attestationTexts, runTitle, stepName } from "../model/words";
 import { Dialog, Field } from "../parts/form";
 import { Facts } from "../parts/layout";
 import { wayOf } from "../parts/runtable";
@@ -39,11 +39,7 @@ export function Question({ run, question }: { run: RecoveryRun; question: RunQue
     <section class="question ask">
       <Mark tone="ask" />
       <div class="stack">
-        <h2>
-          {step === attest
-            ? t("Is the old primary's cluster powered off?", "原主库所在集群是否已断电？")
-            : t("Approve this run?", "是否批准继续执行？")}
-        </h2>
+        <h2>{step === attest ? attestationTexts(run).question : t("Approve this run?", "是否批准继续执行？")}</h2>
         <Said text={question.text} />
         <Facts
           of={[
@@ -92,12 +88,12 @@ function AnswerDialog({ run, question, yes, close }: { run: RecoveryRun; questio
       )}
       {oath && (
         <>
-          <Field name={t("Type the name of the cluster that is powered off", "请输入已断电的集群名称")}>
+          <Field name={attestationTexts(run).field}>
             <input name="poweredOff" required autocomplete="off" />
           </Field>
           <label class="consent">
             <input type="checkbox" required />
-            {t("I confirm that every machine of this cluster is powered off and will stay off.", "我已确认该集群的所有机器均已断电，并将保持断电。")}
+            {attestationTexts(run).consent}
           </label>
         </>
       )}
@@ -115,6 +111,10 @@ export function SteerDialog({ run, step, close }: { run: RecoveryRun; step: stri
     abortMaintenance: t(
       "The maintenance ends at once. The primaries stay where they are, and clients may return before the workloads run.",
       "维护立即结束。主库留在当前位置，流量可能在工作负载启动之前返回。",
+    ),
+    abortEvacuate: t(
+      "The run ends without bringing the region back. The primaries stay where they are, and hub members that a recovery has excluded are not added again.",
+      "任务将结束，但不会恢复该区域。主库留在当前位置，恢复 Hub 时被排除的成员不会重新加入。",
     ),
     abortMoveSlots: t(
       "The current move is rolled back, unless the target cell already owns its slots. Completed moves stay in effect.",

@@ -4,7 +4,7 @@ import { applications, backupPolicies, fleet, runs, services } from "../hub/flee
 import { may, mayApprove, mayEdit, mayMove } from "../hub/permissions";
 import { request, tripod } from "../hub/request";
 import { duration, moment, t } from "../language";
-import { condition, copiesOf, holdsNoCopies, movesByRestore, problemHealth, runHealth, type Check } from "../model/health";
+import { condition, commitsAlone, copiesOf, holdsNoCopies, movesByRestore, problemHealth, runHealth, type Check } from "../model/health";
 import { rpoOf, rtoOf } from "../model/measured";
 import { applicationOf, groupBy, newestFirst, type ApplicationRow } from "../model/survey";
 import { modeText, phaseName, protectionText, runTitle } from "../model/words";
@@ -210,7 +210,7 @@ function Copies({ dataset }: { dataset: Dataset }) {
       <h3>
         {dataset.metadata.name} <span class="quiet">{dataset.spec.driver}</span>
       </h3>
-      <p>{protectionText(holdsNoCopies(dataset) ? dataset.spec.driver : dataset.spec.protection)}</p>
+      <p>{protectionText(holdsNoCopies(dataset) ? dataset.spec.driver : commitsAlone(dataset) ? "CommitsAlone" : dataset.spec.protection)}</p>
       <div class="copies">
         {copies.map((copy) => (
           <CopyChip copy={copy} />

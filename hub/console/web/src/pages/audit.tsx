@@ -49,7 +49,7 @@ function subjectOf({ run }: Word) {
 }
 
 function answerOf({ metadata, spec }: Approval): Word {
-  const steers = !orderNameOf(spec.run) && ["pause", "abort", "retry", "resume", "attest-stopped"].includes(spec.step ?? "");
+  const steers = !orderNameOf(spec.run) && ["pause", "abort", "retry", "resume", "attest-stopped", "confirm-loss", "end"].includes(spec.step ?? "");
   const loss = spec.acceptLoss && (spec.acceptLoss.extent === "Unknown" ? t("unknown", "未知") : duration(spec.acceptLoss.seconds));
   const answer = spec.decision === "Approve" ? t("Approved", "批准") : t("Rejected", "驳回");
   const what =

@@ -1,11 +1,11 @@
 import type { Cluster } from "api-types";
 import { useState } from "preact/hooks";
 import { keyOf } from "../hub/collection";
-import { clusters, datasets, fleet, placements, second } from "../hub/fleet";
+import { clusters, datasets, fleet, placements, runs, second } from "../hub/fleet";
 import { mayEdit } from "../hub/permissions";
 import { request, tripod } from "../hub/request";
 import { duration, moment, t } from "../language";
-import { condition, copiesOf, isHeld, isLost, worstFirst } from "../model/health";
+import { condition, copiesOf, evacuatedRegions, evacuationReason, isHeld, isLost, worstFirst } from "../model/health";
 import type { ClusterRow } from "../model/survey";
 import { Capacity } from "../parts/capacity";
 import { Choice, Dialog, Field } from "../parts/form";
@@ -42,6 +42,12 @@ function nodesOf(cluster: Cluster) {
   return said && `${said.readyNodes} / ${said.nodes}`;
 }
 
+/** Omits SurvivesRegionLoss, which describes the fleet and is on the Regions page, and the Maintenance that an evacuation implies. */
+function ownConditions(cluster: Cluster) {
+  const evacuated = evacuationReason(cluster) || evacuatedRegions(runs.all).includes(cluster.spec.region);
+  return cluster.status?.conditions?.filter(({ type }) => type !== "SurvivesRegionLoss" && !(evacuated && type === "Maintenance"));
+}
+
 export function ClusterPage({ name }: { name: string }) {
   const [holding, setHolding] = useState(false);
   const row = fleet.value.clusters.get(name);
@@ -64,7 +70,7 @@ export function ClusterPage({ name }: { name: string }) {
         <Card title={t("Cluster", "集群")}>
           <Facts
             of={[
-              [t("Region", "区域"), spec.region],
+              [t("Region", "区域"), <a href="#/regions">{spec.region}</a>],
               [t("Center", "数据中心"), spec.center],
               ["Kubernetes", status?.kubernetes?.version],
               [t("Nodes ready", "就绪节点"), nodesOf(row.cluster)],
@@ -96,7 +102,7 @@ export function ClusterPage({ name }: { name: string }) {
         </Card>
       </div>
       <Card title={t("Conditions", "状况")}>
-        <Conditions of={status?.conditions} />
+        <Conditions of={ownConditions(row.cluster)} />
       </Card>
       <Capacity of={row.cluster} />
       <Card title={t("Applications active here", "在此运行的应用")}>

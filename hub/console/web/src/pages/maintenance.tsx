@@ -1,14 +1,14 @@
-// The maintenance of a center or a cluster: how it is started and ended, and what it waits for.
+// The maintenance of a center or a cluster: how it is started and ended, and what it waits for. The evacuation of a region ends in the same way.
 import type { Cluster, RecoveryRun } from "api-types";
 import { useState } from "preact/hooks";
 import { fleet, plans, runs } from "../hub/fleet";
 import { isOperator } from "../hub/permissions";
 import { some, t } from "../language";
 import { isOpen, underMaintenance } from "../model/health";
-import { placeName } from "../model/words";
+import { drains, placeName, runTitle } from "../model/words";
+import { Findings } from "../parts/findings";
 import { Choice, Dialog } from "../parts/form";
-import { Card, Facts, Table, type Column } from "../parts/layout";
-import { Said } from "../parts/state";
+import { Facts } from "../parts/layout";
 import { to } from "../route";
 import { Comment, useWord } from "./answer";
 import { Ordering } from "./order";
@@ -16,12 +16,12 @@ import { Ordering } from "./order";
 /** Starts the maintenance of a cluster or of its center, or leads to the one that is under way. */
 export function MaintenanceButton({ cluster }: { cluster: Cluster }) {
   const [starting, setStarting] = useState(false);
-  const run = runs.all.find((one) => one.spec.action === "Maintenance" && isOpen(one));
+  const run = runs.all.find((one) => drains(one) && isOpen(one));
   return (
     <>
       {run && underMaintenance(cluster) ? (
         <a class="button" href={to(["runs", run.metadata.name])}>
-          {t("Show the maintenance", "查看维护")}
+          {run.spec.action === "Evacuate" ? runTitle(run) : t("Show the maintenance", "查看维护")}
         </a>
       ) : (
         isOperator() && <button onClick={() => setStarting(true)}>{t("Start maintenance", "开始维护")}</button>
@@ -65,12 +65,16 @@ function StartDialog({ cluster: { metadata, spec }, close }: { cluster: Cluster;
   );
 }
 
+export const endLabel = ({ spec }: RecoveryRun): string =>
+  spec.action === "Evacuate" ? t("Bring the region back", "恢复该区域") : t("End the maintenance", "结束维护");
+
 export function EndDialog({ run, close }: { run: RecoveryRun; close: () => void }) {
   const [say, name] = [useWord(run), placeName(run.spec.from)];
+  const evacuation = run.spec.action === "Evacuate";
   return (
     <Dialog
-      title={t(`End the maintenance of ${name}`, `结束 ${name} 的维护`)}
-      confirm={t("End the maintenance", "结束维护")}
+      title={evacuation ? t(`Bring region ${name} back`, `恢复区域 ${name}`) : t(`End the maintenance of ${name}`, `结束 ${name} 的维护`)}
+      confirm={endLabel(run)}
       act={({ comment }) => say("approve", { step: "end", comment })}
       close={close}
     >
@@ -80,32 +84,26 @@ export function EndDialog({ run, close }: { run: RecoveryRun; close: () => void 
           `${name} 恢复连接后，其工作负载、域名和备库将恢复，主库将切回。`,
         )}
       </p>
+      {evacuation && <p>{t("The region's hub members rejoin, and vote again.", "该区域的 Hub 成员将重新加入并恢复投票权。")}</p>}
+      {run.spec.regionLoss && (
+        <p>
+          {t(
+            "A database with writes that the current primary lacks is saved on its volume, and then re-cloned.",
+            "如果数据库含有当前主库缺少的写入，其数据将先保存在存储卷上，再重新复制。",
+          )}
+        </p>
+      )}
       <Comment />
     </Dialog>
   );
 }
 
-type Finding = { object: string; message: string; command?: string };
-
 export function MaintenanceFindings({ run }: { run: RecoveryRun }) {
   const { blockers, warnings } = run.status?.maintenance ?? {};
-  const columns: Column<Finding>[] = [
-    [t("Object", "对象"), (finding) => finding.object],
-    [t("State", "状态"), (finding) => <Said text={finding.message} />],
-    [t("Command", "命令"), (finding) => (finding.command ? <code>{finding.command}</code> : "–")],
-  ];
   return (
     <>
-      {blockers && (
-        <Card title={t("What the run waits for", "任务正在等待")}>
-          <Table rows={blockers} columns={columns} />
-        </Card>
-      )}
-      {warnings && (
-        <Card title={t("Affected while the power is off", "断电期间受影响的对象")}>
-          <Table rows={warnings} columns={columns} />
-        </Card>
-      )}
+      <Findings title={t("What the run waits for", "任务正在等待")} of={blockers} />
+      <Findings title={t("Affected while the power is off", "断电期间受影响的对象")} of={warnings} />
     </>
   );
 }

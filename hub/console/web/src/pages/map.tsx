@@ -12,6 +12,7 @@ import { ShareBar } from "../parts/share";
 import { SlotMap } from "../parts/slots";
 import { Mark, Said, State } from "../parts/state";
 import { to } from "../route";
+import { RegionsLink } from "./regions";
 
 // What fits on one screen. The lists have the rest.
 const mostApplications = { desk: 8, wall: 5 };
@@ -73,7 +74,9 @@ function Verdict() {
       <Mark tone={verdict.tone} />
       <div class="words">
         <h1>{verdict.label}</h1>
-        <p>{current ? (question?.label ?? <Clock />) : t("The data below may be stale.", "以下内容可能已过时。")}</p>
+        <p>
+          {current ? (question?.label ?? <Clock />) : t("The data below may be stale.", "以下内容可能已过时。")} <RegionsLink />
+        </p>
       </div>
       <ul class="counts">
         {counts.map(
@@ -153,7 +156,7 @@ function CenterCard({ center, active }: { center: Center; active: number }) {
         {center.lost ? (
           <State of={{ tone: "bad", label: t("Lost", "失联") }} />
         ) : (
-          <span class="quiet">{t(`${active} active here`, `${active} 个应用在此`)}</span>
+          clusters.items && <span class="quiet">{t(`${active} active here`, `${active} 个应用在此`)}</span>
         )}
       </header>
       {center.clusters.length > 0 && <CenterShares center={center.name} />}
@@ -336,6 +339,7 @@ function Attention() {
 }
 
 function Lately() {
+  if (!runs.items) return null;
   const ended = runs.all.filter((run) => !isOpen(run) && !run.spec.parent).sort(newestFirst);
   const today = new Date(second.peek()).toDateString();
   const when = (at: string) => (new Date(at).toDateString() === today ? clock(at) : moment(at));

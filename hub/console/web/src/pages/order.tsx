@@ -19,7 +19,7 @@ import { PlannedMoves } from "../parts/slots";
 import { Notice, Problem, Said, State } from "../parts/state";
 import { to } from "../route";
 
-export type Action = Exclude<RecoveryRun["spec"]["action"], "Maintenance" | "MoveSlots">;
+export type Action = Exclude<RecoveryRun["spec"]["action"], "Maintenance" | "Evacuate" | "MoveSlots">;
 type Order = Partial<Omit<v1StartRunRequest, "action" | "moveSlots">> & { moveSlots?: Partial<v1MoveSlots> };
 
 /** Has the hub check an order and the person's rights, and gives it under one key however often it is sent. */

@@ -10,6 +10,7 @@ import { applicationOf } from "../model/survey";
 import { proofText, runTitle } from "../model/words";
 import { Evidence, readReport, recordsOf, Verification } from "../parts/evidence";
 import { Card, Facts, Figure, Link, Missing, Page, Table } from "../parts/layout";
+import { SignedStatement } from "../parts/regionloss";
 import { justification, requesterOf, wayOf } from "../parts/runtable";
 import { SlotMoves } from "../parts/slots";
 import { Notice, Said, State, Waiting } from "../parts/state";
@@ -61,6 +62,7 @@ function Sheets({ run, report }: { run: RecoveryRun; report: v1Report }) {
           ]}
         />
       </Card>
+      {run.spec.regionLoss && <SignedStatement of={run.spec.regionLoss} pageSize={Infinity} />}
       {run.spec.slots ? <SlotMoves run={run} /> : <Measured run={run} report={report} />}
       {run.status?.applications && (
         <Card title={t("Applications", "应用")}>

@@ -11,6 +11,7 @@ import { applicationOf, newestFirst } from "../model/survey";
 import { columnsOf } from "../model/waves";
 import { keySpaceOf, runTitle, stepName } from "../model/words";
 import { Card, Facts, Figure, FilteredTable, Link, Links, Missing, Page } from "../parts/layout";
+import { SignedStatement } from "../parts/regionloss";
 import { justification, requesterOf, runColumns, wayOf } from "../parts/runtable";
 import { SlotMap, SlotMoves } from "../parts/slots";
 import { Notice, Problem, Said } from "../parts/state";
@@ -19,7 +20,7 @@ import { Waves } from "../parts/waves";
 import { to } from "../route";
 import { Question, SteerDialog } from "./answer";
 import { lossText } from "./application";
-import { EndDialog, MaintenanceFindings } from "./maintenance";
+import { EndDialog, endLabel, MaintenanceFindings } from "./maintenance";
 import { OrderDialog, Ordering } from "./order";
 
 export function Runs() {
@@ -84,6 +85,7 @@ export function RunPage({ name }: { name: string }) {
         )}
       </div>
       <MaintenanceFindings run={run} />
+      {run.spec.regionLoss && <SignedStatement of={run.spec.regionLoss} />}
       {run.spec.slots && <Slots run={run} />}
       {run.status?.applications && <Parts run={run} />}
       <Card title={t("Steps", "步骤")}>
@@ -96,6 +98,7 @@ export function RunPage({ name }: { name: string }) {
             ...justification(run),
             [t("Application", "应用"), applicationOf(run) && <Link page="applications" name={applicationOf(run)} />],
             ["KeySpace", keySpaceOf(run) && <Link page="cells" name={keySpaceOf(run)} />],
+            [t("Region", "区域"), run.spec.from.region && <a href="#/regions">{run.spec.from.region}</a>],
             [t("Plan", "预案"), run.spec.plan && <Link page="plans" name={run.spec.plan} />],
             [t("Part of", "上级任务"), run.spec.parent && <Link page="runs" name={run.spec.parent} />],
           ]}
@@ -135,11 +138,13 @@ function Steering({ run, shown }: { run: RecoveryRun; shown: v1Run | undefined }
       ))}
       {shown?.ways.some((way) => way.step === "end") && isOperator() && (
         <button class="primary" onClick={() => setWord("end")}>
-          {t("End the maintenance", "结束维护")}
+          {endLabel(run)}
         </button>
       )}
       {row && moves && <button onClick={() => setWord("instead")}>{t("Choose another target", "改用其他目标")}</button>}
-      {run.status?.phase === "Aborted" && moves && <button onClick={() => setWord("again")}>{t("Run again", "重新发起")}</button>}
+      {run.status?.phase === "Aborted" && moves && !run.spec.regionLoss && (
+        <button onClick={() => setWord("again")}>{t("Run again", "重新发起")}</button>
+      )}
       {!isOpen(run) && (
         <a class="button primary" href={to(["runs", name, "report"])}>
           {t("Report", "查看报告")}

@@ -1,10 +1,11 @@
+import { led, silentSince } from "../hub/doors";
 import { useAction, useLoad } from "../hub/hooks";
 import { beginSignIn, fromTripodctl, loginProblem, signInWith } from "../hub/login";
 import { request } from "../hub/request";
 import { t } from "../language";
 import { Field, valuesOf } from "../parts/form";
 import { Page } from "../parts/layout";
-import { Problem } from "../parts/state";
+import { Notice, Problem } from "../parts/state";
 
 export function SignIn() {
   const issuers = useLoad(fromTripodctl ? undefined : "issuers", () => request<string[]>("/console/issuers", { prefix: "" }));
@@ -23,6 +24,15 @@ export function SignIn() {
             "控制台自身没有任何权限。您的每项操作都将以您的名义鉴权并记录。",
           )}
         </p>
+        {(!led.value || silentSince.value !== undefined) && (
+          <Notice tone="bad">
+            {t(
+              "No reachable hub member has a leader. Sign in and open Regions. If you cannot sign in, run:",
+              "可连接的 Hub 成员都没有主节点。请登录后打开“区域”页面。如果无法登录，请运行：",
+            )}{" "}
+            <code>tripodctl region status --key FILE</code>
+          </Notice>
+        )}
         <Problem error={action.error ?? loginProblem.value ?? issuers.error} />
         {issuers.value?.map((issuer) => (
           <button class="primary" onClick={() => action.run(() => beginSignIn(issuer))}>

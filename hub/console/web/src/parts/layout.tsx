@@ -149,7 +149,7 @@ export function FilteredTable<T>({
 }
 
 /** These conditions are there to say that something is wrong. */
-const warnings = ["Conflict", "NamesTaken", "LeftBehind", "Notice", "Diverged", "Reconciling", "Stalled"];
+const warnings = ["Conflict", "NamesTaken", "LeftBehind", "Notice", "Diverged", "Reconciling", "Stalled", "RegionEvacuated"];
 
 export function Conditions({ of = [] }: { of: Condition[] | undefined }) {
   const state = ({ type, status }: Condition): Health => {

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { duration, moment, some, t } from "../language";
 import { runHealth } from "../model/health";
 import { outageOf } from "../model/measured";
-import { placeName, runTitle, targetOf } from "../model/words";
+import { drains, placeName, runTitle, targetOf } from "../model/words";
 import { to } from "../route";
 import type { Column } from "./layout";
 import { State } from "./state";
@@ -13,7 +13,7 @@ export function wayOf(run: RecoveryRun): string {
   const cells = (side: "from" | "to") => some([...new Set(run.spec.slots?.moves.map((move) => move[side]))]);
   if (run.spec.slots) return `${cells("from")} → ${cells("to")}`;
   const [from, target] = [run.spec.backup ?? placeName(run.spec.from), targetOf(run)];
-  if (run.spec.action === "Maintenance") return from;
+  if (drains(run)) return from;
   if (run.spec.action === "Drill") return target ? t(`on ${target}`, `在 ${target}`) : from && t(`standbys of ${from}`, `${from} 的备库`);
   return from || target ? `${from || "…"} → ${target || t("best replicas", "最佳副本")}` : "";
 }
