@@ -51,6 +51,7 @@ export function centerShares(k: KeySpace): Map<string, number> {
 export function keySpaceProblems(k: KeySpace): Health[] {
   const labels: Record<string, string> = {
     Ready: t("Not ready", "未就绪"),
+    LossReconciled: t("Cells may disagree after lost writes", "写入丢失后各单元可能不一致"),
     TemplateApplied: t("The template is not applied", "模板未能应用"),
     SurvivesCenterLoss: t("Would not survive the loss of a center", "无法承受单个数据中心故障"),
   };
