@@ -139,7 +139,8 @@ func (e *Entrance) enter(ctx context.Context, method string, watch bool) (_ cont
 	}()
 	now := e.opening.Load()
 	if now == nil {
-		return nil, nil, service.Failure(codes.Unavailable, "", "this hub member is starting or stopping: try another member")
+		return nil, nil, service.Failure(codes.Unavailable, "", "this hub member is starting or stopping: try another member. "+
+			"If the hub has no quorum, tripodctl region status shows what is down")
 	}
 	who := cmp.Or(callerOf(ctx), grpcCaller(ctx))
 	who.header.Set("User-Agent", strings.TrimSpace(method+" "+who.header.Get("User-Agent")))

@@ -308,18 +308,34 @@ groups:
       runbook: tripodctl isolations -n {{ $labels.namespace }}
   - alert: TripodClusterLost
     expr: max by (cluster) (tripod_failover_cluster_class{class="Lost"}) == 1
-      unless on (cluster) (tripod_cluster_condition{condition="Maintenance"} and on () tripod_runs{action="Maintenance", phase="Drained"} > 0)
+      unless on (cluster) (tripod_cluster_condition{condition="Maintenance"} and on () tripod_runs{action=~"Maintenance|Evacuate", phase="Drained"} > 0)
     labels: {severity: critical}
     annotations:
       summary: Cluster {{ $labels.cluster }} is lost.
       runbook: tripodctl clusters
   - alert: TripodClusterUnwell
-    expr: min by (cluster, condition) (tripod_cluster_condition) == 0 unless on (cluster) tripod_failover_cluster_class{class="Lost"}
+    expr: min by (cluster, condition) (tripod_cluster_condition{condition!="SurvivesRegionLoss"}) == 0 unless on (cluster) tripod_failover_cluster_class{class="Lost"}
     for: 5m
     labels: {severity: warning}
     annotations:
       summary: The {{ $labels.condition }} condition of cluster {{ $labels.cluster }} is not True.
       runbook: tripodctl clusters
+  - alert: TripodRegionLossNotSurvivable
+    expr: >-
+      min by (region) (tripod_cluster_condition{condition="SurvivesRegionLoss"}) == 0
+      unless on () tripod_runs{action="Evacuate", phase=~"Draining|Drained|Restoring"} > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: The fleet is not ready to lose region {{ $labels.region }}.
+      runbook: tripodctl region check {{ $labels.region }}
+  - alert: TripodRegionEvacuated
+    expr: max(tripod_runs{action="Evacuate", phase=~"Draining|Drained|Restoring"}) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: A region is lost or evacuated, so primaries may commit without a standby.
+      description: Until the region has returned, the fleet may not survive the loss of another data center.
+      runbook: tripodctl region status
 - name: tripod-databases
   rules:
   - alert: TripodDatasetUnavailable

@@ -600,3 +600,16 @@ tests:
   - eval_time: 25m
     expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodReleaseOrderBlocked", alertstate="firing"})
     exp_samples: [{labels: '{namespace="pay",name="a"}', value: 1}, {labels: '{namespace="pay",name="b"}', value: 1}, {labels: '{namespace="pay",name="d"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_cluster_condition{cluster="north-1",region="north",condition="SurvivesRegionLoss"}', values: '1+0x9 0+0x30'}
+  - {series: 'tripod_runs{action="Evacuate",phase="Drained"}', values: '0+0x29 1+0x10'}
+  promql_expr_test:
+  - {eval_time: 24m, expr: 'ALERTS{alertname=~"TripodRegion.*|TripodClusterUnwell", alertstate="firing"}', exp_samples: []}
+  - eval_time: 25m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodRegionLossNotSurvivable", alertstate="firing"})
+    exp_samples: [{labels: '{region="north"}', value: 1}]
+  - {eval_time: 30m, expr: 'ALERTS{alertname="TripodRegionLossNotSurvivable", alertstate="firing"}', exp_samples: []}
+  - eval_time: 30m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodRegionEvacuated", alertstate="firing"})
+    exp_samples: [{labels: '{}', value: 1}]

@@ -51,6 +51,10 @@ func (s *Store) readmittedBy(ctx context.Context) *raftlogv1.StandingResponse {
 }
 
 func (s *Store) prepareRejoin(ctx context.Context, newer *raftlogv1.StandingResponse) error {
+	// After a power loss, the last acknowledged writes are only in the Raft log, and no leader will commit them again.
+	if _, err := s.disk.Replay(s.machine); err != nil {
+		return err
+	}
 	all, _, err := s.Range(ctx, "")
 	if err != nil {
 		return err

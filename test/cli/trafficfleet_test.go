@@ -40,11 +40,7 @@ func startTrafficFleet(t *testing.T) trafficFleet {
 	f := trafficFleet{api, map[string]*routeagent.Agent{}}
 	create := func(format string, values ...any) { must(t, f.create(t, fmt.Sprintf(format, values...))) }
 	create(`{apiVersion: v1, kind: Namespace, metadata: {name: pay}}`)
-	for _, name := range []string{"north-1", "north-2", "south-1"} {
-		create(`{apiVersion: tripod.dev/v1alpha1, kind: Cluster, metadata: {name: %s}, spec: {admission: Accepted, center: %[1]s, region: %s}}`, name, name[:5])
-		f.agents[name] = routeagent.Start(t, name, members...)
-	}
-	awaitOutput(t, "clusters", `(?s)(True.*){3}`)
+	f.startClusters(t, members)
 	for name, spec := range map[string]string{
 		"ledger":     "host: db.pay.example.test",
 		"web":        "host: www.pay.example.test, mode: AllHealthy",
@@ -56,6 +52,15 @@ func startTrafficFleet(t *testing.T) trafficFleet {
 	create(`{apiVersion: tripod.dev/v1alpha1, kind: Application, metadata: {namespace: pay, name: books}, spec: {services: [ledger]}}`)
 	expect(t, "traffic wait pay/ledger", 0, "applied by the hub")
 	return f
+}
+
+func (f trafficFleet) startClusters(t *testing.T, members []*hubprocess.Member) {
+	for _, name := range []string{"north-1", "north-2", "south-1"} {
+		must(t, f.create(t, fmt.Sprintf(`{apiVersion: tripod.dev/v1alpha1, kind: Cluster, metadata: {name: %s},
+  spec: {admission: Accepted, center: %[1]s, region: %s}}`, name, name[:5])))
+		f.agents[name] = routeagent.Start(t, name, members...)
+	}
+	awaitOutput(t, "clusters", `(?s)(True.*){3}`)
 }
 
 func (f trafficFleet) create(t *testing.T, manifest string) error {

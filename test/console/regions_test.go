@@ -1,10 +1,8 @@
 package console
 
 import (
-	"errors"
 	"fmt"
 	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -22,7 +20,7 @@ func TestRegionsInChromium(t *testing.T) {
 		t.Skip("`make test-console` runs it")
 	}
 	f := &twoRegions{dir: t.TempDir()}
-	f.hub = startHub(t, func(south *hubprocess.Member) { f.startNorth(t, south) })
+	f.hub = startHub(t, func(south *hubprocess.Member) { f.north = south.StartNorthernPeers(t)[1:] })
 	for i := range 3 {
 		f.cluster(t, i)
 		f.agents = append(f.agents, routeagent.Start(t, fmt.Sprint("cluster-", i), f.Member, f.north[0], f.north[1]))
@@ -53,32 +51,6 @@ type twoRegions struct {
 	agents []*routeagent.Agent
 	// dir is the working directory of tripodctl, and holds the operators' keys.
 	dir string
-}
-
-func (f *twoRegions) startNorth(t *testing.T, south *hubprocess.Member) {
-	t.Helper()
-	text, err := os.ReadFile(south.Config)
-	names, members := []string{"hub-b", "hub-c"}, "members:\n"
-	for i, name := range names {
-		base := filepath.Join(f.dir, name)
-		f.north = append(f.north, &hubprocess.Member{Address: hubprocess.Loopback(3 + i), Config: base + ".yaml", Data: base, Log: base + ".log", Program: south.Program})
-		members += fmt.Sprintf("- {name: %s, region: north, center: north-%d, address: %s}\n", name, i+1, f.north[i].Address)
-	}
-	config := strings.NewReplacer("members:\n", members, "region: r, center: c", "region: south, center: south-1").Replace(string(text))
-	err = errors.Join(err, os.WriteFile(south.Config, []byte(config), 0o600))
-	for i, m := range f.north {
-		own := strings.NewReplacer("name: hub-a\n", "name: "+names[i]+"\n", south.Data, m.Data, "bootstrap: true\n", "").Replace(config)
-		err = errors.Join(err, os.WriteFile(m.Config, []byte(own), 0o600), m.Start())
-		t.Cleanup(m.Stop)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log("the log of the southern hub member ends:\n", south.Tail())
-		}
-	})
 }
 
 // stopNorthernMembers leaves listeners that never answer, because a machine without power does not refuse connections.

@@ -122,9 +122,23 @@ func (m *Member) Stop() {
 
 // Kill ends the process as a loss of power would.
 func (m *Member) Kill() {
+	if m.command == nil {
+		return
+	}
 	_ = m.command.Process.Kill()
 	_ = m.command.Wait()
 	m.command = nil
+}
+
+// AwaitExit waits for a member that ends in order to restart. Unlike tripod-hub, the test's program does not start again by itself.
+func (m *Member) AwaitExit(tb testing.TB) {
+	tb.Helper()
+	process := m.command.Process
+	timeout := time.AfterFunc(time.Minute, func() { _ = process.Kill() })
+	_ = m.command.Wait()
+	if m.command = nil; !timeout.Stop() {
+		tb.Fatalf("the hub member at %s did not exit:\n%s", m.Address, m.Tail())
+	}
 }
 
 // Ready is the administrator's client configuration, once the member is ready.

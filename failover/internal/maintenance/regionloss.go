@@ -69,6 +69,7 @@ func (x *Run) recordStatement() {
 		}
 	}
 	m.Warnings = firstFindings(append(warnings, x.warnings()...))
+	x.recordWarnings()
 }
 
 // recordReconnections ends the statement's attestation for each cluster that has sent a heartbeat.

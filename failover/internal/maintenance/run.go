@@ -173,9 +173,7 @@ func (x *Run) drain() {
 	case done && m.DrainedAt == nil:
 		m.DrainedAt = x.Timestamp()
 		x.Enter(v1alpha1.RunDrained)
-		for _, w := range m.Warnings {
-			x.Note(snapshot.NoteObservation, w.Object, w.Message, 0)
-		}
+		x.recordWarnings()
 		fallthrough
 	case done:
 		x.report(nil, true, fmt.Sprintf("%s may be switched off, because it is fully drained. To end the maintenance afterwards: %s",
@@ -188,6 +186,12 @@ func (x *Run) drain() {
 	}
 }
 
+func (x *Run) recordWarnings() {
+	for _, w := range x.Status().Maintenance.Warnings {
+		x.Note(snapshot.NoteObservation, w.Object, w.Message, 0)
+	}
+}
+
 func (x *Run) restore() {
 	blockers, done := x.runSteps(x.restoreSteps())
 	if !done {
@@ -197,6 +201,9 @@ func (x *Run) restore() {
 	x.Complete()
 	x.report(nil, false, detection.SiteName(x.site)+" is back in service")
 	x.recordWaivers()
+	if x.evacuates() {
+		x.Status().Maintenance.Warnings = nil // they are about the time without the region
+	}
 	for _, r := range x.childRuns(snapshot.StepSwitchBack) {
 		if r.Status.Phase == v1alpha1.RunAborted && r.Status.Reason != snapshot.ReasonNothingToDo {
 			x.Status().Message += fmt.Sprintf(", but the run that switches the primaries back was aborted. See tripodctl run %s", r.Name)

@@ -108,13 +108,13 @@ func (s *Service) decode(ctx context.Context, resource schema.GroupResource, kv 
 }
 
 // denied reads the deny list from the store, because the API server has no cache of it after a start without a quorum.
-func (s *Service) denied(ctx context.Context, user string) bool {
+func (s *Service) denied(ctx context.Context, user string) (bool, error) {
 	key := "/registry/secrets/" + denial.Namespace + "/" + denial.Name
 	stored, _, err := s.config.Store.Range(ctx, key)
 	if err != nil || len(stored) == 0 || string(stored[0].Key) != key {
-		return err != nil
+		return false, err
 	}
 	var secret corev1.Secret
 	err = json.Unmarshal(s.decode(ctx, corev1.Resource("secrets"), stored[0]).GetJson(), &secret)
-	return err != nil || denial.Parse(&secret).Denies(user, nil) != ""
+	return denial.Parse(&secret).Denies(user, nil) != "", err
 }

@@ -80,16 +80,26 @@ func (s *Service) authorize(ctx context.Context, verb string) (string, error) {
 		name, _, err := rpc.Caller(ctx)
 		return name, cmp.Or(err, s.config.Authorizer.Authorize(ctx, verb))
 	}
-	operators := s.config.Store.Incarnations()
-	if remote, ok := peer.FromContext(ctx); ok {
-		if connection, ok := remote.AuthInfo.(credentials.TLSInfo); ok {
-			if name, ok := statement.ConnectedOperator(&connection.State, proof[0], operators.Keys()); ok && !s.denied(ctx, name) {
-				return name, nil
-			}
-		}
+	name, registered := s.connectedOperator(ctx, proof[0])
+	// This read also fails if the store has closed, and could not list the keys.
+	denied, err := s.denied(ctx, name)
+	switch {
+	case err != nil:
+		return "", status.Errorf(codes.Unavailable, "this hub member cannot check the operator key, and may be restarting: %v", err)
+	case registered && !denied:
+		return name, nil
 	}
 	return "", status.Error(codes.Unauthenticated, "this operator key is not registered in the hub, or its user is denied access. "+
 		"Without two registered keys, restore a backup of the surviving member as docs/hub-runbook.md describes")
+}
+
+func (s *Service) connectedOperator(ctx context.Context, proof string) (string, bool) {
+	if remote, ok := peer.FromContext(ctx); ok {
+		if connection, ok := remote.AuthInfo.(credentials.TLSInfo); ok {
+			return statement.ConnectedOperator(&connection.State, proof, s.config.Store.Incarnations().Keys())
+		}
+	}
+	return "", false
 }
 
 // authorizeUser refuses an operator key, which grants nothing but the declaration.

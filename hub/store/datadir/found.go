@@ -259,7 +259,7 @@ func (b *base) fromSurvivor(config settings.Config) (err error) {
 	if err := old.Reconcile(b.machine); err != nil {
 		return err
 	}
-	if b.last, err = replay(old, b.machine); err != nil {
+	if b.last, err = old.Replay(b.machine); err != nil {
 		return err
 	}
 	term, err := old.Log.GetUint64([]byte("CurrentTerm"))
@@ -291,8 +291,8 @@ func (b *base) recorded() []string {
 	return names
 }
 
-// replay applies the log from where the state is, and returns its end.
-func replay(d *Dir, m *fsm.Machine) (last uint64, err error) {
+// Replay applies the rest of the log, committed or not, and returns its end. Raft must not be running.
+func (d *Dir) Replay(m *fsm.Machine) (last uint64, err error) {
 	first, err1 := d.Log.FirstIndex()
 	last, err2 := d.Log.LastIndex()
 	if err := errors.Join(err1, err2); err != nil {

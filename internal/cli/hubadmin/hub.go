@@ -4,11 +4,13 @@ package hubadmin
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
+	"tripod.dev/tripod/hub/api/statement"
 	"tripod.dev/tripod/internal/cli/exit"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
@@ -90,10 +92,20 @@ func printHubStatus(cmd *cobra.Command, status *hubv1.StatusResponse) error {
 		rows); err != nil {
 		return err
 	}
+	printRecoveryHints(cmd.ErrOrStderr(), status)
 	if !healthy {
 		return exit.ErrNotReady
 	}
 	return nil
+}
+
+func printRecoveryHints(w io.Writer, status *hubv1.StatusResponse) {
+	switch keys := len(status.GetOperators()); {
+	case status.GetLeader() == "":
+		fmt.Fprintln(w, "The hub has no leader. Run tripodctl region status to see what is down, and see docs/hub-runbook.md.")
+	case keys < statement.Required && len(status.GetMembers()) > 1:
+		fmt.Fprintf(w, "Warning: the hub has %d of the %d operator keys that its recovery needs. See tripodctl hub operator-key --help.\n", keys, statement.Required)
+	}
 }
 
 // describeLevel describes the active command level, and why it is not higher.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -98,7 +99,7 @@ func (f *follower) wait(cmd *cobra.Command, api hubconn.API, run *hubv1.Run, wan
 	ctx, name := cmd.Context(), hubconn.ObjectName(run.GetName())
 	run, err := watch(ctx, api, run, func(now *hubv1.Run) bool {
 		if line := progressLine(now); line != seen && line != "" {
-			fmt.Fprintf(f.progress(cmd), "%s  %s\n", time.Now().Format("15:04:05.000"), line)
+			fmt.Fprintf(f.progress(cmd), "%s  %s\n", time.Now().Format("15:04:05.000"), withoutRepeats(line, seen))
 			seen = line
 		}
 		if f.until != nil && f.until(now) {
@@ -165,6 +166,12 @@ func progressLine(run *hubv1.Run) string {
 		}
 	}
 	return line
+}
+
+// withoutRepeats removes the commands from a progress report that the previous report has listed.
+func withoutRepeats(report, previous string) string {
+	listed := strings.Split(previous, "\n")[1:]
+	return strings.Join(slices.DeleteFunc(strings.Split(report, "\n"), func(line string) bool { return slices.Contains(listed, line) }), "\n")
 }
 
 // watch returns the run when it has ended or reached returns true. With an error it returns the last

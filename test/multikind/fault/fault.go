@@ -189,3 +189,11 @@ func kinds() string {
 	slices.Sort(names)
 	return strings.Join(names, ", ")
 }
+
+// Centers returns the centers of the fault. PowerOff accepts several, separated by commas, and stops them at once.
+func (f Fault) Centers() []string {
+	if f.Kind == PowerOff {
+		return strings.Split(f.Center, ",")
+	}
+	return []string{f.Center}
+}

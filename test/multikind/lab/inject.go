@@ -30,7 +30,9 @@ func (l *Lab) Inject(ctx context.Context, f fault.Fault) (fault.Effect, error) {
 	l.state = fresh.state
 	effect, err := l.inject(ctx, f)
 	if err == nil && f.Kind == fault.PowerOff && l.state.Hub {
-		err = l.redirectKubeconfig(f.Center)
+		for _, name := range f.Centers() {
+			err = errors.Join(err, l.redirectKubeconfig(name))
+		}
 	}
 	if err != nil {
 		return fault.Effect{}, fmt.Errorf("inject %s: %w", f, err)
@@ -73,8 +75,15 @@ func (l *Lab) inject(ctx context.Context, f fault.Fault) (fault.Effect, error) {
 // targets returns the nodes that f affects.
 func (l *Lab) targets(f fault.Fault) ([]center.Plan, error) {
 	if f.Node == "" && f.Process == "" {
-		plan, err := l.plan(f.Center)
-		return plan.Machines(), err
+		var nodes []center.Plan
+		for _, name := range f.Centers() {
+			plan, err := l.plan(name)
+			if err != nil {
+				return nil, err
+			}
+			nodes = append(nodes, plan.Machines()...)
+		}
+		return nodes, nil
 	}
 	node, err := l.node(cmp.Or(f.Node, f.Center))
 	if _, inPod := containerPrograms[f.Process]; inPod {

@@ -65,11 +65,8 @@ func DemoRegion(ctx context.Context, config DemoConfig) error {
 }
 
 func (d regionDemo) loseNorth(ctx context.Context) ([]CellLoss, error) {
-	if err := d.AwaitTransfers(ctx, d.load, 50); err != nil {
-		return nil, err
-	}
 	d.chapter("The north loses power, with two of the three cells and the hub's majority")
-	stopped, err := d.fleet.InNorth(ctx, fault.Fault{Kind: fault.PowerOff})
+	stopped, err := d.LoseNorth(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +97,7 @@ func (d regionDemo) returnNorth(ctx context.Context) error {
 	d.fleet.tell(fmt.Sprintf("the ledger has repaired %d transfers of which one half was lost", repaired))
 	d.fleet.show(ctx, d.out, "cells", "reconciled", keySpaceName)
 	d.chapter("The north returns")
-	if _, err := d.fleet.InNorth(ctx, fault.Fault{Kind: fault.PowerOn}); err != nil {
+	if _, err := d.fleet.PowerNorth(ctx, fault.PowerOn); err != nil {
 		return err
 	}
 	fmt.Fprintln(d.out, "\n$ tripodctl region return north")

@@ -59,7 +59,10 @@ func (f *Fleet) RegisterOperators(ctx context.Context, dir string) (*Operators, 
 			}
 		}
 	}
-	return o, nil
+	return o, f.await(ctx, time.Minute, "the southern member has the last key", func(ctx context.Context) (string, error) {
+		_, err := o.region(ctx, "bob", "status")
+		return "", err
+	})
 }
 
 func (o *Operators) key(name string) string { return filepath.Join(o.dir, name+".key") }
@@ -128,16 +131,31 @@ func (o *Operators) Return(ctx context.Context) (string, error) {
 	return o.fleet.Tripodctl(ctx, "region", "return", "north", "--timeout", "10m")
 }
 
-// InNorth applies a fault to both northern centers, and returns when it had taken effect in both.
-func (f *Fleet) InNorth(ctx context.Context, what fault.Fault) (time.Time, error) {
-	var effect fault.Effect
-	for _, what.Center = range northernCenters {
-		var err error
-		if effect, err = f.Inject(ctx, what); err != nil {
-			return time.Time{}, err
-		}
+// PowerNorth switches both northern centers off at once, or on in turn, and returns the time at which it happened.
+func (f *Fleet) PowerNorth(ctx context.Context, kind fault.Kind) (time.Time, error) {
+	centers := northernCenters
+	if kind == fault.PowerOff {
+		centers = []string{strings.Join(centers, ",")}
 	}
-	return effect.Wall, nil
+	var at time.Time
+	for _, center := range centers {
+		effect, err := f.Inject(ctx, fault.Fault{Kind: kind, Center: center})
+		if err != nil {
+			return at, err
+		}
+		at = effect.Wall
+	}
+	return at, nil
+}
+
+// LoseNorth switches the north off while it serves users of its own, whose last transfers have had no time to reach the south.
+func (b *Bank) LoseNorth(ctx context.Context) (time.Time, error) {
+	northern := b.Start(ctx, cellload.Config{PerSecond: transferRate}, remoteCenter)
+	defer northern.Stop()
+	if err := b.AwaitTransfers(ctx, northern, 30); err != nil {
+		return time.Time{}, err
+	}
+	return b.fleet.PowerNorth(ctx, fault.PowerOff)
 }
 
 // CellLoss compares what a cell has lost with what the operators have accepted.

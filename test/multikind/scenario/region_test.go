@@ -59,9 +59,15 @@ func (r regionTest) awaitWrites() {
 	noError(r.T, r.AwaitTransfers(r.Context(), r.load, 30))
 }
 
-func (r regionTest) inNorth(what fault.Fault) time.Time {
+func (r regionTest) cutNorth() {
+	for _, center := range northernCenters {
+		r.fleet.inject(r.T, fault.Fault{Kind: fault.Cut, Center: center, Peer: remoteCenter})
+	}
+}
+
+func (r regionTest) powerNorth(kind fault.Kind) time.Time {
 	r.Helper()
-	at, err := r.fleet.InNorth(r.Context(), what)
+	at, err := r.fleet.PowerNorth(r.Context(), kind)
 	noError(r.T, err)
 	return at
 }
@@ -158,17 +164,18 @@ func (r regionTest) withoutLogin(operator string) string {
 	return r.operators.key(operator) + " --kubeconfig " + path + " <<<north"
 }
 
-func (r regionTest) followsApproved(section string) {
+func (r regionTest) followsTheWayBack() {
 	r.Helper()
 	defer r.operators.Approve(r.Context())()
-	r.fleet.follows(r.T, "region", section)
+	r.fleet.follows(r.T, "region", "Bring the region back")
 }
 
 func TestS151TheNorthIsLostAndReturns(t *testing.T) {
 	r := newRegionTest(t)
 	f, ctx := r.fleet, t.Context()
 	f.follows(t, "region", "Prepare")
-	stopped := r.inNorth(fault.Fault{Kind: fault.PowerOff})
+	stopped, err := r.LoseNorth(ctx)
+	noError(t, err)
 	noError(t, r.operators.AwaitSilence(ctx))
 	says(t, f.follows(t, "region", "See what is down", "alice.key", r.withoutLogin("alice")), "STALE")
 	f.follows(t, "region", "Declare the loss", "alice.key", r.withoutLogin("alice"))
@@ -185,8 +192,8 @@ func TestS151TheNorthIsLostAndReturns(t *testing.T) {
 	shown, err := r.operators.Status(ctx)
 	noError(t, err)
 
-	r.inNorth(fault.Fault{Kind: fault.PowerOn})
-	r.followsApproved("Bring the region back")
+	r.powerNorth(fault.PowerOn)
+	r.followsTheWayBack()
 	r.checkReturned()
 	if verified, err := f.verifyEvidence(ctx, shown.GetRun().GetName()); err != nil || !verified {
 		t.Errorf("the evidence is verified: %t, %v", verified, err)
@@ -218,7 +225,7 @@ func TestS152AFalseStatement(t *testing.T) {
 	says(t, fmt.Sprint(err), "hub-north-1", "hub-north-2")
 
 	// The north has the quorum, and takes the southern cell over.
-	r.inNorth(fault.Fault{Kind: fault.Cut, Peer: remoteCenter})
+	r.cutNorth()
 	northern := r.Start(ctx, cellload.Config{PerSecond: 15}, remoteCenter)
 	noError(t, r.AwaitTransfers(ctx, northern, 10))
 	must(t)(f.Kubectl(ctx, nil, "--context", "hub", "-n", "default", "create", "configmap", "edited", "--from-literal", "where=only-in-the-north"))
@@ -246,7 +253,7 @@ func TestS152AFalseStatement(t *testing.T) {
 	for _, cell := range r.keySpace.Status.Cells {
 		own := r.OfCell(written, cell.Name)
 		saved := f.kubectlIn(t, own[len(own)-1].Cluster, "", "-n", cells.Namespace, "exec", cell.Name+"-db-0", "--",
-			"/tripod/tripod-guard", "saved", "query", "--", "-d", cells.Database, "-c", "SELECT transfer FROM entries")
+			"/tripod/tripod-guard", "saved", "query", "--", "psql", "-d", cells.Database, "-c", "SELECT transfer FROM entries")
 		if missing := own.Where(func(t cellload.Transfer) bool { return !strings.Contains(saved, t.ID) }); len(missing) > 0 {
 			t.Errorf("the saved data of %s lacks %d of the %d transfers that the north acknowledged", cell.Name, len(missing), len(own))
 		}
@@ -257,15 +264,17 @@ func TestS152AFalseStatement(t *testing.T) {
 
 func TestS153TheNorthIsEvacuated(t *testing.T) {
 	r := newRegionTest(t)
-	r.followsApproved("Rehearse")
-	stopped := r.inNorth(fault.Fault{Kind: fault.PowerOff})
+	stopApproving := r.operators.Approve(t.Context())
+	r.fleet.follows(t, "region", "Rehearse")
+	stopApproving()
+	stopped := r.powerNorth(fault.PowerOff)
 	noError(t, r.AwaitTransfers(t.Context(), r.load, 120)) // this outlasts every lease
 	if failed := r.load.Transfers().Where(func(t cellload.Transfer) bool { return t.Sent.After(stopped) }).Failed(); len(failed) > 0 {
 		t.Errorf("%d requests failed after the north was switched off: %s", len(failed), failed[0].FirstError)
 	}
 	must(t)(r.fleet.Kubectl(t.Context(), nil, "--context", "hub", "-n", "default", "create", "configmap", "written-without-the-north"))
-	r.inNorth(fault.Fault{Kind: fault.PowerOn})
-	r.followsApproved("Bring the region back")
+	r.powerNorth(fault.PowerOn)
+	r.followsTheWayBack()
 	r.checkReturned()
 	report, err := r.Audit(t.Context())
 	noError(t, err)
@@ -281,10 +290,10 @@ func TestS154AnInterruptedRecoveryAndARebuiltNorth(t *testing.T) {
 		f.inject(t, fault.Fault{Kind: fault.PowerOn, Center: remoteCenter})
 	}
 	northern := r.Start(ctx, cellload.Config{PerSecond: 15}, remoteCenter)
-	r.inNorth(fault.Fault{Kind: fault.Cut, Peer: remoteCenter})
+	r.cutNorth()
 	noError(t, r.AwaitTransfers(ctx, northern, 10))
 	northern.Stop()
-	stopped := r.inNorth(fault.Fault{Kind: fault.PowerOff})
+	stopped := r.powerNorth(fault.PowerOff)
 	noError(t, r.operators.AwaitSilence(ctx))
 	r.run("alice", "declare-lost", "north", "--yes", "--stopped-at", stopped.Format(time.RFC3339Nano))
 
@@ -318,7 +327,7 @@ func TestS155ARegionWithManyApplications(t *testing.T) {
 	stock := bookStock{count: applications, centers: []string{"north-1", remoteCenter}, broken: -1}
 	deployLibrary(t, f, stock, nil)
 	r := regionTest{Bank: &Bank{fleet: f}, T: t, operators: operatorsAtRealDistances(t, f)}
-	r.inNorth(fault.Fault{Kind: fault.PowerOff})
+	r.powerNorth(fault.PowerOff)
 	noError(t, r.operators.AwaitSilence(ctx))
 	must(t)(r.operators.region(ctx, "alice", "declare-lost", "north", "--yes", "--plan", library))
 	confirmed := time.Now()
@@ -336,7 +345,7 @@ func TestS155ARegionWithManyApplications(t *testing.T) {
 func TestS156TheOfflineRoute(t *testing.T) {
 	r := newRegionTest(t)
 	f, ctx := r.fleet, t.Context()
-	r.inNorth(fault.Fault{Kind: fault.PowerOff})
+	r.powerNorth(fault.PowerOff)
 	f.inject(t, fault.Fault{Kind: fault.Kill, Process: "hub", Center: remoteCenter})
 	f.begin(t, []operator{{"alice", r.operators.key("alice")}, {"bob", r.operators.key("bob")}}, "recover --lost hub-north-1,hub-north-2", 2)
 	noError(t, f.await(ctx, 2*time.Minute, "the hub serves", func(ctx context.Context) (string, error) {
