@@ -37,8 +37,8 @@ func (w *world) wantNoPromotion(why string, silent ...string) {
 	}
 }
 
-func (w *world) inSouth(app string, change func(*Observed)) {
-	key := Copy{Dataset: snapshot.Key(w.dbOf(app)), Cluster: "south-1"}
+func (w *world) changeReplica(app, cluster string, change func(*Observed)) {
+	key := Copy{Dataset: snapshot.Key(w.dbOf(app)), Cluster: cluster}
 	o := w.s.Observed[key]
 	change(&o)
 	w.s.Observed[key] = o
@@ -100,7 +100,7 @@ func TestAStatementReplacesTheRunsThatWait(t *testing.T) {
 
 func TestAnUnrecoverableApplicationIsNamedAndHoldsUpNoOther(t *testing.T) {
 	w := recoveredHub(t, "a", "b")
-	w.inSouth("a", func(o *Observed) { o.Copy, o.State = v1alpha1.CopyPartial, v1alpha1.StateCatchingUp })
+	w.changeReplica("a", "south-1", func(o *Observed) { o.Copy, o.State = v1alpha1.CopyPartial, v1alpha1.StateCatchingUp })
 	w.declareNorthLost("", "ben")
 	warning := w.until("loss", v1alpha1.RunDrained, north...).Status.Maintenance.Warnings[0]
 	if w.moved() != "b" || warning.Object != "Dataset pay/a-db" || !strings.Contains(warning.Message, "incomplete") {
@@ -110,7 +110,7 @@ func TestAnUnrecoverableApplicationIsNamedAndHoldsUpNoOther(t *testing.T) {
 
 func TestAStatementSurvivesAnEpochThatTheHubMemberMissed(t *testing.T) {
 	w := recoveredHub(t, "a")
-	w.inSouth("a", func(o *Observed) { o.Epoch = 4 })
+	w.changeReplica("a", "south-1", func(o *Observed) { o.Epoch = 4 })
 	w.declareNorthLost("", "ben")
 	if w.until("loss", v1alpha1.RunDrained, north...); w.dbOf("a").Status.Epoch <= 4 {
 		t.Errorf("the new primary has epoch %d, which its replica would refuse", w.dbOf("a").Status.Epoch)
@@ -175,5 +175,51 @@ func TestTheRisksOfLosingARegion(t *testing.T) {
 		if got != want {
 			t.Errorf("the risks are %+v, want %q", risks, want)
 		}
+	}
+}
+
+func TestASouthernPrimaryCanLoseWritesOnlyAfterItsLease(t *testing.T) {
+	w := recoveredHub(t, "a")
+	w.dbOf("a").Status.Primary = "south-1"
+	lease := 2 * w.s.Config.Suspect
+	for cutFor, want := range map[time.Duration]int64{time.Second: 0, lease: 1, lease + time.Minute: 61} {
+		outage := region.Outage{Region: "north", StoppedAt: w.s.Now, CurrentAt: w.s.Now.Add(-cutFor), HeartbeatDelay: time.Second}
+		if got := *region.Losses(&w.s, outage)[0].Seconds; got != want {
+			t.Errorf("after a cut of %v, the loss is %d s, want %d s", cutFor, got, want)
+		}
+	}
+}
+
+func TestTheSwitchBackWaitsUntilOneApprovalCanCoverIt(t *testing.T) {
+	w := maintenanceWorld(t, "a")
+	w.startMaintenance("works", "north-1")
+	w.until("works", v1alpha1.RunDrained)
+	w.changeReplica("a", "north-1", func(o *Observed) { o.Copy = v1alpha1.CopyPartial })
+	w.endMaintenance()
+	w.beat(30)
+	w.wantBlocker("pay/a", "cannot switch back yet", "incomplete")
+}
+
+func TestAnEvacuationTakesTheVotesAfterTheLeadership(t *testing.T) {
+	w, site := maintenanceWorld(t, "a"), v1alpha1.Place{Region: "north"}
+	w.s.Applications[0].Spec.Failover.AcrossRegions = v1alpha1.FailoverAutomatic
+	for i, m := range w.s.Fleet.Members {
+		w.s.Fleet.Voters = append(w.s.Fleet.Voters, HubVoter{Name: m.Name, Center: m.Center, Region: m.Center[:5], Leader: i == 0})
+	}
+	w.start("works", v1alpha1.RecoveryRunSpec{Action: v1alpha1.ActionEvacuate, From: site, To: site})
+	w.beat(100)
+	if w.wantBlocker("leadership"); w.turn().DemoteMember != "" {
+		t.Fatal("a member loses its vote while the north leads")
+	}
+	w.s.Fleet.Voters[0].Leader, w.s.Fleet.Voters[2].Leader = false, true
+	for range 2 {
+		w.beat(20)
+		if w.wantBlocker("voting member"); w.turn().DemoteMember != w.s.Fleet.Voters[0].Name {
+			t.Fatalf("member %s keeps its vote", w.s.Fleet.Voters[0].Name)
+		}
+		w.s.Fleet.Voters = w.s.Fleet.Voters[1:]
+	}
+	if run := w.until("works", v1alpha1.RunDrained); !run.SafeToPowerOff() || !slices.Equal(w.dbOf("a").Status.SyncSet, []string{"south-1"}) {
+		t.Errorf("the evacuation ends with %+v", w.dbOf("a").Status)
 	}
 }

@@ -184,3 +184,23 @@ func (x *Run) cloningAfterLoss() bool {
 		})
 	})
 }
+
+// routesFailed keeps applications out of a rebuilt cluster that lacks their gateway, because no client would reach them there.
+func (x *Run) routesFailed() (found findings) {
+	if x.loss() == nil {
+		return nil
+	}
+	for _, o := range x.Status().Maintenance.Applications {
+		app, away := x.datasetsAway(o)
+		if len(away) == 0 {
+			continue
+		}
+		for _, g := range x.ServicesOf(app) {
+			if route := g.RouteIn(o.Cluster); route.State == v1alpha1.RouteFailed {
+				found = append(found, findingOf("GlobalService", g, "tripodctl preflight "+snapshot.Key(app).String(),
+					"cannot be routed in cluster %s: %s", o.Cluster, route.Message))
+			}
+		}
+	}
+	return found
+}

@@ -9,6 +9,7 @@ import (
 	"tripod.dev/tripod/failover/internal/planning"
 	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/targets"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -71,16 +72,42 @@ func (x *Run) workloadsDown() (found findings) {
 // covers all of them. A slow replica holds the others back only for a while.
 func (x *Run) catchingUp() findings {
 	if x.elapsed(snapshot.StepCatchUpCopies) >= planning.RunTimeout && !x.cloningAfterLoss() {
-		return nil
+		return x.routesFailed()
 	}
-	return x.replicasBehind()
+	if found := append(x.routesFailed(), x.replicasBehind()...); len(found) > 0 {
+		return found
+	}
+	return x.originsUnusable()
+}
+
+// originsUnusable returns the applications that cannot switch back yet. A new clone streams before it counts as complete.
+func (x *Run) originsUnusable() (found findings) {
+	for _, o := range x.Status().Maintenance.Applications {
+		app, away := x.datasetsAway(o)
+		if away = slices.DeleteFunc(away, func(d *v1alpha1.Dataset) bool { return x.TraitsOf(d).FromBackup }); len(away) == 0 {
+			continue
+		}
+		if _, why := targets.Evaluate(x.Snapshot, x.Detection, app, away, o.Cluster); why != "" {
+			found = append(found, findingOf("Application", app, "tripodctl preflight "+snapshot.Key(app).String(), "cannot switch back yet, because %s", why))
+		}
+	}
+	return found
+}
+
+// datasetsAway returns an application, and its datasets whose primary has not returned to the site.
+func (x *Run) datasetsAway(o v1alpha1.MaintenanceOrigin) (*v1alpha1.Application, []*v1alpha1.Dataset) {
+	app := x.FindApplication(snapshot.ApplicationKey(v1alpha1.ApplicationReference{Namespace: o.Namespace, Name: o.Name}))
+	if app == nil {
+		return nil, nil
+	}
+	return app, planning.LeavingDatasets(x.Snapshot, x.DatasetsOf(app), v1alpha1.Place{}, x.site)
 }
 
 func (x *Run) primariesAway() findings {
 	m := x.Status().Maintenance
 	away := slices.ContainsFunc(m.Applications, func(o v1alpha1.MaintenanceOrigin) bool {
-		app := x.FindApplication(snapshot.ApplicationKey(v1alpha1.ApplicationReference{Namespace: o.Namespace, Name: o.Name}))
-		return app != nil && len(planning.LeavingDatasets(x.Snapshot, x.DatasetsOf(app), v1alpha1.Place{}, x.site)) > 0
+		_, datasets := x.datasetsAway(o)
+		return len(datasets) > 0
 	})
 	if !away {
 		return x.unfinishedRuns(snapshot.StepSwitchBack)

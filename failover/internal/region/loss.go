@@ -67,10 +67,8 @@ func (f fleet) completeUntil(d *v1alpha1.Dataset, loss v1alpha1.DatasetLoss, o O
 		if o.CurrentAt.IsZero() && committed != nil {
 			o.CurrentAt = committed.ObservedAt.Time
 		}
-		if o.StoppedAt.Sub(o.CurrentAt) < 2*f.Config.Suspect {
-			return o.StoppedAt, true
-		}
-		return o.CurrentAt, !o.CurrentAt.IsZero()
+		lastRenewal, shortestLease := o.CurrentAt.Add(-o.HeartbeatDelay), 2*f.Config.Suspect
+		return lastRenewal.Add(shortestLease), !o.CurrentAt.IsZero()
 	case f.TraitsOf(d).FromBackup:
 		return targets.BackupTime(f.Snapshot, d, loss.Target)
 	case observed.Held != nil:

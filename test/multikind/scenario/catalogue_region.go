@@ -22,5 +22,8 @@ func regionScenarios() []Scenario {
 		{ID: "S156", Disaster: "The north is lost, and operators use the offline commands",
 			Passes: "The waiting runs write nothing. After one approval and two attestations, all cells accept writes in the south.",
 			Proofs: []Proof{sometimes("TestS156TheOfflineRoute")}},
+		{ID: "S157", Disaster: "The north is lost with a MariaDB, a mirrored volume and a standby application",
+			Passes: "One statement starts all of them in the south, and they return. The north's unreplicated files and replaced objects are saved.",
+			Proofs: []Proof{sometimes("TestS157ARegionWithOtherDrivers")}},
 	}
 }

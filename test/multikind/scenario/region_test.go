@@ -21,6 +21,7 @@ import (
 	"tripod.dev/tripod/deploy/cells"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/manual"
+	"tripod.dev/tripod/test/multikind/center"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/internal/cellload"
 )
@@ -315,7 +316,16 @@ func TestS154AnInterruptedRecoveryAndARebuiltNorth(t *testing.T) {
 		noError(t, os.RemoveAll(filepath.Join(f.Lab.Folder(center), "lib")))
 	}
 	must(t)(f.Tripodctl(ctx, "region", "return", "north", "--detach"))
+	noError(t, os.Remove(f.Lab.Kubeconfig())) // the new clusters have new CAs
 	noError(t, f.Repair(ctx))
+	noError(t, f.await(ctx, 2*time.Minute, "the return waits for the northern gateways", func(ctx context.Context) (string, error) {
+		shown, err := r.operators.Status(ctx)
+		if message := shown.GetRun().GetMessage(); !strings.Contains(message, "cannot be routed in cluster north-") {
+			return "it says: " + message, err
+		}
+		return "", nil
+	}))
+	noError(t, f.AddGateways(ctx))
 	t.Log(must(t)(r.operators.Return(ctx)))
 	r.checkReturned()
 	r.auditAfterLoss(losses)
@@ -371,13 +381,58 @@ func TestS156TheOfflineRoute(t *testing.T) {
 	versions := func() string {
 		return must(t)(f.Kubectl(ctx, nil, "--context", "hub", "get", "recoveryruns", "-o", "jsonpath={..resourceVersion}"))
 	}
-	before := versions()
-	noError(t, f.Throughout(ctx, 20*time.Second, "the waiting runs write nothing", func(context.Context) (string, error) {
-		return strings.TrimPrefix(versions(), before), nil
+	// The region's run may still have to summarize the last change of its children.
+	seen, changed := "", time.Now()
+	noError(t, f.await(ctx, 45*time.Second, "the waiting runs have written nothing for 30 s", func(context.Context) (string, error) {
+		if now := versions(); now != seen {
+			seen, changed = now, time.Now()
+		}
+		if quiet := time.Since(changed); quiet < 30*time.Second {
+			return fmt.Sprintf("their last write was %v ago", quiet), nil
+		}
+		return "", nil
 	}))
 	for _, name := range []string{"alice", "bob"} {
 		must(t)(f.Tripodctl(ctx, "attest", run, "--powered-off", "north", "--kubeconfig", r.operators.kubeconfig(name)))
 	}
 	f.runExample(t, regexp.MustCompile(`kubectl -n \S+ patch dset ledger-c-db .*?}}'`).FindString(r.complaints("apps")))
 	r.awaitWrites()
+}
+
+func TestS157ARegionWithOtherDrivers(t *testing.T) {
+	f, ctx := mariadbFleet(t), t.Context()
+	t.Cleanup(func() { discardLab(t) })
+	volume, shop := deployScribe(t, f, "", "data"), newTenant(t, f, "shop")
+	shop.deploy("north-1", "greeting=north")
+	f.kubectlIn(t, "north-1", "", "label", "namespace", shop.namespace, v1alpha1.LabelHubNamespace+"=true")
+	shop.protect("storefront", strings.Replace(storefrontStandby, "mirror.example.test/tripod", "tripod.dev", 1))
+	shop.is("storefront", v1alpha1.ConditionStandbyReady, "True", "north-1")
+	r := regionTest{Bank: &Bank{fleet: f}, T: t, operators: operatorsAtRealDistances(t, f)}
+	ledger, home := mariadbBusiness(t, f, false), "north-1"
+	noError(t, ledger.AwaitTransfers(ctx, 50, time.Minute))
+
+	f.inject(t, fault.Fault{Kind: fault.Stop, Process: center.Storage, Center: scribeAway})
+	volume.await(t, scribeHome, 50) // the south never receives these lines
+	r.powerNorth(fault.PowerOff)
+	f.inject(t, fault.Fault{Kind: fault.Cont, Process: center.Storage, Center: scribeAway})
+	noError(t, r.operators.AwaitSilence(ctx))
+	r.run("alice", "declare-lost", "north", "--yes")
+	r.run("bob", "confirm-lost", "north", "--yes", "--timeout", "2m")
+	noError(t, ledger.AwaitTransfers(ctx, 50, time.Minute))
+	volume.await(t, scribeAway, 50)
+	shop.has(remoteCenter, podsOfShop, "Running")
+	shop.deploy(remoteCenter, "greeting=south")
+	held := volume.lines(scribeAway, 0)
+	lost := slices.DeleteFunc(volume.acknowledged(scribeHome), func(w written) bool { return slices.Contains(held, w.line) })
+
+	r.powerNorth(fault.PowerOn)
+	must(t)(f.Tripodctl(ctx, "region", "return", "north", "--detach"))
+	volume.keepsAside(lost)
+	t.Log(must(t)(r.operators.Return(ctx)))
+	f.awaitPrimary(t, home)
+	noError(t, ledger.AwaitTransfers(ctx, 50, time.Minute))
+	volume.await(t, scribeHome, 50)
+	shop.has(home, podsOfShop, "Running")
+	shop.has(home, greetingOf, "south")
+	says(t, f.kubectlIn(t, home, "", "-n", shop.namespace, "get", "secrets", "-l", "tripod.dev/standby-saved", "-o", "yaml"), "configmaps/storefront")
 }
