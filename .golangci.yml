@@ -224,6 +224,7 @@ linters:
             - tripod.dev/tripod/cells$
             - tripod.dev/tripod/deploy
             - tripod.dev/tripod/hub/api/
+            - tripod.dev/tripod/proto/hub/v1$
             - tripod.dev/tripod/test/bench/report
             - tripod.dev/tripod/test/browser
             - tripod.dev/tripod/test/directory

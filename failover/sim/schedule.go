@@ -68,6 +68,10 @@ func (w *world) schedule() {
 		w.scheduleOutage()
 		return
 	}
+	w.scheduleFaultsAndMoves()
+}
+
+func (w *world) scheduleFaultsAndMoves() {
 	for range 1 + w.rng.IntN(4) {
 		w.after(w.between(faultsFrom, faultsTo), w.fault)
 	}

@@ -177,6 +177,8 @@ reasons:
   ListenerMissing: The Gateway has no listener for the host.
   LocalTrafficPolicy: The Service's traffic policy keeps it from reaching another cluster.
   LockExpired: The object lock of a store's oldest volume data has ended.
+  LossReconciled: An operator has confirmed that the cells' data is reconciled after a failover.
+  Lost: Two operators have declared the cluster's region lost.
   Manual: The failover policy is Manual, so an outage would wait for `tripodctl failover`.
   MaxReplicasRaised: The hub raised a cluster's upper bound of a divided HorizontalPodAutoscaler, for example because another cluster is lost.
   MigrationBlocked: The hub cannot start or read a migration's Job. The ReleaseOrder pauses, and the hub keeps trying.
@@ -240,6 +242,7 @@ reasons:
   PlanMissing: The run's plan does not exist.
   PlanSelector: A selector of the plan is invalid.
   PlanWouldStop: After the loss of a center, the automatic plan would wait for an operator.
+  Planned: The cluster's region is evacuated for an exercise or a maintenance.
   PledgerDisconnected: A cluster whose pledge the primary would need during a hub outage is disconnected.
   PledgesNotEnabled: Failsafe mode is not enabled for the dataset yet.
   PodUpdateFinished: The agent has ended a pod update, and Kubernetes controls the workload's rollouts again.
@@ -337,3 +340,4 @@ reasons:
   WithinQuota: The namespace's usage is within all limits of its FleetQuota.
   WorkloadsMissing: An operator ran workloads of the standby application in the previous cluster, but runs none in the active cluster.
   WorkloadsNotRunning: The application's Running condition is False.
+  WritesMayBeLost: A failover may have lost writes of a cell, so the cells may disagree.

@@ -47,7 +47,8 @@ func Decide(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 // dependencies have recovered, or why it would not.
 func FailoverTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, lost []*v1alpha1.Dataset) (targets.Target, string) {
 	if s.DeclaredLost(lost[0].Status.Primary) {
-		return targets.Target{}, fmt.Sprintf("the primary's region was declared lost. See tripodctl region status. To move only this application: tripodctl failover %s",
+		return targets.Target{}, fmt.Sprintf("the primary's region was declared lost. See tripodctl region status. "+
+			"To move only this application: tripodctl failover %s",
 			snapshot.Key(app))
 	}
 	if !det.Automatic() {

@@ -28,7 +28,8 @@ func (x *Run) recoverySteps() []task {
 	return []task{
 		{name: snapshot.StepEndRuns, check: x.earlierWork, result: "the plan runs from before the loss have ended"},
 		{name: snapshot.StepFailOver, after: []string{snapshot.StepEndRuns}, check: x.primariesLost, result: "all recoverable primaries are outside the lost region"},
-		{name: snapshot.StepCommitAlone, after: []string{snapshot.StepFailOver}, check: x.writesBlocked, result: "the primaries accept writes without the lost region"},
+		{name: snapshot.StepCommitAlone, after: []string{snapshot.StepFailOver}, check: x.writesBlocked,
+			result: "the primaries accept writes without the lost region"},
 		{name: snapshot.StepDrainNames, after: []string{snapshot.StepFailOver}, check: x.namesLeft, result: "the routes point to clusters outside the lost region"},
 	}
 }
@@ -95,7 +96,8 @@ func (x *Run) recordWaivers() {
 		}
 	}
 	if count > 0 {
-		x.Note(snapshot.NoteResult, x.site.Name(), fmt.Sprintf("%d ZeroLoss datasets could commit without a standby, for at most %v", count, longest.Round(time.Second)), 0)
+		x.Note(snapshot.NoteResult, x.site.Name(), fmt.Sprintf("%d ZeroLoss datasets could commit without a standby, for at most %v",
+			count, longest.Round(time.Second)), 0)
 	}
 }
 

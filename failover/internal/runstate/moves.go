@@ -168,7 +168,8 @@ func CountApprovalsSince(c *Case, since time.Time, loss *v1alpha1.LossEstimate) 
 	if run.Spec.ForPlan() && c.RecoversRegion() {
 		given = slices.Concat(given, c.signatureApprovals())
 	}
-	return approvals.NewRequest(planning.ApprovalPolicy(c.Snapshot, run), &run.Spec, since, loss).Request.Count(given, c.Now, approvals.OfStep(snapshot.StepApprove))
+	request := approvals.NewRequest(planning.ApprovalPolicy(c.Snapshot, run), &run.Spec, since, loss).Request
+	return request.Count(given, c.Now, approvals.OfStep(snapshot.StepApprove))
 }
 
 // GrownLoss returns the target if the data loss now exceeds what approvers saw, or nil. A source that

@@ -66,7 +66,8 @@ func (v *survey) hubBlockers(loss *v1alpha1.RegionLoss) (found findings) {
 		found.add("The hub", "has gained or lost its quorum since the statement was written. Declare the loss again")
 	}
 	if keys := len(v.Store.Incarnations().Operators()); keys < statement.Required {
-		found.add("The hub", "has %d of the %d required operator keys. Without a quorum, restore a backup of this member (docs/hub-runbook.md)", keys, statement.Required)
+		found.add("The hub", "has %d of the %d required operator keys. Without a quorum, restore a backup of this member (docs/hub-runbook.md)",
+			keys, statement.Required)
 	}
 	for _, m := range v.others {
 		switch name := "Hub member " + m.Name; {

@@ -65,7 +65,8 @@ func printStatement(w io.Writer, loss *v1alpha1.RegionLoss) error {
 	line := func(format string, args ...any) { fmt.Fprintln(w, "  "+output.OneLine(fmt.Sprintf(format, args...))) }
 	fmt.Fprintf(w, "Statement %s by %s, for hub generation %d. It expires at %s.\n\n", statement.RegionID(loss), output.OneLine(loss.DeclaredBy),
 		loss.Incarnation, formatTime(loss.ExpiresAt.Time))
-	line("Region %s had stopped by %s. These clusters are without power: %s.", loss.Region, formatTime(loss.StoppedAt.Time), strings.Join(loss.StoppedClusters, ", "))
+	line("Region %s had stopped by %s. These clusters are without power: %s.",
+		loss.Region, formatTime(loss.StoppedAt.Time), strings.Join(loss.StoppedClusters, ", "))
 	var excluded []string
 	for _, m := range loss.ExcludedMembers {
 		excluded = append(excluded, m.Name)
@@ -73,7 +74,8 @@ func printStatement(w io.Writer, loss *v1alpha1.RegionLoss) error {
 	if len(excluded) > 0 {
 		line("The hub continues on member %s without %s. Its data may be stale.", loss.Member, strings.Join(excluded, ", "))
 	}
-	for _, optional := range [][2]string{{"Nothing in the region runs behind", strings.Join(loss.IgnoredAddresses, ", ")}, {"Plan", loss.Plan}, {"Reason", loss.Reason}} {
+	ignored := strings.Join(loss.IgnoredAddresses, ", ")
+	for _, optional := range [][2]string{{"Nothing in the region runs behind", ignored}, {"Plan", loss.Plan}, {"Reason", loss.Reason}} {
 		if optional[1] != "" {
 			line("%s: %s", optional[0], optional[1])
 		}

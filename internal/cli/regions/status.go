@@ -56,7 +56,8 @@ func formatOptional(t *timestamppb.Timestamp, absent string) string {
 
 func printStatus(w io.Writer, s *hubv1.RegionStatus) error {
 	if s.GetStale() {
-		fmt.Fprintf(w, "STALE: the hub has no quorum. This is the data of member %s from %s.\n\n", s.GetMember(), formatOptional(s.GetCurrentTime(), "before its last start"))
+		fmt.Fprintf(w, "STALE: the hub has no quorum. This is the data of member %s from %s.\n\n",
+			s.GetMember(), formatOptional(s.GetCurrentTime(), "before its last start"))
 	}
 	var rows [][]string
 	for _, c := range s.GetComponents() {

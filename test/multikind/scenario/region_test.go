@@ -379,18 +379,11 @@ func TestS156TheOfflineRoute(t *testing.T) {
 	must(t)(f.Tripodctl(ctx, "approve", run, "--accept-loss", "unknown", "--kubeconfig", r.operators.kubeconfig("bob")))
 	awaitQuestion(v1alpha1.StepAttest)
 	versions := func() string {
-		return must(t)(f.Kubectl(ctx, nil, "--context", "hub", "get", "recoveryruns", "-o", "jsonpath={..resourceVersion}"))
+		return must(t)(f.Kubectl(ctx, nil, "--context", "hub", "get", "recoveryruns", "-o", "jsonpath={.items[*].metadata.resourceVersion}"))
 	}
-	// The region's run may still have to summarize the last change of its children.
-	seen, changed := "", time.Now()
-	noError(t, f.await(ctx, 45*time.Second, "the waiting runs have written nothing for 30 s", func(context.Context) (string, error) {
-		if now := versions(); now != seen {
-			seen, changed = now, time.Now()
-		}
-		if quiet := time.Since(changed); quiet < 30*time.Second {
-			return fmt.Sprintf("their last write was %v ago", quiet), nil
-		}
-		return "", nil
+	before := versions()
+	noError(t, f.Throughout(ctx, 20*time.Second, "the waiting runs write nothing", func(context.Context) (string, error) {
+		return strings.TrimPrefix(versions(), before), nil
 	}))
 	for _, name := range []string{"alice", "bob"} {
 		must(t)(f.Tripodctl(ctx, "attest", run, "--powered-off", "north", "--kubeconfig", r.operators.kubeconfig(name)))
@@ -403,6 +396,7 @@ func TestS157ARegionWithOtherDrivers(t *testing.T) {
 	f, ctx := mariadbFleet(t), t.Context()
 	t.Cleanup(func() { discardLab(t) })
 	volume, shop := deployScribe(t, f, "", "data"), newTenant(t, f, "shop")
+	volume.switchover(scribeAway)
 	shop.deploy("north-1", "greeting=north")
 	f.kubectlIn(t, "north-1", "", "label", "namespace", shop.namespace, v1alpha1.LabelHubNamespace+"=true")
 	shop.protect("storefront", strings.Replace(storefrontStandby, "mirror.example.test/tripod", "tripod.dev", 1))
@@ -411,27 +405,27 @@ func TestS157ARegionWithOtherDrivers(t *testing.T) {
 	ledger, home := mariadbBusiness(t, f, false), "north-1"
 	noError(t, ledger.AwaitTransfers(ctx, 50, time.Minute))
 
-	f.inject(t, fault.Fault{Kind: fault.Stop, Process: center.Storage, Center: scribeAway})
-	volume.await(t, scribeHome, 50) // the south never receives these lines
+	f.inject(t, fault.Fault{Kind: fault.Stop, Process: center.Storage, Center: remoteCenter})
+	volume.await(t, scribeAway, 50) // the south never receives these lines
 	r.powerNorth(fault.PowerOff)
-	f.inject(t, fault.Fault{Kind: fault.Cont, Process: center.Storage, Center: scribeAway})
+	f.inject(t, fault.Fault{Kind: fault.Cont, Process: center.Storage, Center: remoteCenter})
 	noError(t, r.operators.AwaitSilence(ctx))
 	r.run("alice", "declare-lost", "north", "--yes")
 	r.run("bob", "confirm-lost", "north", "--yes", "--timeout", "2m")
 	noError(t, ledger.AwaitTransfers(ctx, 50, time.Minute))
-	volume.await(t, scribeAway, 50)
+	volume.await(t, remoteCenter, 50)
 	shop.has(remoteCenter, podsOfShop, "Running")
 	shop.deploy(remoteCenter, "greeting=south")
-	held := volume.lines(scribeAway, 0)
-	lost := slices.DeleteFunc(volume.acknowledged(scribeHome), func(w written) bool { return slices.Contains(held, w.line) })
+	held := volume.lines(remoteCenter, 0)
+	lost := slices.DeleteFunc(volume.acknowledged(scribeAway), func(w written) bool { return slices.Contains(held, w.line) })
 
 	r.powerNorth(fault.PowerOn)
 	must(t)(f.Tripodctl(ctx, "region", "return", "north", "--detach"))
-	volume.keepsAside(lost)
+	volume.keepsAside(scribeAway, remoteCenter, lost)
 	t.Log(must(t)(r.operators.Return(ctx)))
 	f.awaitPrimary(t, home)
 	noError(t, ledger.AwaitTransfers(ctx, 50, time.Minute))
-	volume.await(t, scribeHome, 50)
+	volume.await(t, scribeAway, 50)
 	shop.has(home, podsOfShop, "Running")
 	shop.has(home, greetingOf, "south")
 	says(t, f.kubectlIn(t, home, "", "-n", shop.namespace, "get", "secrets", "-l", "tripod.dev/standby-saved", "-o", "yaml"), "configmaps/storefront")

@@ -85,7 +85,7 @@ func TestS127AMetroPairHasAThirdAsynchronousMember(t *testing.T) {
 	s.accepted[scribeHome] = old[:len(old)-lost] // the failback's audit expects all others
 	s.mu.Unlock()
 
-	s.approveDiscard(s.awaitDataset("the pair has diverged", func(d *v1alpha1.Dataset) bool { return !stateIs(d, scribeHome, v1alpha1.StateDiverged) }))
+	s.approveDiscard(s.awaitDataset("the pair has diverged", func(d *v1alpha1.Dataset) bool { return !stateIs(d, scribeHome, v1alpha1.StateDiverged) }), scribeHome)
 	s.awaitDataset("the pair replicates", func(d *v1alpha1.Dataset) bool { return !stateIs(d, scribeHome, v1alpha1.StateStreaming) })
 	s.failBack(scribeThird)
 }

@@ -92,7 +92,7 @@ func TestS51AVolumesCenterLosesPowerAndReturns(t *testing.T) {
 	s.kubectl("direct-"+scribeHome, "", "wait", "deployment/scribe", "--for=jsonpath={.spec.replicas}=0", "--timeout=1m")
 	s.kubectl("direct-"+scribeHome, "", "wait", "pods", "--selector=app=scribe", "--for=delete", "--timeout=1m")
 	s.kubectl("direct-"+scribeAway, "", "patch", "networkfence/scribe-home", "--type=merge", "--patch", `{"spec":{"fenceState":"Unfenced"}}`)
-	s.keepsAside(lost)
+	s.keepsAside(scribeHome, scribeAway, lost)
 	if n := s.count(scribeHome) - wrote; n != 0 {
 		t.Errorf("the old pod has acknowledged %d lines after its center's return", n)
 	}
@@ -163,26 +163,26 @@ func (s *scribe) lostWithin(run string, shown, beforeProof int64) []written {
 
 // keepsAside sees the old copy diverged until a person approves, and then finds the lost lines in
 // its snapshot.
-func (s *scribe) keepsAside(lost []written) {
+func (s *scribe) keepsAside(old, primary string, lost []written) {
 	s.t.Helper()
 	d := s.awaitDataset("the old copy has diverged", func(d *v1alpha1.Dataset) bool {
-		return !stateIs(d, scribeHome, v1alpha1.StateDiverged) || !meta.IsStatusConditionTrue(d.Status.Conditions, "Diverged") ||
-			!strings.Contains(memberOf(d, scribeHome).Message, "split-brain")
+		return !stateIs(d, old, v1alpha1.StateDiverged) || !meta.IsStatusConditionTrue(d.Status.Conditions, "Diverged") ||
+			!strings.Contains(memberOf(d, old).Message, "split-brain")
 	})
-	s.t.Log(memberOf(d, scribeHome).Message)
-	says(s.t, memberOf(d, scribeHome).Message, " bytes after the synchronization at ")
-	s.approveDiscard(d)
-	s.inStep(scribeAway)
-	kept := s.restored(scribeHome,
-		s.kubectl("direct-"+scribeHome, "", "get", "volumesnapshots", "-l", "tripod.dev/dataset=files", "-o", "jsonpath={.items[*].metadata.name}"))
+	s.t.Log(memberOf(d, old).Message)
+	says(s.t, memberOf(d, old).Message, " bytes after the synchronization at ")
+	s.approveDiscard(d, old)
+	s.inStep(primary)
+	kept := s.restored(old,
+		s.kubectl("direct-"+old, "", "get", "volumesnapshots", "-l", "tripod.dev/dataset=files", "-o", "jsonpath={.items[*].metadata.name}"))
 	if missing, _, _ := judge(lost, nil, kept); missing != 0 {
 		s.t.Errorf("the snapshot lacks %d of the %d lost lines", missing, len(lost))
 	}
 }
 
-func (s *scribe) approveDiscard(d *v1alpha1.Dataset) {
+func (s *scribe) approveDiscard(d *v1alpha1.Dataset, old string) {
 	s.t.Helper()
-	subject := v1alpha1.Discard{Namespace: d.Namespace, Dataset: d.Name, Cluster: scribeHome, Epoch: d.Status.Epoch}.Subject()
+	subject := v1alpha1.Discard{Namespace: d.Namespace, Dataset: d.Name, Cluster: old, Epoch: d.Status.Epoch}.Subject()
 	must(s.t)(s.fleet.Tripodctl(s.t.Context(), "approve", subject))
 }
 
@@ -228,7 +228,7 @@ func TestS52AConsistencyGroupFailsOver(t *testing.T) {
 		t.Errorf("the proof is %q", d.Status.FenceProof)
 	}
 	if stateIs(d, scribeHome, v1alpha1.StateDiverged) { // the promotion came before the last writes did
-		s.approveDiscard(d)
+		s.approveDiscard(d, scribeHome)
 	} else if lost, _, _ := judge(s.accepted[scribeHome], nil, second); lost != 0 {
 		t.Errorf("%d lines were dropped without a word", lost)
 	}

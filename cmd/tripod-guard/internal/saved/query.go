@@ -57,7 +57,7 @@ func (s Store) Query(ctx context.Context, name string, options, client []string)
 	server, err := s.Kind.OpenSaved(s.Place, data)
 	if err == nil {
 		exited := serve(server)
-		defer func() { cancel(); <-exited }()
+		defer func() { cancel(); <-exited }() //nolint:errcheck // The server was cancelled.
 		err = awaitReady(server, exited)
 	}
 	if err != nil {
