@@ -281,8 +281,8 @@ spec:
                     format: int64
                     type: integer
                   lastContact:
-                    description: LastContact is when the hub member last heard from
-                      the region, if it knows that.
+                    description: LastContact is when the hub member last received
+                      a heartbeat from the region, if it knows that.
                     format: date-time
                     type: string
                   member:

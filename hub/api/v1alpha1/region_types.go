@@ -54,7 +54,7 @@ type RegionLoss struct {
 	// +kubebuilder:validation:MaxItems=1024
 	// +kubebuilder:validation:items:MaxLength=261
 	IgnoredAddresses []string `json:"ignoredAddresses,omitempty"`
-	// LastContact is when the hub member last heard from the region, if it knows that.
+	// LastContact is when the hub member last received a heartbeat from the region, if it knows that.
 	LastContact *metav1.MicroTime `json:"lastContact,omitempty"`
 	// StoppedAt is the time by which the region had stopped. The data loss is bounded only if this is true.
 	StoppedAt metav1.MicroTime `json:"stoppedAt"`
