@@ -4,7 +4,6 @@ package hubadmin
 import (
 	"context"
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/dustin/go-humanize"
@@ -69,6 +68,9 @@ func printHubStatus(cmd *cobra.Command, status *hubv1.StatusResponse) error {
 		fmt.Fprint(cmd.OutOrStdout(), "the hub was restored from a backup and is read-only until the restore is approved. "+
 			"Review the restore with `tripodctl hub restore diff`\n\n")
 	}
+	if status.GetLeader() == "" {
+		fmt.Fprint(cmd.OutOrStdout(), "to see what is down, run `tripodctl region status`. The next steps are in docs/hub-runbook.md\n\n")
+	}
 	healthy := status.GetLeader() != "" && !status.GetSealed()
 	var rows [][]string
 	for _, m := range status.GetMembers() {
@@ -92,20 +94,14 @@ func printHubStatus(cmd *cobra.Command, status *hubv1.StatusResponse) error {
 		rows); err != nil {
 		return err
 	}
-	printRecoveryHints(cmd.ErrOrStderr(), status)
 	if !healthy {
 		return exit.ErrNotReady
 	}
-	return nil
-}
-
-func printRecoveryHints(w io.Writer, status *hubv1.StatusResponse) {
-	switch keys := len(status.GetOperators()); {
-	case status.GetLeader() == "":
-		fmt.Fprintln(w, "The hub has no leader. Run tripodctl region status to see what is down, and see docs/hub-runbook.md.")
-	case keys < statement.Required && len(status.GetMembers()) > 1:
-		fmt.Fprintf(w, "Warning: the hub has %d of the %d operator keys that its recovery needs. See tripodctl hub operator-key --help.\n", keys, statement.Required)
+	if keys := len(status.GetOperators()); keys < statement.Required && len(status.GetMembers()) > 1 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: the hub has %d of the %d operator keys that its recovery needs. See tripodctl hub operator-key --help.\n",
+			keys, statement.Required)
 	}
+	return nil
 }
 
 // describeLevel describes the active command level, and why it is not higher.
