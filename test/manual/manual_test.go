@@ -55,9 +55,17 @@ func TestLinksLeadSomewhere(t *testing.T) {
 }
 
 func TestMakeHasTheTargetsThatPagesName(t *testing.T) {
-	makefile, err := os.ReadFile(root + "/Makefile")
+	included, err := filepath.Glob(root + "/make/*.mk")
 	if err != nil {
 		t.Fatal(err)
+	}
+	var makefile []byte
+	for _, path := range append(included, root+"/Makefile") {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		makefile = append(makefile, text...)
 	}
 	for path, page := range Pages(t, root) {
 		for _, call := range Calls(page, "make") {
