@@ -1,3 +1,5 @@
+include make/generate.mk
+
 ##@ Check the source code
 
 GENERATED := hub/api proto hub/console/dist docs/reference
