@@ -1,97 +1,64 @@
-##@ Benchmarks; each prints one JSON line per row
+##@ Benchmarks; each prints one JSON line per row. ONLY selects rows, ROUNDS repeats them, and BENCH holds further options
 
-bench-cell-check bench-size bench-state bench-verify: SETS = tests
-bench-failover bench-peers bench-traffic: SETS = peers
+# test/bench/benchmarks.go says what each benchmark needs and how it starts.
+RUN_BENCH = @bin/bench $(@:bench-%=%) $(if $(ONLY),--only '$(ONLY)') $(if $(filter command environment,$(origin ROUNDS)),--rounds $(ROUNDS)) $(BENCH_RECORD)
+
+.PHONY: bin/bench bin/measure go-settings
+bin/bench:
+	@$(GO) build -ldflags -w -o $@ ./test/bench
+
+bin/measure:
+	$(GO) build -ldflags -w -o $@ ./test/bench/measure
+
+go-settings:
+	@printf '%s\n' 'CGO_ENABLED=$(CGO_ENABLED)' 'GOFLAGS=$(GOFLAGS)'
+
+.PHONY: bench
+bench: bin/bench ## List all benchmarks and the options of their runner, bin/bench
+	@bin/bench list && echo && bin/bench help
 
 .PHONY: performance
-performance: ## Run a benchmark and write its figures into docs/data/benchmarks.csv; OF=bench-store
-	@set -o pipefail; $(MAKE) --no-print-directory $(or $(OF),$(error name a benchmark: make performance OF=bench-store)) | $(GO) run ./test/bench/record -commit $$(git rev-parse --short=7 HEAD)
+performance: bin/bench ## Run a benchmark, record it in docs/data/benchmarks.csv and generate the page; OF=bench-store
+	@$(MAKE) --no-print-directory bench-$(patsubst bench-%,%,$(or $(OF),$(error name a benchmark: make performance OF=bench-store))) BENCH_RECORD=--record
 
-.PHONY: bench-engine
-bench-engine: ## Measure the failover engine in one process: the loss of a center with 1,000 applications
-	@$(GO) test ./failover/controller -run TestACenterWithManyApplicationsIsLost -count 1 -v -applications 1000 -driver 1s -write 5ms | grep '^{'
+.PHONY: performance-page
+performance-page: ## Generate docs/performance.md from docs/data/benchmarks.csv
+	@$(GO) run ./test/bench page
+
+# Every benchmark of `make bench` has a target. Those below have help texts or variables of their own.
+bench-%: bin/bench
+	$(RUN_BENCH) $(BENCH)
 
 .PHONY: bench-failover
-bench-failover: toolbox build patroni ## Single failures beside Patroni, failovers and switchovers, a JSON line a row, then bench-peers; ROUNDS=10; ONLY='standby-.*/0ms' chooses rows; PATRONI=false omits it
-	@$(MULTIKIND) --name bench bench --patroni=$(or $(PATRONI),true) --rounds $(ROUNDS) --only '$(ONLY)'; code=$$?; $(MULTIKIND) --name bench down >/dev/null; exit $$code
-	@$(if $(ONLY),,$(MAKE) --no-print-directory bench-peers)
-
-.PHONY: bench-gateway
-bench-gateway: build ## Measure gateway and tunnel beside bare proxies and TLS, a JSON line a row; BENCH="--only '^tunnel/'" chooses
-	$(GO) build -o bin/bench ./test/bench
-	@bin/bench gateway $(BENCH)
-
-.PHONY: bench-idle
-bench-idle: toolbox build ## Processor time of hub, agent and guard in a lab at rest, a JSON line a row; BENCH="--applications 500"
-	$(GO) build -o bin/bench ./test/bench
-	@$(IN_TOOLBOX) bin/bench idle --duration 30s $(BENCH); code=$$?; $(MULTIKIND) --name idle down >/dev/null; exit $$code
-
-.PHONY: bench-takeover
-bench-takeover: SETS = tests
-bench-takeover: toolbox ## Time without writes while a MySQL or MariaDB is taken over, empty and with 2 GiB, a JSON line a row; needs micromamba
-	@programs=$$($(AS_ROOT) test/mysql/programs.sh 8.4.2) && \
-		$(GO_TEST) ./member-agent/effector -run BenchTakeover -count 1 -timeout 0 -v -mariadb -mysql-programs $$programs -takeover-mib 2048
-
-.PHONY: bench-mirror
-bench-mirror: build bin/etcdctl ## The etcd mirror beside make-mirror, a JSON line a row; ONLY='first-copy|lag|memory|faults|switchover' chooses; BENCH="-etcd.keys 10000"
-	@$(GO) test ./failover/driver/internal/etcd -run '^TestBenchMirror$$/($(ONLY))' -count 1 -timeout 0 -v -etcd.etcdctl $(CURDIR)/bin/etcdctl $(BENCH)
-
-.PHONY: bench-peers
-bench-peers: toolbox build patroni ## Six disasters on Tripod, Patroni, pg_auto_failover and repmgr, pgbench beside plain PostgreSQL, and MySQL beside Group Replication (45 minutes); ONLY='cut/' or ONLY=mysql/ chooses
-	@$(WITH_MYSQL) $(MULTIKIND) --name bench peers --only '$(ONLY)'
-
-.PHONY: bench-placement
-bench-placement: build ## Measure objects through hub and agent beside direct writes, a JSON line a row; BENCH="--only burst --unit 100" chooses
-	$(GO) build -o bin/bench ./test/bench
-	@bin/bench placement $(BENCH)
-
-.PHONY: bench-region
-bench-region: toolbox build traefik ## The loss and the evacuation of a region at real distances, a JSON line a row
-	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS15[1345][A-Z]'
+bench-failover: bin/bench ## Single failures beside Patroni, failovers and switchovers, then bench-peers; ROUNDS=10 ONLY='standby-.*/0ms' PATRONI=false
+	$(RUN_BENCH) $(if $(PATRONI),--patroni=$(PATRONI)) $(BENCH)
 
 .PHONY: bench-size
-bench-size: toolbox build ## Takeover, copy, drill, switchover and failover beside the ledger's size, a JSON line a row; needs 60 GB of disk; TAKEN=20480 COPIED=8192 (MB) CLIENTS=2000 LOG=20 (MB/s)
-	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS65' \
-		-taken-over $(or $(TAKEN),20480) -copied $(or $(COPIED),8192) -clients $(or $(CLIENTS),2000) -log $(or $(LOG),20)
-
-.PHONY: bench-state
-bench-state: toolbox build velero ## Volumes, backups and standby applications beside the plain tools, a JSON line a row; needs 12 GB of disk; BENCH="--only sent/" chooses
-	$(GO) build -o bin/bench ./test/bench
-	@$(IN_TOOLBOX) bin/bench state $(BENCH)
-
-.PHONY: bench-store
-bench-store: build ## Measure the hub's store beside etcd, a JSON line a row; BENCH="--only 'put/3'" chooses
-	$(GO) build -o bin/bench ./test/bench
-	@bin/bench store $(BENCH)
-
-# A lab has the CPU weight of 64 processes, so the clients need a high priority not to starve beside it.
-.PHONY: bench-traffic
-bench-traffic: toolbox build traefik ## Route changes and a lost center beside HAProxy and Traefik, a JSON line a row; ONLY='proof|scale' chooses; BENCH="--rounds 10"
-	@$(AS_ROOT) nice -n -15 bin/multikind --name traffic bench-traffic --only '$(ONLY)' $(BENCH); code=$$?; $(MULTIKIND) --name traffic down >/dev/null; exit $$code
-
-.PHONY: bench-release
-bench-release: toolbox build traefik argo-rollouts ## Release orders beside Deployments and Argo Rollouts, a JSON line a row; ONLY='overhead|bad-image|lossless|in-place' chooses; BENCH="--releases 20"
-	@$(AS_ROOT) nice -n -15 bin/multikind --name release bench-release --only '$(ONLY)' $(BENCH); code=$$?; $(MULTIKIND) --name release down >/dev/null; exit $$code
-
-.PHONY: bench-isolation
-bench-isolation: toolbox build ## Isolation, inspection and capacity beside Kubernetes' probes, node controller and scheduler, a JSON line a row; DURATION=10m of noise
-	@code=0; $(GO_TEST) ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS13[0-9][A-Z]' || code=1; \
-		$(MAKE) --no-print-directory --keep-going test-capacity test-images test-no-false-failover && exit $$code
-
-.PHONY: bench-cells
-bench-cells: toolbox build traefik ## Three cells during moves and faults, a JSON line a row; ONLY='commit|move|lost-center|check|faults' chooses; BENCH="--moves 5 --faults 7"
-	@$(AS_ROOT) nice -n -15 bin/multikind --name cells bench-cells --only '$(ONLY)' $(BENCH); code=$$?; $(MULTIKIND) --name cells down >/dev/null; exit $$code
-	@$(if $(ONLY),,$(MAKE) --no-print-directory bench-cell-check simulate-cells)
-
-.PHONY: bench-cell-check
-bench-cell-check: toolbox ## The throughput of a transfer with and without a cell's ownership check, a JSON line a row
-	$(GO_TEST) ./failover/guard/postgresql/internal/cell -run '^TestCost' -count 1 -v -cells.rounds 20
+bench-size: bin/bench ## Takeover, clone, drill, switchover and failover of a large database; needs 60 GB of disk; TAKEN=20480 COPIED=8192 (MB) CLIENTS=2000 LOG=20 (MB/s)
+	$(RUN_BENCH) $(TAKEN:%=-taken-over=%) $(COPIED:%=-copied=%) $(CLIENTS:%=-clients=%) $(LOG:%=-log=%) $(BENCH)
 
 .PHONY: bench-verify
-bench-verify: toolbox module ## Find one changed row while clients write, in both database families, a JSON line a row; MB=1024
-	$(GO_TEST) ./member-agent/effector -run '^TestBenchVerify' -count 1 -timeout 0 -v -verify-bench $(or $(MB),1024)
+bench-verify: bin/bench ## Find one changed row while clients write, in both database families; MB=1024
+	$(RUN_BENCH) $(MB:%=-verify-bench=%) $(BENCH)
 
-.PHONY: bench-view
-bench-view: build ## Measure the agent in a large cluster and the view at size, a JSON line a row; BENCH="--only '^agent/' --pods 3000" chooses
-	$(GO) build -o bin/bench ./test/bench
-	@bin/bench view $(BENCH)
+bench-cell-check: ## The throughput of a transfer with and without a cell's ownership check
+bench-cell-simulation: ## Simulated moves with faults, and with 100 cells
+bench-cells: ## Three cells during moves and faults; ONLY='commit|move|lost-center|check|faults' BENCH="--moves 5 --faults 7"
+bench-engine: ## The failover engine in one process: the loss of a center with 1,000 applications
+bench-gateway: ## Gateway and tunnel beside a bare proxy and TLS; ONLY='^tunnel/'
+bench-idle: ## CPU time of hub, agent and guard in a lab at rest; BENCH="--applications 500"
+bench-isolation: ## Isolation, inspection and capacity beside Kubernetes' probes, node controller and scheduler; DURATION=10m of noise
+bench-mass-failover: ## 1,000 applications move in the lab (S22)
+bench-mirror: ## The etcd mirror; ONLY='first-copy|lag|memory|faults|switchover' BENCH="-etcd.keys 10000"
+bench-mirror-lab: ## The etcd mirror's switchover in the lab (S24)
+bench-noise: ## False failovers and isolations during disturbances; DURATION=2h
+bench-peers: ## Six disasters beside Patroni, pgbench beside plain PostgreSQL, and MySQL beside Group Replication; ONLY='cut/' or ONLY=mysql/
+bench-placement: ## Objects through hub and agent beside direct writes; ONLY=burst BENCH="--unit 100"
+bench-region: ## The loss and the evacuation of a region at real distances
+bench-release: ## Release orders beside Deployments and Argo Rollouts; ONLY='overhead|bad-image|lossless|in-place' BENCH="--releases 20"
+bench-state: ## A change of a standby application beside a direct write; ONLY=/10-objects/
+bench-store: ## The hub's store beside etcd; ONLY=put/3
+bench-takeover: ## Time without writes while a MySQL or MariaDB is taken over, empty and with 2 GiB; needs micromamba
+bench-takeover-lab: ## The same takeovers in the lab (S144); needs micromamba
+bench-traffic: ## Route changes and a lost center; ONLY='proof|scale'
+bench-view: ## The agent in a large cluster, and the view at size; ONLY='^agent/' BENCH="--pods 3000"

@@ -5,7 +5,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -19,6 +18,7 @@ import (
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/bench/report"
 )
 
 var (
@@ -59,14 +59,21 @@ func TestACenterWithManyApplicationsIsLost(t *testing.T) {
 	took := time.Since(begin)
 	await(func() int { return m.told(t) })
 	chain := layers * 2 * *driverTakes // each is promoted and probed
-	row := map[string]any{"bench": fmt.Sprintf("failover/plan/%d-applications", *applications), "unit": "s", "better": "lower",
-		"ours": took.Seconds(), "beyondSlowestChain": (took - chain).Seconds(), "writes": m.store.writes}
-	text, err := json.Marshal(row)
-	if err != nil {
-		t.Fatal(err)
+	// The goal is that of scenario S22, and applies only to its number of applications.
+	row := report.Row{Bench: fmt.Sprintf("failover/plan/%d-applications", *applications), Ours: (took - chain).Seconds(),
+		Unit: "s beyond the drivers", Better: report.Lower, Counts: map[string]int{}}
+	m.store.mu.Lock()
+	for kind, count := range m.store.writes {
+		row.Counts["writesOf"+kind] = count
+	}
+	m.store.mu.Unlock()
+	if *applications == 1000 {
+		row.Goal = new(20.0)
 	}
 	if testing.Verbose() {
-		fmt.Fprintln(os.Stdout, string(text))
+		if err := row.Print(os.Stdout); err != nil {
+			t.Error(err)
+		}
 	}
 	m.judge(t)
 }

@@ -36,7 +36,7 @@ func TestBenchTakeover(t *testing.T) {
 				f.comeBack("north-1")
 				f.must("north-1", agentv1.Verb_VERB_PROMOTE, nil)
 				f.transfers("north-1", 1)
-				must(t, report.Row{Bench: "takeover/" + name, Ours: time.Since(began).Seconds(), Unit: "s", Better: report.Lower, Goal: 30}.Print(os.Stdout))
+				must(t, report.Row{Bench: "takeover/" + name, Ours: time.Since(began).Seconds(), Unit: "s", Better: report.Lower, Goal: new(30.0)}.Print(os.Stdout))
 			})
 		}
 	}

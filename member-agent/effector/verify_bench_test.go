@@ -2,10 +2,9 @@ package effector_test
 
 import (
 	"context"
-	"encoding/json"
 	"flag"
 	"fmt"
-	"math"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 
 	"tripod.dev/tripod/internal/verify"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/bench/report"
 )
 
 var verifyBenchMegabytes = flag.Int("verify-bench", 0, "size in `MB` of each table of `make bench-verify`; 0 skips the benchmark")
@@ -28,19 +28,6 @@ const (
 	// benchWrittenRows are the rows that clients update. The changed row is not among them.
 	benchWrittenRows = 5000
 )
-
-type verifyBenchRow struct {
-	Bench        string  `json:"bench"`
-	TableMB      int     `json:"tableMB"`
-	Found        bool    `json:"found"`
-	KeyRange     string  `json:"keyRange"`
-	Seconds      float64 `json:"seconds"`
-	WritesIdle   float64 `json:"writesPerSecondIdle"`
-	WritesDuring float64 `json:"writesPerSecondDuring"`
-	Slowdown     float64 `json:"slowdownPercent"`
-	Goal         string  `json:"goal"`
-	Met          bool    `json:"met"`
-}
 
 // TestBenchVerify changes a row near the end of a table on the replica, and measures four clients that
 // write to that table as fast as they can while a verification with default settings finds the row.
@@ -87,7 +74,6 @@ func (r *verifyRig) measureVerify(name, key string) {
 	r.awaitReplay()
 	commits, stop := r.writers(benchWrittenRows, slices.Repeat([]string{"UPDATE bench SET n = n + 1 WHERE id = $n"}, 4)...)
 	defer stop()
-	tenths := func(x float64) float64 { return math.Round(10*x) / 10 }
 	var idleCommits int64
 	var idle time.Duration
 	replica := r.guardOf("north-2")
@@ -100,25 +86,21 @@ func (r *verifyRig) measureVerify(name, key string) {
 		}
 		return replica(ctx, request)
 	}
-	row := verifyBenchRow{Bench: "verify/" + name, TableMB: *verifyBenchMegabytes,
-		Goal: fmt.Sprintf("one changed row in 1024 MB is found, and writes slow down by less than %d%%", benchSlowdownPercent)}
 	<-time.After(benchWarmUp)
 	before, started := commits.Load(), time.Now()
-	report := verify.Compare(r.t.Context(), r.guardOf("north-1"), resting, verify.Options{})
+	result := verify.Compare(r.t.Context(), r.guardOf("north-1"), resting, verify.Options{})
 	during := (time.Since(started) - idle).Seconds()
-	row.WritesDuring, row.Seconds = tenths(float64(commits.Load()-before-idleCommits)/during), tenths(during)
-	row.WritesIdle = tenths(float64(idleCommits) / idle.Seconds())
-	row.Slowdown = tenths(100 * (1 - row.WritesDuring/row.WritesIdle))
-	if len(report.Differences) == 1 && report.Err == nil {
-		row.KeyRange = report.Differences[0].KeyRange
-		row.Found = report.Differences[0].Table == r.table("bench") && strings.Contains(row.KeyRange, key)
-	}
-	row.Met = row.Found && row.TableMB >= 1024 && row.Slowdown < benchSlowdownPercent
-	line, err := json.Marshal(row)
-	must(r.t, err)
-	if fmt.Printf("%s\n", line); !row.Found {
+	rateDuring, rateIdle := float64(commits.Load()-before-idleCommits)/during, float64(idleCommits)/idle.Seconds()
+	found := len(result.Differences) == 1 && result.Err == nil &&
+		result.Differences[0].Table == r.table("bench") && strings.Contains(result.Differences[0].KeyRange, key)
+	r.t.Logf("%.1f writes per second during the verification and %.1f between its snapshots; differences: %+v", rateDuring, rateIdle, result.Differences)
+	must(r.t, report.Row{Bench: "verify/" + name + "/duration", Ours: during, Unit: "s", Better: report.Lower,
+		Counts: map[string]int{"tableMB": *verifyBenchMegabytes}}.Print(os.Stdout))
+	must(r.t, report.Row{Bench: "verify/" + name + "/slowdown", Ours: 100 * (1 - rateDuring/rateIdle), Unit: "%", Better: report.Lower,
+		Goal: new(float64(benchSlowdownPercent)), Incomplete: !found || *verifyBenchMegabytes < 1024}.Print(os.Stdout))
+	if !found {
 		var planted int
 		must(r.t, r.superuser("north-2", false).QueryRow("SELECT count(*) FROM bench WHERE note LIKE '#%'").Scan(&planted))
-		r.t.Errorf("the replica has %d changed rows, and the report is %+v", planted, report)
+		r.t.Errorf("the replica has %d changed rows, and the report is %+v", planted, result)
 	}
 }

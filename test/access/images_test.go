@@ -98,7 +98,7 @@ func (f *imageFleet) deletedImageIsNamed(t *testing.T) {
 	deleted := time.Now()
 	f.mirror.send(t, http.MethodDelete, "manifests/"+digest, "", "")
 	status := f.root.awaits(t, "Application deleted/web", "image "+image+" of placement web cannot be pulled")
-	must(t, report.Row{Bench: "isolation/named/deleted-image", Ours: time.Since(deleted).Seconds(), Unit: "s", Better: report.Lower, Goal: 60}.Print(os.Stdout))
+	must(t, report.Row{Bench: "isolation/named/deleted-image", Ours: time.Since(deleted).Seconds(), Unit: "s", Better: report.Lower, Goal: new(60.0)}.Print(os.Stdout))
 	contains(t, status, `"result":"Failed","target":"south-1"`, `{"check":"ImagePolicy","result":"Passed","target":"north-1"}`)
 
 	f.origin.send(t, http.MethodDelete, "blobs/"+contentDigest("deleted"), "", "")

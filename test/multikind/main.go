@@ -81,7 +81,7 @@ func root() *cobra.Command {
 	command.PersistentFlags().StringVar(&lab.stateRoot, "state", "/var/lib/tripod-lab", "folder of all labs of this machine")
 	command.PersistentFlags().StringVar(&lab.profile, "profile", "", "the hub's profile: LAN (the default in a new lab), WAN or Fast")
 	command.AddCommand(up(lab), images(lab), env(lab), status(lab), inject(lab), execute(lab), down(lab), demo(lab),
-		bench(lab), benchPeers(lab), benchTraffic(lab), benchCells(lab), benchRelease(lab), noise(lab), firstProcess(), delayPackets())
+		noise(lab), firstProcess(), delayPackets())
 	sayUsage(command)
 	return command
 }

@@ -85,23 +85,14 @@ func (Ours) server(name string) pki.Request {
 
 var loopback = []string{"localhost", "127.0.0.1"}
 
-// Etcd runs upstream's etcd, from the program of the lab.
+// Etcd runs upstream's etcd, from the program of the lab. HTTP has a port of its own, as etcd's manual
+// advises. With kubeadm's shared port, net/http serves gRPC, which can halve the throughput.
 type Etcd struct {
 	Program string
-	// OnePort serves HTTP beside gRPC, which is etcd's default and what kubeadm
-	// sets up: gRPC is then served by net/http, which halves what serializable
-	// reads reach. Without it HTTP has a port of its own, as etcd's manual advises
-	// for throughput.
-	OnePort bool
 }
 
 // Name implements Kind.
-func (e Etcd) Name() string {
-	if e.OnePort {
-		return "etcd " + store.EtcdVersion + " as kubeadm runs it"
-	}
-	return "etcd " + store.EtcdVersion
-}
+func (Etcd) Name() string { return "etcd " + store.EtcdVersion }
 
 func (e Etcd) command(f *Fleet, i int) (string, []string, error) {
 	m := f.Members[i]
@@ -118,9 +109,7 @@ func (e Etcd) command(f *Fleet, i int) (string, []string, error) {
 		"--client-cert-auth", "--trusted-ca-file", authority, "--cert-file", pair + ".crt", "--key-file", pair + ".key",
 		"--peer-client-cert-auth", "--peer-trusted-ca-file", authority, "--peer-cert-file", pair + ".crt", "--peer-key-file", pair + ".key",
 		"--quota-backend-bytes", "8589934592", "--log-level", "warn",
-	}
-	if !e.OnePort {
-		arguments = append(arguments, "--listen-client-http-urls", "https://"+freeport.Address(m.plain))
+		"--listen-client-http-urls", "https://" + freeport.Address(m.plain),
 	}
 	return e.Program, arguments, nil
 }

@@ -126,8 +126,9 @@ func TestInvariantsHoldDuringFaults(t *testing.T) {
 		}
 	}
 	t.Log(counts)
-	printRows(t, report.Row{Bench: "cells/simulated/moves", Ours: float64(completed), Unit: "moves", Better: report.Higher, Goal: 10000},
-		report.Row{Bench: "cells/simulated/lost-duplicated-or-misplaced", Ours: float64(violations), Unit: "violations", Better: report.Lower, GoalIsZero: true})
+	printRows(t, report.Row{Bench: "cells/simulated/moves", Ours: float64(completed), Unit: "moves", Better: report.Higher, Goal: new(10000.0)},
+		report.Row{Bench: "cells/simulated/lost-duplicated-or-misplaced", Ours: float64(violations), Unit: "violations", Better: report.Lower,
+			Rounds: completed, Goal: new(0.0)})
 }
 
 func TestPlantedBugsAreCaught(t *testing.T) {
@@ -173,10 +174,10 @@ func TestScaleOfAMapChange(t *testing.T) {
 		t.Errorf("a move costs %+v with 100 cells, and %+v with 3", large, small)
 	}
 	const name = "cells/simulated/100-cells-10000-slots/"
-	printRows(t, report.Row{Bench: name + "ranges-per-command", Ours: float64(large.mostRanges), Unit: "ranges", Better: report.Lower, Goal: 1},
+	printRows(t, report.Row{Bench: name + "ranges-per-command", Ours: float64(large.mostRanges), Unit: "ranges", Better: report.Lower, Goal: new(1.0)},
 		report.Row{Bench: name + "largest-command", Ours: float64(large.largestCommand), Peer: "3 cells", Theirs: float64(small.largestCommand),
-			Unit: "bytes", Better: report.Lower, Goal: limit},
+			Unit: "bytes", Better: report.Lower, Goal: &limit},
 		report.Row{Bench: name + "status-write", Ours: float64(large.statusBytes), Peer: "3 cells", Theirs: float64(small.statusBytes),
-			Unit: "bytes", Better: report.Lower})
+			Unit: "bytes", Better: report.Lower, Goal: new(1.1 * float64(small.statusBytes))})
 	t.Logf("a turn and the model take %v with 100 cells, and %v with 3", large.turn, small.turn)
 }

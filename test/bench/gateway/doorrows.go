@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"tripod.dev/tripod/test/bench/load"
 	"tripod.dev/tripod/test/bench/report"
+	"tripod.dev/tripod/test/bench/report/stats"
 )
 
 // doors measures what the gateway adds, and how much it lets through.
@@ -23,13 +23,11 @@ func (c Config) doors(ctx context.Context) (err error) {
 		ours     *door
 		p50, p99 string
 	}{{"direct", d.direct, rowDirectP50, rowDirectP99}, {"tunnel", d.tunnel, rowTunnelP50, rowTunnelP99}} {
-		for _, peer := range []*door{d.bare, d.kubectl} {
-			if !c.Wants(row.p50) && !c.Wants(row.p99) {
-				continue
-			}
-			if err := c.added(ctx, row.p50, row.p99, d.server, row.ours, peer); err != nil {
-				return err
-			}
+		if !c.Wants(row.p50) && !c.Wants(row.p99) {
+			continue
+		}
+		if err := c.added(ctx, row.p50, row.p99, d.server, row.ours, d.bare); err != nil {
+			return err
 		}
 	}
 	for name, ours := range map[string]*door{rowCPUDirect: d.direct, rowCPUTunnel: d.tunnel} {
@@ -43,12 +41,7 @@ func (c Config) doors(ctx context.Context) (err error) {
 	if !c.Wants(rowThroughput) {
 		return nil
 	}
-	for _, peer := range []*door{d.bare, d.kubectl} {
-		if err := c.run(ctx, rowThroughput, "op/s", report.Higher, c.throughput(d.direct), c.throughput(peer)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return c.run(ctx, rowThroughput, "op/s", report.Higher, c.throughput(d.direct), c.throughput(d.bare))
 }
 
 func (c Config) throughput(through *door) way {
@@ -79,17 +72,15 @@ func (c Config) added(ctx context.Context, p50, p99 string, server, ours, peer *
 	if len(took[server]) == 0 {
 		return errors.New("bench gateway: the time is too short for fifty requests: use a longer --duration")
 	}
-	for name, q := range map[string]float64{p50: 0.5, p99: 0.99} {
+	for name, p := range map[string]int{p50: 50, p99: 99} {
 		if !c.Wants(name) {
 			continue
 		}
-		at := func(one *door) float64 {
-			slices.Sort(took[one])
-			return float64(load.Quantile(took[one], q).Nanoseconds()) / 1000
-		}
+		at := func(one *door) float64 { return float64(stats.Percentile(took[one], p).Nanoseconds()) / 1000 }
 		base := at(server)
 		fmt.Fprintf(c.Progress, "%s: %.0f µs to the server itself, %d requests\n", name, base, len(took[server]))
-		row := report.Row{Bench: name, Ours: at(ours) - base, Peer: peer.name, Theirs: at(peer) - base, Unit: "µs", Better: report.Lower}
+		row := report.Row{Bench: name, Ours: at(ours) - base, Peer: peer.name, Theirs: at(peer) - base, Unit: "µs", Better: report.Lower,
+			Rounds: len(took[ours]), Goal: new(latencyGoals[name])}
 		if err := row.Print(c.Out); err != nil {
 			return err
 		}

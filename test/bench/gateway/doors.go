@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -17,8 +16,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/tools/clientcmd"
-	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/deploy/agent"
@@ -51,7 +48,7 @@ func (d *door) ask(ctx context.Context) error {
 // doors to one API server, all open.
 type doors struct {
 	hub, cluster                   *api.Server
-	direct, tunnel, bare, kubectl  *door
+	direct, tunnel, bare           *door
 	server                         *door
 	stops                          []func() error
 	authority                      *pki.Authority
@@ -72,7 +69,7 @@ func (d *doors) close() error {
 // openDoors starts the servers and what is in front of them.
 func (c Config) openDoors(ctx context.Context) (d *doors, err error) {
 	d = &doors{servers: api.Config{Plan: c.Plan, BinDir: c.BinDir, Folder: c.Folder, Duration: c.Duration}}
-	for _, step := range []func(context.Context, Config) error{d.startHub, d.startCluster, d.allow, d.join, d.openFar, d.openKubectl} {
+	for _, step := range []func(context.Context, Config) error{d.startHub, d.startCluster, d.allow, d.join, d.openFar} {
 		if err := step(ctx, c); err != nil {
 			return d, err
 		}
@@ -91,7 +88,7 @@ func (c Config) openDoors(ctx context.Context) (d *doors, err error) {
 	d.tunnel = open("tripod", d.hub.Config.Host+"/clusters/tunnel", d.roots)
 	d.bare = open("httputil.ReverseProxy", d.bare.base, d.roots)
 	d.direct.process, d.tunnel.process, d.bare.process = d.hub.Process(), d.hub.Process(), far
-	for _, one := range []*door{d.server, d.direct, d.tunnel, d.bare, d.kubectl} {
+	for _, one := range []*door{d.server, d.direct, d.tunnel, d.bare} {
 		if err := d.cluster.Await(ctx, one.ask); err != nil {
 			return d, fmt.Errorf("%s at %s: %w", one.name, one.base, err)
 		}
@@ -223,22 +220,4 @@ func (d *doors) openFar(_ context.Context, c Config) error {
 	d.stops = append(d.stops, func() error { stop(); return nil })
 	d.bare = &door{base: "https://" + address, process: process}
 	return nil
-}
-
-// openKubectl runs `kubectl proxy` as the person, without TLS, as it is.
-func (d *doors) openKubectl(_ context.Context, c Config) error {
-	config := clientcmdapi.NewConfig()
-	config.Clusters["c"] = &clientcmdapi.Cluster{Server: d.cluster.Config.Host, CertificateAuthorityData: d.apiRoots}
-	config.AuthInfos["p"] = &clientcmdapi.AuthInfo{ClientCertificateData: d.person.Certificate, ClientKeyData: d.person.Key}
-	config.Contexts["x"], config.CurrentContext = &clientcmdapi.Context{Cluster: "c", AuthInfo: "p"}, "x"
-	file := filepath.Join(c.Folder, "person.kubeconfig")
-	if err := clientcmd.WriteToFile(*config, file); err != nil {
-		return fmt.Errorf("write %s: %w", file, err)
-	}
-	ports, err := freeport.Find(1)
-	if err != nil {
-		return err
-	}
-	d.kubectl = &door{name: "kubectl proxy", base: "http://" + freeport.Address(ports[0]), http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
-	return d.cluster.Run(c.Folder, filepath.Join(c.BinDir, "kubernode"), "kubectl", "proxy", "--kubeconfig", file, "--port", strconv.Itoa(ports[0]))
 }

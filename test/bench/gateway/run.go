@@ -1,5 +1,5 @@
-// Package gateway measures the gateway beside the API server behind it, a bare
-// httputil.ReverseProxy and `kubectl proxy`, and the tunnel beside TLS alone: real
+// Package gateway measures the gateway beside the API server behind it and a bare
+// httputil.ReverseProxy, and the tunnel beside TLS alone: real
 // servers and agents' ends in processes of their own, with authentication, RBAC and
 // audit on.
 package gateway
@@ -41,6 +41,12 @@ const (
 	rowReconnect      = "tunnel/reconnect/1000"
 	rowReturn         = "tunnel/reconnect/1000/away-10s"
 )
+
+// latencyGoals are the most that the gateway may add to a request, in microseconds.
+var latencyGoals = map[string]float64{rowDirectP50: 150, rowTunnelP50: 250, rowDirectP99: 1000, rowTunnelP99: 1000}
+
+// goalRatios are the lowest acceptable multiples of the peer's result.
+var goalRatios = map[string]float64{rowBandwidth: 0.85}
 
 // Run measures all rows that are asked for.
 func Run(ctx context.Context, c Config) error {

@@ -3,6 +3,7 @@
 package idle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"tripod.dev/tripod/test/bench/process"
 	"tripod.dev/tripod/test/bench/report"
+	"tripod.dev/tripod/test/bench/report/stats"
 	"tripod.dev/tripod/test/multikind/center"
 	"tripod.dev/tripod/test/multikind/lab"
 	"tripod.dev/tripod/test/multikind/scenario"
@@ -32,13 +34,14 @@ type Config struct {
 type row struct {
 	name         string
 	ours, theirs func(shares map[string][]float64) float64
-	goal         float64
+	// goal is a percentage of a core. Zero means that the goal is the peer's result.
+	goal float64
 }
 
 var rows = []row{
 	{"idle/hub", busiest(center.Hub), oneControlPlane, 0},
-	{"idle/agent", busiest("agent"), oneControlPlane, 0},
-	{"idle/guard", busiest("guard"), oneControlPlane, 0},
+	{"idle/agent", busiest("agent"), oneControlPlane, 0.3},
+	{"idle/guard", busiest("guard"), oneControlPlane, 0.3},
 	{"idle/all-processes", total(center.Hub, "agent", "guard"), total(center.APIServer, center.Etcd), 33.3},
 }
 
@@ -47,7 +50,7 @@ func busiest(program string) func(map[string][]float64) float64 {
 }
 
 func oneControlPlane(shares map[string][]float64) float64 {
-	return median(shares[center.APIServer]) + median(shares[center.Etcd])
+	return stats.Median(shares[center.APIServer]) + stats.Median(shares[center.Etcd])
 }
 
 func total(programs ...string) func(map[string][]float64) float64 {
@@ -96,13 +99,13 @@ func Run(ctx context.Context, c Config) error {
 		}
 	}
 	for _, r := range wanted {
-		err = errors.Join(err, report.Row{Bench: r.name, Ours: median(ours[r.name]), Peer: peer, Theirs: median(theirs[r.name]),
-			Unit: "% of a core", Better: report.Lower, Goal: r.goal}.Print(c.Out))
+		row := report.Row{Bench: r.name, Ours: stats.Median(ours[r.name]), Peer: peer, Theirs: stats.Median(theirs[r.name]),
+			Unit: "% of a core", Better: report.Lower, Rounds: c.Rounds}
+		row.Goal = new(cmp.Or(r.goal, row.Theirs))
+		err = errors.Join(err, row.Print(c.Out))
 	}
 	return err
 }
-
-func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 
 // round returns, by program, the percentage of a core that each process takes.
 func (c Config) round(ctx context.Context, l *lab.Lab) (map[string][]float64, error) {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"tripod.dev/tripod/test/bench/report/stats"
 )
 
 // Load is what is done to a system.
@@ -65,17 +67,8 @@ func (l Load) Run(ctx context.Context) (Result, error) {
 }
 
 func summary(took []time.Duration, duration time.Duration) Result {
-	slices.Sort(took)
 	return Result{
 		Operations: len(took), PerSecond: float64(len(took)) / duration.Seconds(),
-		P50: Quantile(took, 0.5), P99: Quantile(took, 0.99),
+		P50: stats.Median(took), P99: stats.Percentile(took, 99),
 	}
-}
-
-// Quantile of sorted durations; 0 if there are none.
-func Quantile(sorted []time.Duration, q float64) time.Duration {
-	if len(sorted) == 0 {
-		return 0
-	}
-	return sorted[min(int(q*float64(len(sorted))), len(sorted)-1)]
 }

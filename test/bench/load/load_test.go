@@ -33,10 +33,3 @@ func TestAnErrorEndsTheLoadAndNamesTheOperation(t *testing.T) {
 		t.Fatal(err)
 	}
 }
-
-func TestQuantile(t *testing.T) {
-	d := []time.Duration{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}
-	if Quantile(d, 0.5) != 6 || Quantile(d, 0.99) != 10 || Quantile(nil, 0.5) != 0 {
-		t.Fatal(Quantile(d, 0.5), Quantile(d, 0.99))
-	}
-}

@@ -3,11 +3,10 @@ package placing
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
-	"tripod.dev/tripod/test/bench/load"
 	"tripod.dev/tripod/test/bench/report"
+	"tripod.dev/tripod/test/bench/report/stats"
 )
 
 // Single changes are made at this pace, so that each finds the fleet at rest.
@@ -54,20 +53,20 @@ func (b *bench) compare(ctx context.Context, c comparison) error {
 		return fmt.Errorf("%s: %w", c.row, err)
 	}
 	fmt.Fprintf(b.Progress, "%s: at p50, the hub acknowledges a write after %.2f ms and the cluster after %.2f ms\n",
-		c.row, quantileMillis(c.ours.acknowledged, 0.5), quantileMillis(c.theirs.acknowledged, 0.5))
+		c.row, percentileMillis(c.ours.acknowledged, 50), percentileMillis(c.theirs.acknowledged, 50))
 	return c.print(b.Plan)
 }
 
 func (c comparison) print(plan report.Plan) error {
-	for _, q := range []struct {
-		suffix         string
-		quantile, goal float64
-	}{{"/p50", 0.5, c.goal}, {"/p99", 0.99, 0}} {
-		if !plan.Wants(c.row + q.suffix) {
+	for _, p := range []int{50, 99} {
+		row := report.Row{Bench: fmt.Sprint(c.row, "/p", p), Unit: "ms", Better: report.Lower, Rounds: len(c.ours.delivered),
+			Ours: percentileMillis(c.ours.delivered, p), Peer: c.peer, Theirs: percentileMillis(c.theirs.delivered, p)}
+		if !plan.Wants(row.Bench) {
 			continue
 		}
-		ours, theirs := quantileMillis(c.ours.delivered, q.quantile), quantileMillis(c.theirs.delivered, q.quantile)
-		row := report.Row{Bench: c.row + q.suffix, Unit: "ms", Ours: ours, Peer: c.peer, Theirs: theirs, Better: report.Lower, Goal: q.goal * theirs}
+		if p == 50 && c.goal != 0 {
+			row.Goal = new(c.goal * row.Theirs)
+		}
 		if err := row.Print(plan.Out); err != nil {
 			return err
 		}
@@ -75,6 +74,6 @@ func (c comparison) print(plan report.Plan) error {
 	return nil
 }
 
-func quantileMillis(latencies []time.Duration, quantile float64) float64 {
-	return load.Quantile(slices.Sorted(slices.Values(latencies)), quantile).Seconds() * 1000
+func percentileMillis(latencies []time.Duration, p int) float64 {
+	return stats.Percentile(latencies, p).Seconds() * 1000
 }

@@ -61,7 +61,7 @@ func Run(ctx context.Context, c Config) error {
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()
 		b := &bench{Config: c, Fleet: f, placed: &way{name: "tripod", places: true}, direct: &way{name: "written to the cluster"}}
-		for _, step := range []func(context.Context) error{b.start, b.measureAlone, b.measureClusters, b.measureBursts, b.measureAtSize, b.measureDecisions} {
+		for _, step := range []func(context.Context) error{b.start, b.measureAlone, b.measureClusters, b.measureBursts, b.measureAtSize} {
 			if err := step(ctx); err != nil {
 				return err
 			}

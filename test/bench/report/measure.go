@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"slices"
+
+	"tripod.dev/tripod/test/bench/report/stats"
 )
 
 // Plan says which rows are measured and how often.
 type Plan struct {
-	// Rounds in which ours and the peer are measured in turn; the median counts.
+	// Rounds says how often each row is measured.
 	Rounds int
 	// Only the rows whose name matches; nil is all.
 	Only *regexp.Regexp
@@ -31,9 +32,12 @@ type Bench interface {
 type Measured[B Bench] struct {
 	Name, Unit string
 	Better     Better
-	// Once is for rows that take their rounds themselves.
-	Once    bool
-	Measure func(ctx context.Context, on B) (float64, error)
+	// GoalRatio sets the goal to this multiple of the peer's result. Zero means no goal.
+	GoalRatio float64
+	// Once calls Measure only once for each side. If Measure repeats its operation, Repetitions says how often.
+	Once        bool
+	Repetitions int
+	Measure     func(ctx context.Context, on B) (float64, error)
 }
 
 // Run measures the row on both in turn and prints it.
@@ -55,10 +59,10 @@ func (m Measured[B]) Run(ctx context.Context, plan Plan, ours, peer B) error {
 			fmt.Fprintf(plan.Progress, "%s %s round %d of %d: %.4g %s\n", m.Name, benches[i].Name(), round+1, rounds, value, m.Unit)
 		}
 	}
-	return Row{Bench: m.Name, Ours: median(measured[0]), Peer: peer.Name(), Theirs: median(measured[1]), Unit: m.Unit, Better: m.Better}.Print(plan.Out)
-}
-
-func median(values []float64) float64 {
-	slices.Sort(values)
-	return values[len(values)/2]
+	row := Row{Bench: m.Name, Ours: stats.Median(measured[0]), Peer: peer.Name(), Theirs: stats.Median(measured[1]),
+		Unit: m.Unit, Better: m.Better, Rounds: max(rounds, m.Repetitions)}
+	if m.GoalRatio != 0 {
+		row.Goal = new(m.GoalRatio * row.Theirs)
+	}
+	return row.Print(plan.Out)
 }

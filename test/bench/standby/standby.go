@@ -5,7 +5,6 @@ package standby
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -23,8 +22,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/test/bench/load"
 	"tripod.dev/tripod/test/bench/report"
+	"tripod.dev/tripod/test/bench/report/stats"
 	"tripod.dev/tripod/test/multikind/lab"
 	"tripod.dev/tripod/test/multikind/scenario"
 )
@@ -56,15 +55,13 @@ type bench struct {
 	namespace string
 }
 
-// Run measures the rows that the plan wants, in a lab that it makes and removes.
-func Run(ctx context.Context, plan report.Plan, config lab.Config) (err error) {
+// Run measures the rows that the plan wants. The caller removes the lab.
+func Run(ctx context.Context, plan report.Plan, config lab.Config) error {
 	wanted := slices.DeleteFunc(slices.Clone(sizes), func(size int) bool { return !plan.Wants(row(size, "p50")) && !plan.Wants(row(size, "p99")) })
 	if len(wanted) == 0 {
 		return nil
 	}
-	tell := func(line string) { fmt.Fprintln(plan.Progress, line) }
-	defer func() { err = errors.Join(err, lab.Down(context.WithoutCancel(ctx), "", config.Name, tell)) }()
-	f, err := scenario.Boot(ctx, config, tell)
+	f, err := scenario.Boot(ctx, config, func(line string) { fmt.Fprintln(plan.Progress, line) })
 	if err != nil {
 		return err
 	}
@@ -194,19 +191,18 @@ func (b *bench) measure(ctx context.Context) error {
 		}
 		took[turn%2] = append(took[turn%2], time.Since(begun))
 	}
-	slices.Sort(took[0])
-	slices.Sort(took[1])
-	return cmp.Or(b.print("p50", 0.5, took), b.print("p99", 0.99, took))
+	return cmp.Or(b.print(50, took), b.print(99, took))
 }
 
-func (b *bench) print(name string, quantile float64, took [2][]time.Duration) error {
+func (b *bench) print(p int, took [2][]time.Duration) error {
+	name := fmt.Sprint("p", p)
 	if !b.Wants(row(b.objects, name)) {
 		return nil
 	}
-	r := report.Row{Bench: row(b.objects, name), Unit: "s", Better: report.Lower, Ours: load.Quantile(took[0], quantile).Seconds(),
-		Peer: "written to the cluster", Theirs: load.Quantile(took[1], quantile).Seconds()}
+	r := report.Row{Bench: row(b.objects, name), Unit: "s", Better: report.Lower, Ours: stats.Percentile(took[0], p).Seconds(),
+		Rounds: len(took[0]), Peer: "written to the cluster", Theirs: stats.Percentile(took[1], p).Seconds()}
 	if b.objects == goalSize && name == "p50" {
-		r.Goal = goalRatio * r.Theirs
+		r.Goal = new(goalRatio * r.Theirs)
 	}
 	return r.Print(b.Out)
 }

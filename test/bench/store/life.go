@@ -10,7 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"tripod.dev/tripod/test/bench/load"
+	"tripod.dev/tripod/test/bench/report/stats"
 	"tripod.dev/tripod/test/storefleet"
 )
 
@@ -139,8 +139,7 @@ func (b *bed) leaderKillGap(ctx context.Context, kills int) (float64, error) {
 		gaps = append(gaps, gap)
 		fmt.Fprintf(b.config.Progress, "%s: kill %d of %d: no write for %.3f s\n", b.fleet.Kind.Name(), n+1, kills, gap.Seconds())
 	}
-	slices.Sort(gaps)
-	return load.Quantile(gaps, 0.99).Seconds(), nil
+	return stats.Percentile(gaps, 99).Seconds(), nil
 }
 
 func (b *bed) killLeader(ctx context.Context) (time.Duration, error) {

@@ -19,13 +19,17 @@ var (
 	}{{"256B", 256}, {"4KiB", 4096}}
 )
 
+// goalRatios are the lowest acceptable multiples of etcd's throughput.
+var goalRatios = map[string]float64{"store/put/3/c=1/256B": 1.2, "store/put/3/c=256/256B": 1.2, "store/get-linearizable/3/c=1/256B": 1.5}
+
 // rows of fleets with that many members.
 func rows(members int, c Config) []row {
 	var all []row
 	perSecond := func(name string, clients int, op func(on *bed) operation) {
-		all = append(all, row{Name: name, Unit: "op/s", Better: report.Higher, Measure: func(ctx context.Context, on *bed) (float64, error) {
-			return on.throughput(ctx, on.connect, clients, op(on))
-		}})
+		all = append(all, row{Name: name, Unit: "op/s", Better: report.Higher, GoalRatio: goalRatios[name],
+			Measure: func(ctx context.Context, on *bed) (float64, error) {
+				return on.throughput(ctx, on.connect, clients, op(on))
+			}})
 	}
 	restart := func(name string) row {
 		return row{Name: name, Unit: "s", Better: report.Lower, Measure: func(ctx context.Context, on *bed) (float64, error) { return on.restart(ctx, 100_000) }}
@@ -63,9 +67,8 @@ func rows(members int, c Config) []row {
 			return on.memory(ctx)
 		}},
 		restart("store/restart/after-all"),
-		row{Name: "store/leader-kill-gap/p99", Unit: "s", Better: report.Lower, Once: true, Measure: func(ctx context.Context, on *bed) (float64, error) {
-			return on.leaderKillGap(ctx, c.Kills)
-		}},
+		row{Name: "store/leader-kill-gap/p99", Unit: "s", Better: report.Lower, Once: true, Repetitions: c.Kills,
+			Measure: func(ctx context.Context, on *bed) (float64, error) { return on.leaderKillGap(ctx, c.Kills) }},
 	)
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"time"
@@ -19,21 +18,12 @@ import (
 type Config struct {
 	report.Plan
 	Ours, Peer storefleet.Kind
-	// Further peers, each for some rows only.
-	Further []Further
 	// Folder takes the members' data; it should be on a disk, not in memory.
 	Folder string
 	// Duration of one measurement.
 	Duration time.Duration
 	// Kills of the leader for its row.
 	Kills int
-}
-
-// Further is one more peer.
-type Further struct {
-	storefleet.Kind
-	Members int
-	Rows    *regexp.Regexp
 }
 
 type row = report.Measured[*bed]
@@ -58,12 +48,6 @@ func Run(ctx context.Context, c Config) error {
 // runFleets measures rows on a fleet of each kind, all of that many members.
 func (c Config) runFleets(ctx context.Context, members int, rows []row) (err error) {
 	kinds := []storefleet.Kind{c.Ours, c.Peer}
-	further := slices.DeleteFunc(slices.Clone(c.Further), func(f Further) bool {
-		return f.Members != members || !slices.ContainsFunc(rows, func(r row) bool { return f.Rows.MatchString(r.Name) })
-	})
-	for _, f := range further {
-		kinds = append(kinds, f.Kind)
-	}
 	var beds []*bed
 	defer func() {
 		for _, b := range beds {
@@ -85,14 +69,6 @@ func (c Config) runFleets(ctx context.Context, members int, rows []row) (err err
 	for _, r := range rows {
 		if err := r.Run(ctx, c.Plan, beds[0], beds[1]); err != nil {
 			return err
-		}
-		for i, f := range further {
-			if !f.Rows.MatchString(r.Name) {
-				continue
-			}
-			if err := r.Run(ctx, c.Plan, beds[0], beds[2+i]); err != nil {
-				return err
-			}
 		}
 	}
 	return nil

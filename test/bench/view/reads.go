@@ -96,10 +96,12 @@ func (f *fleet) measureEvents(ctx context.Context) error {
 		ours, theirs = append(ours, milliseconds(viewed.Sub(began))), append(theirs, milliseconds(direct.Sub(began)))
 		added = append(added, milliseconds(viewed.Sub(direct)))
 	}
+	median := latencyRow(rowEventP50, 50, ours, f.Cluster.Name(), theirs)
+	median.Goal = new(median.Theirs)
 	return errors.Join(
-		f.print(rowEventP50, "ms", percentile(ours, 50), f.Cluster.Name(), percentile(theirs, 50)),
-		f.print(rowEventP99, "ms", percentile(ours, 99), f.Cluster.Name(), percentile(theirs, 99)),
-		f.print(rowEventAdded, "ms", percentile(added, 99), f.Cluster.Name(), percentile(theirs, 99)),
+		f.printRow(median),
+		f.printRow(latencyRow(rowEventP99, 99, ours, f.Cluster.Name(), theirs)),
+		f.printRow(latencyRow(rowEventAdded, 99, added, f.Cluster.Name(), theirs)),
 	)
 }
 

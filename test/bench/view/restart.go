@@ -60,7 +60,7 @@ func (f *fleet) measureHubSearch(ctx context.Context) error {
 		}
 		ours, theirs = append(ours, took), append(theirs, peer)
 	}
-	return f.print(f.hubRows()[0], "ms", percentile(ours, 99), f.Cluster.Name(), percentile(theirs, 99))
+	return f.printRow(latencyRow(f.hubRows()[0], 99, ours, f.Cluster.Name(), theirs))
 }
 
 // measureRestart times each server from its start to its first whole answer. The hub starts while

@@ -10,6 +10,7 @@ import (
 
 	"tripod.dev/tripod/test/bench/api"
 	"tripod.dev/tripod/test/bench/report"
+	"tripod.dev/tripod/test/bench/report/stats"
 )
 
 // Config says what is measured, and at which sizes.
@@ -37,16 +38,22 @@ func Run(ctx context.Context, c Config) error {
 	return c.measureSizes(ctx)
 }
 
-// print writes a row if it is asked for. In all rows lower is better.
+// print writes the row of a single measurement.
 func (c Config) print(name, unit string, ours float64, peer string, theirs float64) error {
-	if !c.Wants(name) {
+	return c.printRow(report.Row{Bench: name, Unit: unit, Ours: ours, Peer: peer, Theirs: theirs})
+}
+
+// latencyRow compares a percentile of two series of milliseconds.
+func latencyRow(name string, p int, ours []float64, peer string, theirs []float64) report.Row {
+	return report.Row{Bench: name, Unit: "ms", Ours: stats.Percentile(ours, p), Peer: peer, Theirs: stats.Percentile(theirs, p), Rounds: len(ours)}
+}
+
+// printRow writes a row if it is asked for. In all rows lower is better.
+func (c Config) printRow(row report.Row) error {
+	if row.Better = report.Lower; !c.Wants(row.Bench) {
 		return nil
 	}
-	return report.Row{Bench: name, Unit: unit, Ours: ours, Peer: peer, Theirs: theirs, Better: report.Lower}.Print(c.Out)
+	return row.Print(c.Out)
 }
 
 func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
-
-func percentile(values []float64, p int) float64 {
-	return slices.Sorted(slices.Values(values))[len(values)*p/100]
-}

@@ -104,8 +104,8 @@ func (c Config) measureSearch(ctx context.Context) error {
 		theirs[turn] = milliseconds(time.Since(began))
 	}
 	const peer = "a typed informer's store, in the caller's process"
-	return errors.Join(c.print(rows[0], "ms", percentile(ours, 50), peer, percentile(theirs, 50)),
-		c.print(rows[1], "ms", percentile(ours, 99), peer, percentile(theirs, 99)),
+	return errors.Join(c.printRow(latencyRow(rows[0], 50, ours, peer, theirs)),
+		c.printRow(latencyRow(rows[1], 99, ours, peer, theirs)),
 		c.print(rows[2], "ms", loaded, "a typed informer's store, filled from protobuf in memory", filled))
 }
 

@@ -21,6 +21,8 @@ import (
 
 	hubview "tripod.dev/tripod/hub/view"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/bench/report"
+	"tripod.dev/tripod/test/bench/report/stats"
 )
 
 // clusters each run the same pods; the view shares no memory among them but a dictionary.
@@ -29,6 +31,9 @@ const clusters = 20
 // sizeRows are measured at each size, the first beside an informer and the others beside
 // the smallest size.
 var sizeRows = []string{"view/memory/object", "view/page", "view/count", "view/select", "view/event-delay/p99"}
+
+// listRounds is how often each list is timed.
+const listRounds = 11
 
 var podResource = &agentv1.SyncedResource{Version: "v1", Resource: "pods", Kind: "Pod", Namespaced: true}
 
@@ -68,8 +73,9 @@ func (c Config) measureSizes(ctx context.Context) error {
 			smallest = times
 		}
 		err = c.print(fmt.Sprint(sizeRows[0], "/", size), "B", each, "a typed informer's store, without managed fields", informer)
-		for i, row := range sizeRows[1:] {
-			err = errors.Join(err, c.print(fmt.Sprint(row, "/", size), "ms", times[i], fmt.Sprintf("the view with %d pods", c.Sizes[0]), smallest[i]))
+		for i, rounds := range []int{listRounds, listRounds, listRounds, events} {
+			err = errors.Join(err, c.printRow(report.Row{Bench: fmt.Sprint(sizeRows[i+1], "/", size), Unit: "ms", Ours: times[i], Rounds: rounds,
+				Peer: fmt.Sprintf("the view with %d pods", c.Sizes[0]), Theirs: smallest[i]}))
 		}
 		if err != nil {
 			return err
@@ -157,7 +163,7 @@ func (g *growing) open(ctx context.Context, path string) (io.ReadCloser, error) 
 // times are in the order of sizeRows: the medians of three lists, and an event's delay.
 func (g *growing) times(ctx context.Context) (times []float64, err error) {
 	for _, query := range []string{"limit=500", "limit=1", "labelSelector=app%3D" + objectMeta(0).Labels["app"]} {
-		took := make([]float64, 11)
+		took := make([]float64, listRounds)
 		for i := range took {
 			began := time.Now()
 			body, err := g.open(ctx, "/list?"+query)
@@ -170,7 +176,7 @@ func (g *growing) times(ctx context.Context) (times []float64, err error) {
 			}
 			took[i] = milliseconds(time.Since(began))
 		}
-		times = append(times, percentile(took, 50))
+		times = append(times, stats.Median(took))
 	}
 	delay, err := g.eventDelay(ctx)
 	return append(times, delay), err
@@ -192,5 +198,5 @@ func (g *growing) eventDelay(ctx context.Context) (float64, error) {
 		}
 		took[i] = milliseconds(time.Since(began))
 	}
-	return percentile(took, 99), nil
+	return stats.Percentile(took, 99), nil
 }

@@ -3,7 +3,6 @@ package capacity
 
 import (
 	"flag"
-	"fmt"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -43,14 +42,13 @@ func TestVerdictsAgreeWithKubeScheduler(t *testing.T) {
 	if !*rows {
 		return
 	}
-	unit := fmt.Sprintf("of %d fleets", *fleets)
 	for _, row := range []report.Row{
 		{Bench: "isolation/capacity/false-fits", Ours: float64(total.falseFits), Peer: "sum of requests", Theirs: float64(total.falseSums),
-			GoalIsZero: true, Incomplete: *fleets < 1000},
+			Goal: new(0.0), Incomplete: *fleets < 1000},
 		{Bench: "isolation/capacity/unproven", Ours: float64(total.verdicts[v1alpha1.CapacityUnproven]),
 			Peer: "those in which kube-scheduler left a pod pending", Theirs: float64(total.unprovenWithPending)},
 	} {
-		row.Unit, row.Better = unit, report.Lower
+		row.Unit, row.Better, row.Rounds = "fleets", report.Lower, *fleets
 		must(t, row.Print(os.Stdout))
 	}
 }

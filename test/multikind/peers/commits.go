@@ -2,15 +2,14 @@ package peers
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"regexp"
-	"slices"
 	"strconv"
 
 	"tripod.dev/tripod/deploy/ledger"
+	"tripod.dev/tripod/test/bench/report"
+	"tripod.dev/tripod/test/bench/report/stats"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/scenario"
 )
@@ -20,34 +19,21 @@ const (
 	commits      = "commits/postgresql"
 	plainPort    = "5433"
 	commitRounds = 7
-	// commitGoalPercent is how much worse than plain PostgreSQL a figure may be.
-	commitGoalPercent = 5
 )
-
-// commitRow is the median of one pgbench figure, for Tripod and for plain PostgreSQL.
-type commitRow struct {
-	Bench  string  `json:"bench"`
-	Ours   float64 `json:"ours"`
-	Peer   string  `json:"peer"`
-	Theirs float64 `json:"theirs"`
-	Unit   string  `json:"unit"`
-	Ratio  float64 `json:"ratio"`
-	Better string  `json:"better"`
-	Rounds int     `json:"rounds"`
-	Goal   string  `json:"goal"`
-	Met    bool    `json:"met"`
-}
 
 // commitLoad is a run of pgbench, and the figure to read from its output.
 type commitLoad struct {
-	name, unit, better string
-	clients            int
-	figure             *regexp.Regexp
+	name, unit string
+	better     report.Better
+	// goalRatio is the worst acceptable multiple of plain PostgreSQL's result.
+	goalRatio float64
+	clients   int
+	figure    *regexp.Regexp
 }
 
 var commitLoads = []commitLoad{
-	{"latency", "ms", "lower", 1, regexp.MustCompile(`latency average = ([0-9.]+)`)},
-	{"throughput", "transactions/s", "higher", 16, regexp.MustCompile(`tps = ([0-9.]+)`)},
+	{"latency", "ms", report.Lower, 1.05, 1, regexp.MustCompile(`latency average = ([0-9.]+)`)},
+	{"throughput", "transactions/s", report.Higher, 0.95, 16, regexp.MustCompile(`tps = ([0-9.]+)`)},
 }
 
 // compareCommits runs both databases in one lab at real distances, so that both share the processors
@@ -82,7 +68,7 @@ func compareCommits(ctx context.Context, config Config) (err error) {
 		}
 		row, err := load.measure(ctx, plain)
 		if err == nil {
-			err = json.NewEncoder(config.Out).Encode(row)
+			err = row.Print(config.Out)
 		}
 		if err != nil {
 			return err
@@ -91,9 +77,8 @@ func compareCommits(ctx context.Context, config Config) (err error) {
 	return nil
 }
 
-func (l commitLoad) measure(ctx context.Context, plain peer) (commitRow, error) {
-	row := commitRow{Bench: "commits/" + l.name, Peer: "postgresql", Unit: l.unit, Better: l.better, Rounds: commitRounds,
-		Goal: fmt.Sprintf("within %d%%", commitGoalPercent)}
+func (l commitLoad) measure(ctx context.Context, plain peer) (report.Row, error) {
+	row := report.Row{Bench: "commits/" + l.name, Peer: "postgresql", Unit: l.unit, Better: l.better, Rounds: commitRounds}
 	figures := map[string][]float64{}
 	for range commitRounds {
 		for _, port := range []string{ledger.Port, plainPort} {
@@ -106,13 +91,7 @@ func (l commitLoad) measure(ctx context.Context, plain peer) (commitRow, error) 
 			figures[port] = append(figures[port], figure)
 		}
 	}
-	median := func(port string) float64 {
-		return math.Round(slices.Sorted(slices.Values(figures[port]))[commitRounds/2]*100) / 100
-	}
-	row.Ours, row.Theirs = median(ledger.Port), median(plainPort)
-	row.Ratio = math.Round(row.Ours/row.Theirs*1000) / 1000
-	if row.Met = row.Ratio <= 1+commitGoalPercent/100.0; l.better == "higher" {
-		row.Met = row.Ratio >= 1-commitGoalPercent/100.0
-	}
+	row.Ours, row.Theirs = stats.Median(figures[ledger.Port]), stats.Median(figures[plainPort])
+	row.Goal = new(l.goalRatio * row.Theirs)
 	return row, nil
 }

@@ -1,11 +1,10 @@
-// Package peers plays the same disasters on Tripod, Patroni, pg_auto_failover and repmgr:
+// Package peers plays the same disasters on Tripod and Patroni:
 // in the same lab, with the same clients, and with a time to live of 5 s.
 // It also compares MySQL under Tripod with Group Replication.
 package peers
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"tripod.dev/tripod/deploy/ledger"
+	"tripod.dev/tripod/test/bench/report"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/lab"
 	"tripod.dev/tripod/test/multikind/traffic"
@@ -26,11 +26,11 @@ import (
 type Config struct {
 	// Lab is made and removed for each play.
 	Lab lab.Config
-	// Only chooses plays by DISASTER/SYSTEM.
+	// Only chooses plays by DISASTER/SYSTEM. Patroni is always measured together with Tripod.
 	Only *regexp.Regexp
 	// MySQL is the directory of a MySQL installation. Without it, an empty Only skips the MySQL rows.
 	MySQL string
-	// Out gets one JSON object a play, Tell the progress.
+	// Out gets the rows, Tell the progress.
 	Out, Tell io.Writer
 }
 
@@ -39,19 +39,9 @@ type Config struct {
 func Compare(ctx context.Context, config Config) error {
 	var errs []error
 	for _, d := range disasters {
-		for _, system := range systems {
-			name := d.name + "/" + system
-			if !config.Only.MatchString(name) || ctx.Err() != nil {
-				continue
-			}
-			fmt.Fprintln(config.Tell, "playing", name)
-			r, err := play(ctx, config.Lab, system, d, fault.NoDistances)
-			if err != nil {
-				errs = append(errs, fmt.Errorf("play %s: %w", name, err))
-				continue
-			}
-			r.Bench, r.System = "peers/"+d.name, system
-			errs = append(errs, json.NewEncoder(config.Out).Encode(r))
+		withPeer := config.Only.MatchString(d.name + "/" + patroni)
+		if (withPeer || config.Only.MatchString(d.name+"/"+tripod)) && ctx.Err() == nil {
+			errs = append(errs, compareDisaster(ctx, config, d, withPeer))
 		}
 	}
 	if config.Only.MatchString(commits) && ctx.Err() == nil {
@@ -69,7 +59,32 @@ func Compare(ctx context.Context, config Config) error {
 	return errors.Join(errs...)
 }
 
-func play(ctx context.Context, config lab.Config, system string, d disaster, distances fault.Preset) (r row, err error) {
+// compareDisaster prints Tripod's rows even if the peer could not be measured.
+func compareDisaster(ctx context.Context, config Config, d disaster, withPeer bool) error {
+	measure := func(system string) ([]report.Row, error) {
+		fmt.Fprintf(config.Tell, "measuring %s/%s\n", d.name, system)
+		result, err := play(ctx, config.Lab, system, d, fault.NoDistances)
+		if err != nil {
+			return nil, fmt.Errorf("measure %s/%s: %w", d.name, system, err)
+		}
+		fmt.Fprintf(config.Tell, "%s/%s: writes resumed: %t; audit: %+v\n", d.name, system, !result.stopped, result.audit)
+		return result.rows("peers/" + d.name), nil
+	}
+	rows, err := measure(tripod)
+	if err == nil && withPeer {
+		var theirs []report.Row
+		theirs, err = measure(patroni)
+		for i, row := range theirs {
+			rows[i].Peer, rows[i].Theirs = patroni, row.Ours
+		}
+	}
+	for _, row := range rows {
+		err = errors.Join(err, row.Print(config.Out))
+	}
+	return err
+}
+
+func play(ctx context.Context, config lab.Config, system string, d disaster, distances fault.Preset) (r disasterResult, err error) {
 	if err := removeLab(ctx, config); err != nil {
 		return r, err
 	}
@@ -90,11 +105,11 @@ func play(ctx context.Context, config lab.Config, system string, d disaster, dis
 	defer stop()
 	var group errgroup.Group
 	group.Go(func() error { return clients.Run(working) })
-	group.Go(func() error { r.TwoWriters = countTwoWriters(working, i.copies()); return nil })
+	group.Go(func() error { r.twoWriters = countTwoWriters(working, i.copies()); return nil })
 	pass(ctx, 5*time.Second)
 	began := traffic.Monotonic()
 	if err = d.strike(ctx, i); err == nil {
-		r.Stopped = !resumes(ctx, clients.Config().Dir)
+		r.stopped = !resumes(ctx, clients.Config().Dir)
 		pass(ctx, 10*time.Second) // a returning machine may disturb once more
 	}
 	ended := traffic.Monotonic()
@@ -102,7 +117,7 @@ func play(ctx context.Context, config lab.Config, system string, d disaster, dis
 	if err := errors.Join(err, group.Wait()); err != nil {
 		return r, err
 	}
-	err = r.audit(ctx, clients.Config(), began, ended)
+	err = r.read(ctx, clients.Config(), began, ended)
 	return r, err
 }
 

@@ -52,7 +52,7 @@ func Patroni(ctx context.Context, config lab.Config, component string, distances
 	if strings.HasPrefix(component, "standby-") {
 		system = "patroni-quorum"
 	}
-	config.Name, config.Volume = config.Name+"-peers", peerData
+	config.Volume = peerData
 	r, err := play(ctx, config, system, disaster{component, strike}, distances)
-	return scenario.PeerRound{System: system, Pause: r.longest, Recovered: !r.Stopped}, err
+	return scenario.PeerRound{System: system, Pause: r.longest, Recovered: !r.stopped}, err
 }

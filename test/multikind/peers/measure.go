@@ -11,26 +11,33 @@ import (
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
 
+	"tripod.dev/tripod/test/bench/report"
 	"tripod.dev/tripod/test/multikind/traffic"
 	"tripod.dev/tripod/test/multikind/validate"
 )
 
-// row is the result of one disaster on one system.
-type row struct {
-	Bench   string  `json:"bench"`
-	System  string  `json:"system"`
-	Seconds float64 `json:"secondsWithoutWrites"`
-	// Stopped is true when writes had not come back a minute after the fault.
-	Stopped      bool `json:"stopped"`
-	Acknowledged int  `json:"acknowledged"`
-	Lost         int  `json:"acknowledgedAndLost"`
-	// PatientLost is the part of Lost whose clients neither cancel nor lower synchronous_commit.
-	PatientLost int `json:"lostByPatientClients"`
-	Twice       int `json:"doneTwice"`
-	TwoWriters  int `json:"momentsWithTwoWriters"`
+// disasterResult is the result of one disaster on one system.
+type disasterResult struct {
+	// withoutWrites sums the outages of the patient clients, and longest is the longest one.
+	withoutWrites, longest time.Duration
+	// stopped is true if writes had not resumed a minute after the fault.
+	stopped bool
+	audit   validate.Report
+	// patientLost counts the lost transfers of clients that neither cancel nor lower synchronous_commit.
+	patientLost int
+	twoWriters  int
+}
 
-	// longest is the longest time without an answer to a patient client.
-	longest time.Duration
+func (r disasterResult) rows(name string) []report.Row {
+	pause := report.Row{Bench: name + "/without-writes", Ours: r.withoutWrites.Seconds(), Unit: "s", Better: report.Lower}
+	if r.stopped {
+		pause.Counts = map[string]int{"unrecovered": 1}
+	}
+	return []report.Row{pause,
+		{Bench: name + "/lost", Ours: float64(r.audit.Lost), Unit: "transfers", Better: report.Lower, Goal: new(0.0),
+			Counts: map[string]int{"acknowledged": r.audit.Acknowledged, "duplicated": r.audit.Duplicated, "lostByPatientClients": r.patientLost}},
+		{Bench: name + "/two-writers", Ours: float64(r.twoWriters), Unit: "probes", Better: report.Lower, Goal: new(0.0)},
+	}
 }
 
 // patientAnswers are the acknowledgements to patient clients, oldest first. Other clients
@@ -74,15 +81,15 @@ func gaps(answers []traffic.Record, began, ended int64) (sum, longest time.Durat
 	return sum, longest
 }
 
-// audit compares the journals with the copy that answered last, or with the standby where
+// read compares the journals with the copy that answered last, or with the standby where
 // writes have stopped.
-func (r *row) audit(ctx context.Context, clients traffic.Config, began, ended int64) error {
+func (r *disasterResult) read(ctx context.Context, clients traffic.Config, began, ended int64) error {
 	records, err := traffic.ReadJournals(clients.Dir)
 	if err != nil {
 		return err
 	}
 	answers, survivor := patientAnswers(records), clients.Copies[1]
-	if !r.Stopped {
+	if !r.stopped {
 		survivor = answers[len(answers)-1].Server
 	}
 	_, r.longest = gaps(answers, began, ended)
@@ -91,10 +98,9 @@ func (r *row) audit(ctx context.Context, clients traffic.Config, began, ended in
 		return err
 	}
 	kept.Primary = true
-	report := validate.Audit(records, []validate.Copy{kept}, clients.Total())
-	r.Seconds = float64(withoutWrites(answers, began, ended).Milliseconds()) / 1000
-	r.Acknowledged, r.Lost, r.Twice = report.Acknowledged, report.Lost, report.Duplicated
-	r.PatientLost = validate.Audit(answers, []validate.Copy{kept}, clients.Total()).Lost
+	r.audit = validate.Audit(records, []validate.Copy{kept}, clients.Total())
+	r.withoutWrites = withoutWrites(answers, began, ended)
+	r.patientLost = validate.Audit(answers, []validate.Copy{kept}, clients.Total()).Lost
 	return nil
 }
 

@@ -151,5 +151,5 @@ func (c *mysqlComparison) prepare(ctx context.Context, next scenario.MySQLFailur
 
 // mysqlRow returns a row whose goal is the peer's figure.
 func mysqlRow(name, unit string, ours, theirs float64) report.Row {
-	return report.Row{Bench: name, Ours: ours, Peer: groupReplication, Theirs: theirs, Unit: unit, Better: report.Lower, Goal: theirs}
+	return report.Row{Bench: name, Ours: ours, Peer: groupReplication, Theirs: theirs, Unit: unit, Better: report.Lower, Goal: &theirs}
 }

@@ -3,9 +3,9 @@ package peers
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
+	"tripod.dev/tripod/test/bench/report/stats"
 	"tripod.dev/tripod/test/multikind/traffic"
 )
 
@@ -23,11 +23,10 @@ func (c *mysqlComparison) measureCommits(ctx context.Context) error {
 			latencies[n] = append(latencies[n], round...)
 		}
 	}
-	slices.Sort(latencies[0])
-	slices.Sort(latencies[1])
-	for _, percentile := range []int{50, 99} {
-		rank := len(latencies[0]) * percentile / 100
-		if err := mysqlRow(fmt.Sprintf("%s/p%d", mysqlCommits, percentile), "ms", latencies[0][rank], latencies[1][rank]).Print(c.out); err != nil {
+	for _, p := range []int{50, 99} {
+		row := mysqlRow(fmt.Sprintf("%s/p%d", mysqlCommits, p), "ms", stats.Percentile(latencies[0], p), stats.Percentile(latencies[1], p))
+		row.Rounds = len(latencies[0])
+		if err := row.Print(c.out); err != nil {
 			return err
 		}
 	}

@@ -131,6 +131,6 @@ func outageRows(name string, ours, theirs outage) (pause, lost report.Row) {
 	pause = mysqlRow(name+"/without-writes", "s", ours.withoutWrites.Seconds(), theirs.withoutWrites.Seconds())
 	pause.Incomplete = !ours.resumed
 	lost = mysqlRow(name+"/lost", "transfers", ours.lost(), theirs.lost())
-	lost.Goal, lost.GoalIsZero = 0, true
+	lost.Goal = new(0.0)
 	return pause, lost
 }

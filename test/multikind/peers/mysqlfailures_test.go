@@ -1,11 +1,9 @@
 package peers
 
 import (
-	"strings"
 	"testing"
 	"time"
 
-	"tripod.dev/tripod/test/bench/report"
 	"tripod.dev/tripod/test/multikind/validate"
 )
 
@@ -22,11 +20,8 @@ func TestOutageRowsApplyTheGoals(t *testing.T) {
 		"a write that a retry confirmed counts too":   {outage{resumed: true, audit: validate.Report{FoundLost: 1}}, true, false},
 	} {
 		pause, lost := outageRows("mysql/primary-node", c.ours, peer)
-		for row, want := range map[report.Row]bool{pause: c.pause, lost: c.lost} {
-			var out strings.Builder
-			if err := row.Print(&out); err != nil || strings.Contains(out.String(), `"met":true`) != want {
-				t.Errorf("%s: printed %s (error: %v), want met to be %t", name, out.String(), err, want)
-			}
+		if pause.MeetsGoal() != c.pause || lost.MeetsGoal() != c.lost {
+			t.Errorf("%s: the pause meets its goal: %t; the loss meets its goal: %t", name, pause.MeetsGoal(), lost.MeetsGoal())
 		}
 	}
 }

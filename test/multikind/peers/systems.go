@@ -16,12 +16,11 @@ import (
 )
 
 const (
-	tripod = "tripod"
+	tripod  = "tripod"
+	patroni = "patroni"
 	// password is that of deploy/ledger.
 	password = "ledger-demo-only"
 )
-
-var systems = []string{tripod, "patroni", "pg_auto_failover", "repmgr"}
 
 //go:embed scripts
 var scripts embed.FS

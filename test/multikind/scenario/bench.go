@@ -2,16 +2,17 @@ package scenario
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
-	"math"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"tripod.dev/tripod/deploy/ledger"
+	"tripod.dev/tripod/test/bench/report"
+	"tripod.dev/tripod/test/bench/report/stats"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/lab"
 	"tripod.dev/tripod/test/multikind/traffic"
@@ -20,6 +21,7 @@ import (
 
 // BenchConfig is what a person may choose about the benchmark of failovers.
 type BenchConfig struct {
+	// Lab may be left running. The caller removes it.
 	Lab lab.Config
 	// Rounds is how often each row is measured. In every second round the hub's leader
 	// is in the affected center.
@@ -39,18 +41,6 @@ type PeerRound struct {
 	System    string
 	Pause     time.Duration
 	Recovered bool
-}
-
-// figure is one line of the benchmark. The peer is what was promised.
-type figure struct {
-	Bench  string  `json:"bench"`
-	Ours   float64 `json:"ours"`
-	Peer   string  `json:"peer"`
-	Theirs float64 `json:"theirs"`
-	Unit   string  `json:"unit"`
-	Ratio  float64 `json:"ratio"`
-	Better string  `json:"better"`
-	Rounds int     `json:"rounds"`
 }
 
 // samples are what the rounds measured, in seconds.
@@ -116,31 +106,23 @@ func benchFailoverAndSwitchover(ctx context.Context, config BenchConfig, tell fu
 		}
 	}
 	// What was measured is told even if a copy then cannot be read.
-	if err := emit(config.Out, s.figures()...); err != nil {
+	if err := emit(config.Out, s.rows()...); err != nil {
 		return err
 	}
-	report, err := business.AwaitCopies(ctx, time.Minute)
+	audit, err := business.AwaitCopies(ctx, time.Minute)
 	if err != nil {
 		return err
 	}
-	if err := emit(config.Out, violations(report, config.Rounds)...); err != nil {
-		return err
-	}
-	return report.Err()
+	return errors.Join(emit(config.Out, violations("failover", audit, config.Rounds)...), audit.Err())
 }
 
-// violations are the audit's figures. All must be zero.
-func violations(report validate.Report, rounds int) (all []figure) {
-	for _, v := range []struct {
-		name  string
-		count int
-	}{
-		{"failover/transfers-lost-or-double", report.Lost + report.Duplicated + report.AcceptedByTwoEpochs},
-		{"failover/transfers-found-and-lost", report.FoundLost}, {"failover/transfers-read-and-lost", report.ReadLost},
-	} {
-		all = append(all, figure{Bench: v.name, Ours: float64(v.count), Peer: "objective", Unit: "transfers", Better: "lower", Rounds: rounds})
+// violations are the rows of an audit. All must be zero.
+func violations(prefix string, audit validate.Report, rounds int) []report.Row {
+	row := func(name string, count int) report.Row {
+		return report.Row{Bench: prefix + "/" + name, Ours: float64(count), Unit: "transfers", Better: report.Lower, Rounds: rounds, Goal: new(0.0)}
 	}
-	return all
+	return []report.Row{row("transfers-lost-or-double", audit.Lost+audit.Duplicated+audit.AcceptedByTwoEpochs),
+		row("transfers-found-and-lost", audit.FoundLost), row("transfers-read-and-lost", audit.ReadLost)}
 }
 
 // measure loses the primary's center, restores it, and moves the primary as planned.
@@ -181,11 +163,11 @@ func (b *Business) measure(ctx context.Context, s *samples, leader bool) error {
 // leaseSeconds is the TTL of the default profile.
 const leaseSeconds = 5.0
 
-func (s *samples) figures() (all []figure) {
+func (s *samples) rows() (all []report.Row) {
 	for _, m := range []struct {
 		name    string
 		seconds []float64
-		promise float64
+		goal    float64
 	}{
 		{"failover/rto/p95", s.rto, rtoObjective}, {"failover/rto/leader-lost-too/p95", s.rtoWithLeader, rtoObjective},
 		{"failover/detection-to-decision/p95", s.detect, leaseSeconds + 0.3}, {"failover/engine-beside-drivers/p95", s.engine, 0.5},
@@ -194,25 +176,14 @@ func (s *samples) figures() (all []figure) {
 		if len(m.seconds) == 0 {
 			continue
 		}
-		ours := percentile(m.seconds, 0.95)
-		all = append(all, figure{Bench: m.name, Ours: ours, Peer: "objective", Theirs: m.promise, Unit: "s",
-			Ratio: math.Round(ours/m.promise*1000) / 1000, Better: "lower", Rounds: len(m.seconds)})
+		all = append(all, report.Row{Bench: m.name, Ours: stats.Percentile(m.seconds, 95), Unit: "s", Better: report.Lower, Rounds: len(m.seconds), Goal: &m.goal})
 	}
 	return all
 }
 
-func emit(out io.Writer, figures ...figure) error {
-	encoder := json.NewEncoder(out)
-	for _, f := range figures {
-		if err := encoder.Encode(f); err != nil {
-			return fmt.Errorf("print the figures: %w", err)
-		}
+func emit(out io.Writer, rows ...report.Row) (err error) {
+	for _, row := range rows {
+		err = errors.Join(err, row.Print(out))
 	}
-	return nil
-}
-
-// percentile is the smallest sample that at least the share p of all do not exceed.
-func percentile(values []float64, p float64) float64 {
-	sorted := slices.Sorted(slices.Values(values))
-	return sorted[max(0, int(math.Ceil(p*float64(len(sorted))))-1)]
+	return err
 }

@@ -50,7 +50,7 @@ func stopWithoutFailures(t *testing.T, b *Bank, load *cellload.Load) cellload.Tr
 	noError(t, b.AwaitReady(t.Context()))
 	noError(t, b.AwaitTransfers(t.Context(), load, 20))
 	transfers := load.Stop()
-	t.Logf("the slowest of %d transfers took %s", len(transfers), transfers.Latency(1))
+	t.Logf("the slowest of %d transfers took %s", len(transfers), transfers.Latency(100))
 	if failed := transfers.Failed(); len(failed) > 0 {
 		t.Errorf("%d of %d transfers failed, first %+v", len(failed), len(transfers), failed[0])
 	}

@@ -80,9 +80,9 @@ func TestS24AnEtcdMirrorResumesAndMoves(t *testing.T) {
 	if len(old) == 0 || old[len(old)-1].sent.After(now[0].answered) {
 		t.Fatalf("%s has acknowledged no write, or one after %s began", home, away)
 	}
-	report.Row{Bench: "mirror/switchover/pause", Ours: now[0].answered.Sub(old[len(old)-1].answered).Seconds(), Goal: 1, Unit: "s",
+	report.Row{Bench: "mirror/switchover/pause", Ours: now[0].answered.Sub(old[len(old)-1].answered).Seconds(), Goal: new(1.0), Unit: "s",
 		Better: report.Lower}.Print(os.Stdout)
-	report.Row{Bench: "mirror/switchover/lost", Ours: float64(e.lost(w, away)), GoalIsZero: true, Unit: "writes", Better: report.Lower}.Print(os.Stdout)
+	report.Row{Bench: "mirror/switchover/lost", Ours: float64(e.lost(w, away)), Goal: new(0.0), Unit: "writes", Better: report.Lower}.Print(os.Stdout)
 
 	plan := must(t)(f.create(t, `{apiVersion: tripod.dev/v1alpha1, kind: RecoveryPlan, metadata: {generateName: etcd-},
 spec: {use: Ordered, applications: {names: [{namespace: pay, name: ledger}, {namespace: %s, name: registry}]}}}`, e.namespace))

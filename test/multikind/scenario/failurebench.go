@@ -2,14 +2,14 @@ package scenario
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
 
+	"tripod.dev/tripod/test/bench/report"
+	"tripod.dev/tripod/test/bench/report/stats"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/lab"
 	"tripod.dev/tripod/test/multikind/traffic"
@@ -69,39 +69,22 @@ type failureRound struct {
 	audit     validate.Report
 }
 
-// failureFigure is the output line of a row. Ours is the 95th percentile of the pauses. It
-// is only a lower bound if Unrecovered is not zero.
-type failureFigure struct {
-	figure
-	Goal        string `json:"goal"`
-	Met         bool   `json:"met"`
-	Unrecovered int    `json:"unrecovered"`
-	Lost        int    `json:"lost"`
-	Duplicated  int    `json:"duplicated"`
-	// TwoWriters counts transfers that an old primary accepted after a new one had begun to.
-	TwoWriters int `json:"twoWriters"`
-	// PeerUnrecovered counts the peer's rounds in which writes did not resume within a minute.
-	PeerUnrecovered int `json:"peerUnrecovered,omitempty"`
-}
-
-func (row failureRow) figure(rounds []failureRound) failureFigure {
-	result := failureFigure{Goal: fmt.Sprintf("at most %g s", row.goal)}
+// result is the 95th percentile of the pauses. It is only a lower bound if the count unrecovered is not zero.
+// The count twoWriters is the number of transfers that an old primary accepted after a new one had begun to.
+func (row failureRow) result(rounds []failureRound) report.Row {
+	result := report.Row{Bench: row.name, Unit: "s", Better: report.Lower, Rounds: len(rounds), Goal: &row.goal, Counts: map[string]int{"unrecovered": 0}}
 	var pauses []float64
-	clean := true
 	for _, r := range rounds {
 		pauses = append(pauses, seconds(r.pause))
 		if !r.recovered {
-			result.Unrecovered++
+			result.Counts["unrecovered"]++
 		}
-		result.Lost += r.audit.Lost + r.audit.FoundLost + r.audit.ReadLost
-		result.Duplicated += r.audit.Duplicated
-		result.TwoWriters += r.audit.AcceptedByTwoEpochs
-		clean = clean && r.audit.Clean()
+		result.Counts["lost"] += r.audit.Lost + r.audit.FoundLost + r.audit.ReadLost
+		result.Counts["duplicated"] += r.audit.Duplicated
+		result.Counts["twoWriters"] += r.audit.AcceptedByTwoEpochs
+		result.Incomplete = result.Incomplete || !r.recovered || !r.audit.Clean()
 	}
-	p95 := percentile(pauses, 0.95)
-	result.figure = figure{Bench: row.name, Ours: p95, Peer: "objective", Theirs: row.goal, Unit: "s",
-		Ratio: math.Round(p95/row.goal*1000) / 1000, Better: "lower", Rounds: len(rounds)}
-	result.Met = p95 <= row.goal && result.Unrecovered == 0 && clean
+	result.Ours = stats.Percentile(pauses, 95)
 	return result
 }
 
@@ -117,11 +100,11 @@ func benchFailures(ctx context.Context, config BenchConfig, rows []failureRow, t
 			if len(rounds) == 0 {
 				continue
 			}
-			result := chosen[i].figure(rounds)
+			result := chosen[i].result(rounds)
 			if err == nil && config.Peer != nil {
 				err = chosen[i].comparePeer(ctx, config, &result, tell)
 			}
-			err = errors.Join(err, json.NewEncoder(config.Out).Encode(result))
+			err = errors.Join(err, result.Print(config.Out))
 		}
 		if err != nil {
 			return err
@@ -130,8 +113,8 @@ func benchFailures(ctx context.Context, config BenchConfig, rows []failureRow, t
 	return nil
 }
 
-// comparePeer plays as many rounds on the peer, and puts its figure in the place of the goal's.
-func (row failureRow) comparePeer(ctx context.Context, config BenchConfig, result *failureFigure, tell func(string)) error {
+// comparePeer plays as many rounds on the peer, and adds its result to the row.
+func (row failureRow) comparePeer(ctx context.Context, config BenchConfig, result *report.Row, tell func(string)) error {
 	var pauses []float64
 	for range result.Rounds {
 		round, err := config.Peer(ctx, config.Lab, strings.Split(row.name, "/")[1], row.distances)
@@ -140,17 +123,15 @@ func (row failureRow) comparePeer(ctx context.Context, config BenchConfig, resul
 		}
 		tell(fmt.Sprintf("%s: %s had no acknowledged write for %.3f s", row.name, round.System, round.Pause.Seconds()))
 		if pauses = append(pauses, seconds(round.Pause)); !round.Recovered {
-			result.PeerUnrecovered++
+			result.Counts["peerUnrecovered"]++
 		}
-		result.Peer, result.Theirs = round.System, percentile(pauses, 0.95)
-		result.Ratio = math.Round(result.Ours/result.Theirs*1000) / 1000
+		result.Peer, result.Theirs = round.System, stats.Percentile(pauses, 95)
 	}
 	return nil
 }
 
 // benchInLab measures rows in a lab with workers and volumes, which it creates and removes.
 func benchInLab(ctx context.Context, config BenchConfig, rows []failureRow, tell func(string)) (results [][]failureRound, err error) {
-	config.Lab.Name += "-failures"
 	// The audit needs a ledger without the transfers of an earlier, interrupted run.
 	down := func() error { return lab.Down(context.WithoutCancel(ctx), config.Lab.StateRoot, config.Lab.Name, tell) }
 	if err := down(); err != nil {

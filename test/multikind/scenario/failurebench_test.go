@@ -1,7 +1,7 @@
 package scenario
 
 import (
-	"encoding/json"
+	"maps"
 	"regexp"
 	"strings"
 	"testing"
@@ -15,22 +15,24 @@ func TestAFailureRowIsMetOnlyIfEveryRoundIsFastAndSafe(t *testing.T) {
 	good := failureRound{pause: 4 * time.Second, recovered: true, audit: validate.Report{BalanceKept: true, Primaries: 1}}
 	for name, tc := range map[string]struct {
 		change func(*failureRound)
-		want   string
+		met    bool
+		// counts holds the counts that are not zero.
+		counts map[string]int
 	}{
-		"at the goal": {func(r *failureRound) { r.pause = 5 * time.Second },
-			`"ours":5,"peer":"objective","theirs":5,"unit":"s","ratio":1,"better":"lower","rounds":2,"goal":"at most 5 s","met":true`},
-		"too slow":    {func(r *failureRound) { r.pause = 5001 * time.Millisecond }, `"met":false,"unrecovered":0`},
-		"no recovery": {func(r *failureRound) { r.recovered = false }, `"met":false,"unrecovered":1`},
-		"lost":        {func(r *failureRound) { r.audit.Lost, r.audit.ReadLost = 1, 2 }, `"met":false,"unrecovered":0,"lost":3`},
-		"duplicated":  {func(r *failureRound) { r.audit.Duplicated = 1 }, `"met":false,"unrecovered":0,"lost":0,"duplicated":1`},
-		"two writers": {func(r *failureRound) { r.audit.AcceptedByTwoEpochs = 1 }, `"met":false,"unrecovered":0,"lost":0,"duplicated":0,"twoWriters":1`},
+		"at the goal": {func(r *failureRound) { r.pause = 5 * time.Second }, true, nil},
+		"too slow":    {func(r *failureRound) { r.pause = 5001 * time.Millisecond }, false, nil},
+		"no recovery": {func(r *failureRound) { r.recovered = false }, false, map[string]int{"unrecovered": 1}},
+		"lost":        {func(r *failureRound) { r.audit.Lost, r.audit.ReadLost = 1, 2 }, false, map[string]int{"lost": 3}},
+		"duplicated":  {func(r *failureRound) { r.audit.Duplicated = 1 }, false, map[string]int{"duplicated": 1}},
+		"two writers": {func(r *failureRound) { r.audit.AcceptedByTwoEpochs = 1 }, false, map[string]int{"twoWriters": 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			changed := good
 			tc.change(&changed)
-			line, err := json.Marshal(row.figure([]failureRound{changed, good}))
-			if err != nil || !strings.Contains(string(line), tc.want) {
-				t.Errorf("got %s, %v; want %s", line, err, tc.want)
+			got := row.result([]failureRound{changed, good})
+			maps.DeleteFunc(got.Counts, func(_ string, count int) bool { return count == 0 })
+			if got.MeetsGoal() != tc.met || got.Rounds != 2 || !maps.Equal(got.Counts, tc.counts) {
+				t.Errorf("got %+v, want met to be %t and the counts %v", got, tc.met, tc.counts)
 			}
 		})
 	}

@@ -52,8 +52,8 @@ func TestS135InspectionNamesABlockedPortAndBrokenDNS(t *testing.T) {
 		measuring.Go(func() {
 			err := f.awaitInspection(t, fault.cluster, fault.message)
 			row := report.Row{Bench: "isolation/named/" + fault.name, Ours: time.Since(start).Seconds(), Unit: "s", Better: report.Lower,
-				Goal: 60, Incomplete: err != nil}
-			if row.Print(os.Stdout) != nil || err != nil || row.Ours > row.Goal {
+				Goal: new(60.0), Incomplete: err != nil}
+			if row.Print(os.Stdout) != nil || !row.MeetsGoal() {
 				t.Errorf("%s after %.0f s: %v", fault.name, row.Ours, err)
 			}
 		})

@@ -76,7 +76,7 @@ func (f *Fleet) checkNoIsolation(ctx context.Context, since time.Time, row repor
 	if err != nil {
 		return err
 	}
-	row.Unit, row.Better, row.GoalIsZero = "taken out of service", report.Lower, true
+	row.Unit, row.Better, row.Goal = "taken out of service", report.Lower, new(0.0)
 	for _, o := range all {
 		if o.Status.IsolatedAt != nil || o.Status.Phase == v1alpha1.IsolationIsolating {
 			row.Ours++

@@ -20,6 +20,7 @@ import (
 	"tripod.dev/tripod/deploy/ledger"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/bench/report"
+	"tripod.dev/tripod/test/bench/report/stats"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/internal/webapp"
 	"tripod.dev/tripod/test/multikind/lab"
@@ -155,15 +156,13 @@ func TestS130AFaultyPodIsIsolatedAndKept(t *testing.T) {
 				}
 				samples[n] = append(samples[n], took.Seconds())
 			}
-			slices.Sort(samples[n])
 			return nil
 		})
 	}
 	noError(t, group.Wait())
 	t.Logf("seconds to the last failed request, with Tripod and with a readiness probe: %.2f", samples)
-	const p95 = rounds*95/100 - 1
-	noError(t, report.Row{Bench: "isolation/fault-to-last-request/p95", Ours: samples[0][p95], Theirs: samples[1][p95],
-		Peer: "readiness probe, 2 failures 1 s apart", Unit: "s", Better: report.Lower, Goal: 2.5}.Print(os.Stdout))
+	noError(t, report.Row{Bench: "isolation/fault-to-last-request/p95", Ours: stats.Percentile(samples[0], 95), Theirs: stats.Percentile(samples[1], 95),
+		Peer: "readiness probe, 2 failures 1 s apart", Unit: "s", Better: report.Lower, Rounds: rounds, Goal: new(2.5)}.Print(os.Stdout))
 	noError(t, l.await(t.Context(), time.Minute, "two isolated pods are kept", func(ctx context.Context) (string, error) {
 		var kept corev1.PodList
 		if err := l.api.List(ctx, &kept, client.InNamespace(l.namespace), client.HasLabels{"tripod.dev/isolated"}); err != nil || len(kept.Items) == 2 {
@@ -272,7 +271,7 @@ func TestS133ADeadNodesPodsAreReplaced(t *testing.T) {
 		return time.Since(effect.Wall).Seconds()
 	}
 	row := report.Row{Bench: "isolation/dead-node-to-replacements", Ours: rescheduled(l.ours), Theirs: rescheduled(l.peer),
-		Peer: "node controller, tolerationSeconds 0", Unit: "s", Better: report.Lower, Goal: 15}
+		Peer: "node controller, tolerationSeconds 0", Unit: "s", Better: report.Lower, Goal: new(15.0)}
 	noError(t, row.Print(os.Stdout))
 	if row.Ours > row.Theirs-5 {
 		t.Error("the pods were not replaced before Kubernetes' node controller acted")

@@ -90,7 +90,7 @@ func (f *Fleet) takesOverMySQL(t *testing.T, product string, port int, manifests
 	}
 	reportPause := func(step string) {
 		s.allWrite(t, o)
-		noError(t, report.Row{Bench: "takeover/" + product + "/lab/" + step, Ours: o.pause().Seconds(), Unit: "s", Better: report.Lower, Goal: 30}.Print(os.Stdout))
+		noError(t, report.Row{Bench: "takeover/" + product + "/lab/" + step, Ours: o.pause().Seconds(), Unit: "s", Better: report.Lower, Goal: new(30.0)}.Print(os.Stdout))
 	}
 
 	must(t)(s.queryMySQL(t.Context(), "CREATE TABLE cache (id int) ENGINE = MEMORY"))

@@ -2,7 +2,6 @@ package scenario
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -26,20 +25,6 @@ type NoiseConfig struct {
 	// Folder takes the clients' journals. Out gets the result, Tell what happens.
 	Folder    string
 	Out, Tell io.Writer
-}
-
-// NoiseResult is one JSON object: what a campaign saw.
-type NoiseResult struct {
-	Bench          string         `json:"bench"`
-	Seed           uint64         `json:"seed"`
-	Seconds        float64        `json:"seconds"`
-	Disturbances   map[string]int `json:"disturbances"`
-	FalseFailovers int64          `json:"falseFailovers"`
-	Lost           int            `json:"lost"`
-	FoundLost      int            `json:"foundLost"`
-	ReadLost       int            `json:"readLost"`
-	Duplicated     int            `json:"duplicated"`
-	TwoEpochs      int            `json:"two-epochs"`
 }
 
 // Noise disturbs a healthy fleet with what must never move a role: any one path cut
@@ -72,29 +57,31 @@ func Noise(ctx context.Context, config NoiseConfig) error {
 	}
 	business.Start(ctx)
 	defer func() { _ = business.Stop() }()
-	result := NoiseResult{Bench: "noise", Seed: config.Seed, Disturbances: map[string]int{}}
 	before, err := fleet.Dataset(ctx)
 	if err != nil {
 		return err
 	}
 	n := noise{fleet: fleet, random: rand.New(rand.NewPCG(config.Seed, 0)), lease: leaseOf(config.Lab.Profile)}
-	began := time.Now()
+	tell(fmt.Sprintf("the seed is %d", config.Seed))
+	began, disturbances := time.Now(), 0
 	for time.Since(began) < config.Duration {
 		name, err := n.disturb(ctx)
 		if err != nil {
 			return fmt.Errorf("disturb with %s (seed %d): %w", name, config.Seed, err)
 		}
-		result.Disturbances[name]++
+		disturbances++
 		if err := business.AwaitTransfers(ctx, 50, time.Minute); err != nil {
 			return fmt.Errorf("after %s (seed %d): %w", name, config.Seed, err)
 		}
 	}
-	result.Seconds = seconds(time.Since(began))
-	return errors.Join(business.judgeNoise(ctx, result, before, config.Out),
-		fleet.checkNoIsolation(ctx, start, report.Row{Bench: "isolation/noise"}, config.Out))
+	row := report.Row{Rounds: disturbances, Counts: map[string]int{"seconds": int(time.Since(began).Seconds())}}
+	failovers, isolations := row, row
+	failovers.Bench, isolations.Bench = "noise/false-failovers", "isolation/noise"
+	return errors.Join(business.checkNoFailover(ctx, before, failovers, config.Out), fleet.checkNoIsolation(ctx, start, isolations, config.Out))
 }
 
-func (b *Business) judgeNoise(ctx context.Context, result NoiseResult, before *v1alpha1.Dataset, out io.Writer) error {
+// checkNoFailover completes and prints a row with the number of failovers, followed by the rows of the audit. It fails unless all are zero.
+func (b *Business) checkNoFailover(ctx context.Context, before *v1alpha1.Dataset, row report.Row, out io.Writer) error {
 	if err := b.fleet.Repair(ctx); err != nil {
 		return err
 	}
@@ -105,21 +92,18 @@ func (b *Business) judgeNoise(ctx context.Context, result NoiseResult, before *v
 	if err != nil {
 		return err
 	}
-	report, err := b.AwaitCopies(ctx, 2*time.Minute)
+	audit, err := b.AwaitCopies(ctx, 2*time.Minute)
 	if err != nil {
 		return err
 	}
-	result.FalseFailovers = after.Status.Epoch - before.Status.Epoch
-	result.Lost, result.FoundLost, result.ReadLost = report.Lost, report.FoundLost, report.ReadLost
-	result.Duplicated, result.TwoEpochs = report.Duplicated, report.AcceptedByTwoEpochs
-	if err := json.NewEncoder(out).Encode(result); err != nil {
-		return fmt.Errorf("print the result: %w", err)
-	}
-	if result.FalseFailovers != 0 {
-		return errors.Join(report.Err(), fmt.Errorf("the role moved %d times, from %s at epoch %d to %s", result.FalseFailovers,
+	failovers := after.Status.Epoch - before.Status.Epoch
+	row.Ours, row.Unit, row.Better, row.Goal = float64(failovers), "failovers", report.Lower, new(0.0)
+	err = errors.Join(emit(out, row), emit(out, violations("noise", audit, row.Rounds)...), audit.Err())
+	if failovers != 0 {
+		return errors.Join(err, fmt.Errorf("the role moved %d times, from %s at epoch %d to %s", failovers,
 			before.Status.Primary, before.Status.Epoch, after.Status.Primary))
 	}
-	return report.Err()
+	return err
 }
 
 // noise chooses what to disturb.

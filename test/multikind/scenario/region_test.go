@@ -3,10 +3,8 @@ package scenario
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -20,6 +18,7 @@ import (
 
 	"tripod.dev/tripod/deploy/cells"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/test/bench/report"
 	"tripod.dev/tripod/test/manual"
 	"tripod.dev/tripod/test/multikind/center"
 	"tripod.dev/tripod/test/multikind/fault"
@@ -92,9 +91,7 @@ func (r regionTest) complaints(arguments ...string) string {
 
 // printGoal prints a benchmark row whose figure must not exceed a limit.
 func printGoal(bench string, ours, limit float64, unit string) {
-	row, _ := json.Marshal(map[string]any{"bench": "region/" + bench, "ours": math.Round(ours*100) / 100, "unit": unit, "better": "lower",
-		"goal": fmt.Sprintf("at most %v %s", limit, unit), "met": ours <= limit})
-	fmt.Printf("%s\n", row)
+	report.Row{Bench: "region/" + bench, Ours: ours, Unit: unit, Better: report.Lower, Goal: &limit}.Print(os.Stdout)
 }
 
 // checkLoss requires that no cell has lost more than was shown, and returns the cells' losses.

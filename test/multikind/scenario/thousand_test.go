@@ -3,10 +3,12 @@ package scenario
 import (
 	"context"
 	"fmt"
+	"os"
 	"testing"
 	"time"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/test/bench/report"
 	"tripod.dev/tripod/test/multikind/traffic"
 )
 
@@ -34,6 +36,8 @@ func TestS22AThousandApplicationsInOrder(t *testing.T) {
 	broken := f.judgeStates(t, run, held)
 	f.tell(fmt.Sprintf("%d applications have moved in %.1f s, %.1f s beyond the slowest drivers", books-1-len(held), seconds(took), seconds(took-slowestDrivers)))
 	shared.played.BeyondDrivers = new(seconds(took - slowestDrivers))
+	noError(t, report.Row{Bench: fmt.Sprintf("scenario/S22/%d-applications", books), Ours: (took - slowestDrivers).Seconds(),
+		Unit: "s beyond the drivers", Better: report.Lower, Goal: new(20.0)}.Print(os.Stdout))
 
 	must(t)(f.Kubectl(t.Context(), nil, "--context", "hub", "-n", library, "patch", "dataset", bookName(brokenBook), "--type=json",
 		"--patch", `[{"op": "remove", "path": "/spec/members/1/parameters/refuses"}]`))

@@ -5,8 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -18,13 +16,14 @@ import (
 
 	"tripod.dev/tripod/test/bench/process"
 	"tripod.dev/tripod/test/bench/report"
+	"tripod.dev/tripod/test/bench/report/stats"
 )
 
 var (
-	etcdctl       = flag.String("etcd.etcdctl", "", "the path of etcdctl 3.6; enables the benchmark")
+	benchMirror   = flag.Bool("etcd.bench", false, "run the benchmark")
 	benchKeys     = flag.Int("etcd.keys", 100_000, "the keys of a first copy; the memory row also copies ten times as many")
 	benchFaults   = flag.Int("etcd.faults", 1000, "the number of faults")
-	benchDuration = flag.Duration("etcd.duration", 10*time.Second, "how long the lag and make-mirror's rate are measured")
+	benchDuration = flag.Duration("etcd.duration", 10*time.Second, "how long the lag is measured")
 )
 
 const (
@@ -35,11 +34,8 @@ const (
 
 var benchSites = siteOptions{roundTrip: benchRoundTrip, fsync: true}
 
-// make-mirror writes sequentially, so it matters on which side of the slow link it runs.
-var peerPlacements = []string{"source", "target"}
-
 func TestBenchMirror(t *testing.T) {
-	if *etcdctl == "" {
+	if !*benchMirror {
 		t.Skip("run make bench-mirror")
 	}
 	t.Run("first-copy", benchFirstCopy)
@@ -47,18 +43,6 @@ func TestBenchMirror(t *testing.T) {
 	t.Run("memory", benchMemory)
 	t.Run("faults", benchFaultRow)
 	t.Run("switchover", benchSwitchover)
-}
-
-func startMakeMirror(source, target *site, placement string) (kill func()) {
-	from, to := source.wan.address, target.set.Address
-	if placement == "source" {
-		from, to = source.set.Address, target.wan.address
-	}
-	arguments := []string{"make-mirror", "--endpoints", "https://" + from, "--prefix", testPrefix, "https://" + to, "--dest-insecure-transport=false"}
-	for _, side := range []string{"--", "--dest-"} {
-		arguments = append(arguments, side+"cacert", source.pki+"/ca.crt", side+"cert", source.pki+"/tls.crt", side+"key", source.pki+"/tls.key")
-	}
-	return startProcess(source.t, exec.Command(*etcdctl, arguments...))
 }
 
 func (s *site) count() int64 {
@@ -95,27 +79,15 @@ func benchFirstCopy(t *testing.T) {
 	north, south := newPair(t, benchSites)
 	north.fill("k", 0, *benchKeys, benchValueBytes)
 	seconds, _ := firstCopy(t, north, south)
-	for _, placement := range peerPlacements {
-		target := newSite(t, north.ca, placement, benchSites)
-		kill := startMakeMirror(north, target, placement)
-		target.awaitKeys()
-		before, began := target.count(), time.Now()
-		for time.Since(began) < *benchDuration && target.count() < int64(*benchKeys) {
-			pause(t.Context(), 250*time.Millisecond)
-		}
-		theirs := float64(target.count()-before) / time.Since(began).Seconds()
-		kill()
-		report.Row{Bench: fmt.Sprintf("mirror/first-copy/%d", *benchKeys), Ours: float64(*benchKeys) / seconds, Theirs: theirs, Goal: 10 * theirs,
-			Peer: fmt.Sprintf("make-mirror at the %s, its rate during at most %v", placement, *benchDuration), Unit: "keys/s", Better: report.Higher}.Print(os.Stdout)
-	}
+	report.Row{Bench: fmt.Sprintf("mirror/first-copy/%d", *benchKeys), Ours: float64(*benchKeys) / seconds, Unit: "keys/s", Better: report.Higher}.Print(os.Stdout)
 }
 
-// measureLag returns the 99th percentile, in milliseconds, of the time from a write's acknowledgement to its event on the target.
-// A write that has not arrived two seconds after the last one counts with its age, so the result is then a lower bound.
-func measureLag(t *testing.T, source, target *site) (p99 float64, complete bool) {
+// measureLag returns the times from each write's acknowledgement to its event on the target.
+// A write that has not arrived two seconds after the last one counts with its age, which is a lower bound.
+func measureLag(t *testing.T, source, target *site) (lags []time.Duration, complete bool) {
 	source.put("ready", "")
 	target.awaitKeys()
-	pause(t.Context(), time.Second) // both tools open their watch after the first copy
+	pause(t.Context(), time.Second) // the mirror opens its watch after the first copy
 	writes := int(benchDuration.Seconds() * writesPerSecond)
 	acknowledged, arrived := make([]time.Time, writes), make([]time.Time, writes)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -145,32 +117,23 @@ func measureLag(t *testing.T, source, target *site) (p99 float64, complete bool)
 	pause(ctx, 2*time.Second)
 	cancel()
 	watcher.Wait()
-	lags := make([]time.Duration, writes)
+	lags = make([]time.Duration, writes)
 	for n, at := range arrived {
 		if at.IsZero() {
 			at, complete = time.Now(), false
 		}
 		lags[n] = at.Sub(acknowledged[n])
 	}
-	slices.Sort(lags)
-	return lags[writes*99/100].Seconds() * 1000, complete
+	return lags, complete
 }
 
 func benchLag(t *testing.T) {
 	north, south := newPair(t, benchSites)
 	_, kill := south.startMirrorProcess(south.call(1, north))
-	ours, complete := measureLag(t, north, south)
+	lags, complete := measureLag(t, north, south)
 	kill()
-	for _, placement := range peerPlacements {
-		north, south := newPair(t, benchSites)
-		kill := startMakeMirror(north, south, placement)
-		theirs, keptUp := measureLag(t, north, south)
-		if kill(); !keptUp {
-			placement += ", a lower bound"
-		}
-		report.Row{Bench: "mirror/lag/p99", Ours: ours, Peer: "make-mirror at the " + placement, Theirs: theirs, Unit: "ms", Better: report.Lower,
-			Goal: min(theirs, float64(benchRoundTrip.Milliseconds()+100)), Incomplete: !complete}.Print(os.Stdout)
-	}
+	report.Row{Bench: "mirror/lag/p99", Ours: stats.Percentile(lags, 99).Seconds() * 1000, Unit: "ms", Better: report.Lower, Rounds: len(lags),
+		Goal: new(float64(benchRoundTrip.Milliseconds() + 100)), Incomplete: !complete}.Print(os.Stdout)
 }
 
 func benchMemory(t *testing.T) {
@@ -181,7 +144,7 @@ func benchMemory(t *testing.T) {
 	north.fill("k", *benchKeys, 10**benchKeys, benchValueBytes)
 	_, large := firstCopy(t, north, newSite(t, north.ca, "third", sites))
 	report.Row{Bench: fmt.Sprintf("mirror/memory/%d", 10**benchKeys), Ours: large, Peer: fmt.Sprintf("itself at %d keys", *benchKeys), Theirs: small,
-		Goal: 1.5 * small, Unit: "MiB", Better: report.Lower}.Print(os.Stdout)
+		Goal: new(1.5 * small), Unit: "MiB", Better: report.Lower}.Print(os.Stdout)
 }
 
 func benchFaultRow(t *testing.T) {
@@ -195,8 +158,8 @@ func benchFaultRow(t *testing.T) {
 			})
 		}
 	})
-	report.Row{Bench: "mirror/faults", Ours: float64(passed.Load()), Goal: float64(*benchFaults), Unit: "faults with equal digests",
-		Better: report.Higher}.Print(os.Stdout)
+	report.Row{Bench: "mirror/faults", Ours: float64(passed.Load()), Goal: new(float64(*benchFaults)), Unit: "faults with equal digests",
+		Better: report.Higher, Rounds: *benchFaults}.Print(os.Stdout)
 }
 
 // benchSwitchover measures the driver's share of the pause. Scenario S24 measures it with a hub and agents.
@@ -205,7 +168,8 @@ func benchSwitchover(t *testing.T) {
 	from.heartbeatInterval, to.heartbeatInterval = time.Second, time.Second
 	to.follow(from, 1)
 	w := startWriter(from, to)
-	for epoch := int64(2); epoch <= 6; epoch++ {
+	const switchovers = 5
+	for epoch := int64(2); epoch <= switchovers+1; epoch++ {
 		w.awaitWrite(from)
 		switchover(from, to, epoch)
 		from.follow(to, epoch)
@@ -213,7 +177,8 @@ func benchSwitchover(t *testing.T) {
 	}
 	w.awaitWrite(from)
 	w.stop()
-	report.Row{Bench: "mirror/switchover/without-hub/longest-pause", Ours: w.longestPause.Seconds(), Goal: 1, Unit: "s", Better: report.Lower}.Print(os.Stdout)
-	report.Row{Bench: "mirror/switchover/without-hub/lost", Ours: float64(len(w.lost(from))), GoalIsZero: true, Unit: "writes",
-		Better: report.Lower}.Print(os.Stdout)
+	report.Row{Bench: "mirror/switchover/without-hub/longest-pause", Ours: w.longestPause.Seconds(), Goal: new(1.0), Unit: "s",
+		Better: report.Lower, Rounds: switchovers}.Print(os.Stdout)
+	report.Row{Bench: "mirror/switchover/without-hub/lost", Ours: float64(len(w.lost(from))), Goal: new(0.0), Unit: "writes",
+		Better: report.Lower, Rounds: switchovers}.Print(os.Stdout)
 }

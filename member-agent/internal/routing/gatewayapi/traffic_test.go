@@ -23,6 +23,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/workloop"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
+	"tripod.dev/tripod/test/bench/report/stats"
 	"tripod.dev/tripod/test/manual"
 )
 
@@ -161,8 +162,7 @@ func (f *fleet) testWeightChanges(t *testing.T) {
 		must(t, websocket.Message.Send(socket, "ping"))
 		must(t, websocket.Message.Receive(socket, new(string)))
 	}
-	slices.Sort(durations)
-	t.Logf("change to proof at three pods: p50 %s, p95 %s", durations[len(durations)/2], durations[len(durations)*95/100])
+	t.Logf("change to proof at three pods: p50 %s, p95 %s", stats.Median(durations), stats.Percentile(durations, 95))
 	f.locked(func() {
 		for request, count := range f.requests {
 			if !strings.HasPrefix(request, "GET") && !strings.HasSuffix(request, reconcile.ObjectName("api", entryRole)) {

@@ -1,11 +1,11 @@
 package cellload
 
 import (
-	"math"
 	"slices"
 	"time"
 
 	"tripod.dev/tripod/deploy/cells"
+	"tripod.dev/tripod/test/bench/report/stats"
 )
 
 // Transfer is one transfer as its user saw it.
@@ -50,19 +50,11 @@ func (transfers Transfers) LongestPause(since time.Time) (longest time.Duration)
 	return longest
 }
 
-// Latency returns a quantile of the transfers' durations, including their retries. It is 0 without transfers.
-func (transfers Transfers) Latency(quantile float64) time.Duration {
+// Latency returns a percentile of the transfers' durations, including their retries. It is 0 without transfers.
+func (transfers Transfers) Latency(percentile int) time.Duration {
 	var durations []time.Duration
 	for _, t := range transfers {
 		durations = append(durations, t.Done.Sub(t.Sent))
 	}
-	return Quantile(durations, quantile)
-}
-
-// Quantile uses the nearest-rank method. It returns 0 without durations.
-func Quantile(durations []time.Duration, quantile float64) time.Duration {
-	if len(durations) == 0 {
-		return 0
-	}
-	return slices.Sorted(slices.Values(durations))[int(math.Ceil(quantile*float64(len(durations))))-1]
+	return stats.Percentile(durations, percentile)
 }

@@ -14,6 +14,7 @@ import (
 	"tripod.dev/tripod/internal/slots"
 	"tripod.dev/tripod/internal/slots/cellcommand"
 	"tripod.dev/tripod/test/bench/report"
+	"tripod.dev/tripod/test/bench/report/stats"
 )
 
 var benchRounds = flag.Int("cells.rounds", 0, "measure the cost of the ownership check in this many rounds, as `make bench-cell-check` does")
@@ -58,15 +59,10 @@ func TestCostOfTheOwnershipCheck(t *testing.T) {
 		}
 	}
 	t.Logf("transactions per second: %.0f", rates)
-	mean := func(i int) (mean float64) {
-		for _, rate := range rates[i] {
-			mean += rate / float64(*benchRounds)
-		}
-		return mean
-	}
+	unchecked := stats.Mean(rates[0])
 	for i := 1; i < len(variants); i++ {
-		report.Row{Bench: "cells/ownership-check/" + variants[i].name, Ours: mean(i), Peer: "PostgreSQL without the check", Theirs: mean(0),
-			Unit: "tx/s", Better: report.Higher, Goal: 0.9 * mean(0)}.Print(os.Stdout)
+		report.Row{Bench: "cells/ownership-check/" + variants[i].name, Ours: stats.Mean(rates[i]), Peer: "PostgreSQL without the check", Theirs: unchecked,
+			Unit: "tx/s", Better: report.Higher, Rounds: *benchRounds, Goal: new(0.9 * unchecked)}.Print(os.Stdout)
 	}
 }
 
