@@ -25,12 +25,10 @@ clients: prometheus traefik ## Build the third-party clients that the tests use 
 	cd test/clients && $(GO) build -o ../../bin/ tool
 	[ -x bin/grpcurl ] || GOBIN=$(CURDIR)/bin $(GO) install github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.3
 
-# Unpacked and not installed: the package would start a service.
 .PHONY: prometheus
-prometheus: ## Put Debian's prometheus and promtool into bin/, for the tests of alerts and dashboards
+prometheus: ## Put the toolbox's prometheus and promtool into bin/, for the tests of alerts and dashboards
 	@[ -x bin/promtool ] || { mkdir -p bin && work=$$(mktemp -d) && trap 'rm -rf $$work' EXIT && \
-		(cd $$work && { apt-get download -qq prometheus || { apt-get update -qq && apt-get download -qq prometheus; }; } && dpkg-deb -x *.deb .) && \
-		install $$work/usr/bin/prometheus $$work/usr/bin/promtool bin/; }
+		$(GO) run ./test/toolbox unpack prometheus $$($(GO) env GOARCH) $$work && install $$work/usr/bin/prometheus $$work/usr/bin/promtool bin/; }
 
 .PHONY: traefik
 traefik: ## Put conda-forge's Traefik into bin/, for the lab's gateways; needs micromamba, mamba, conda or Traefik 3.7 on the PATH

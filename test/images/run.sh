@@ -12,9 +12,7 @@ if ! command -v cosign >/dev/null; then
 	"$client" create --quiet --yes --prefix "$cache/cosign" --override-channels --channel conda-forge "cosign=$cosign_version" >&2
 fi
 if ! command -v docker-registry >/dev/null; then
-	# The package is only unpacked, because installing it would start a service.
-	mkdir -p "$cache"
-	(cd "$cache" && apt-get download docker-registry && dpkg -x docker-registry_*.deb registry && rm docker-registry_*.deb) >&2
+	(cd "$(dirname "$0")/../.." && go run ./test/toolbox unpack registry "$(go env GOARCH)" "$cache/registry") >&2
 fi
 # kube-apiserver needs a default route to choose its advertised address.
 exec unshare --map-root-user --net sh -ec 'ip link set lo up; ip address add 192.0.2.1/32 dev lo; ip route add default dev lo; exec "$@"' sh "$@"

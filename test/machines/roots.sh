@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# roots.sh does the lab's set-up and boots a center in two other root file systems: Debian 13, and the same
+# roots.sh does the set-up of the lab and the tests, and boots a center, in two other root file systems: Debian 13, and the same
 # without a package manager. Neither has gcc. A user with sudo runs make, and starts with an empty cache.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -22,6 +22,10 @@ enter() {
 		GOMODCACHE=/home/user/modules GOPROXY=off DEBIAN_MIRROR="$2" bash -euxc '
 		make toolbox
 		ls failover/guard/postgresql/module/built/tripod_commits-15-*.so
+		make toolbox prometheus SETS=tests
+		test/host/as-root.sh bin/toolbox run tests bin/promtool check rules deploy/hub/alerts.yaml
+		make --dry-run test >test-commands
+		if grep -E "apt-get|dpkg" test-commands; then exit 1; fi
 		trap "bin/multikind --name roots down" EXIT
 		bin/multikind --name roots up --centers north-1 --hub=false
 		eval "$(bin/multikind --name roots env)"
