@@ -14,11 +14,7 @@ import (
 	"tripod.dev/tripod/test/released"
 )
 
-// beside is where more releases may lie, with the same files, beside the repository.
-var beside = filepath.Join(root, "..", "shared", "released")
-
-// releases are the folders that have the file, by the name that a test gives them. What
-// lies in two places alike is opened once. A new release is the only one.
+// releases returns the directories of test/released that have the file, by commit. While a release is being recorded, it is the only one.
 func releases(t *testing.T, file string) map[string]string {
 	t.Helper()
 	if output := os.Getenv(released.FolderVariable); output != "" {
@@ -27,23 +23,13 @@ func releases(t *testing.T, file string) map[string]string {
 		}
 		return map[string]string{filepath.Base(output): output}
 	}
+	paths, err := filepath.Glob(filepath.Join(root, "test", "released", "*", file))
+	if err != nil {
+		t.Fatal(err)
+	}
 	found := map[string]string{}
-	for _, place := range []string{filepath.Join(root, "test", "released"), beside} {
-		paths, err := filepath.Glob(filepath.Join(place, "*", file))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, path := range paths {
-			folder := filepath.Dir(path)
-			name := filepath.Base(folder)
-			if known := found[name]; known != "" {
-				if bytes.Equal(read(t, path), read(t, filepath.Join(known, file))) {
-					continue
-				}
-				name += " beside"
-			}
-			found[name] = folder
-		}
+	for _, path := range paths {
+		found[filepath.Base(filepath.Dir(path))] = filepath.Dir(path)
 	}
 	if len(found) == 0 {
 		t.Fatalf("no release has a %s", file)
