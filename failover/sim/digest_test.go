@@ -12,26 +12,37 @@ import (
 	"tripod.dev/tripod/failover"
 )
 
-var digest = flag.String("digest", "", "compare the engine with itself, see TestTheDecisionsAreThoseOfBefore: print, each, or a digest")
+var digest = flag.String("digest", "", "compare the engine with another commit (see TestASeedRepeatsItsDecisions): print, each, or a list of digests")
 
-// TestTheDecisionsAreThoseOfBefore is for a change that is to leave the engine as it is:
-// in every schedule it decides the same, to the byte. Before the change
+// TestASeedRepeatsItsDecisions runs schedules twice, and requires the same decisions in every turn. Otherwise, a seed
+// that fails could not be replayed.
 //
-//	go test ./failover/sim -run 'ThoseOfBefore|WhateverComes' -seeds 400 -chances 400 -digest print -v
+// With -digest, it also shows that a refactoring changes no decision. Before the change,
 //
-// tells five digests; after it the same is asked with these, between commas, instead of
-// print. Where they differ "-digest each" tells that of each schedule, and with -seed N
-// everything that was decided in one.
-func TestTheDecisionsAreThoseOfBefore(t *testing.T) {
-	if *digest == "" {
-		t.Skip("give -digest print, or the digests to compare with")
+//	go test ./failover/sim -run 'RepeatsItsDecisions|WhateverComes' -seeds 400 -chances 400 -digest print -v
+//
+// prints five digests. After the change, pass them to -digest, separated by commas. If one differs,
+// "-digest each" prints the digest of each schedule, and -seed N prints all decisions of one.
+func TestASeedRepeatsItsDecisions(t *testing.T) {
+	schedules := uint64(2)
+	if *digest != "" {
+		schedules = *seeds
 	}
 	for name, opt := range map[string]Options{"alone": {}, "plans": {Plans: true}, "people": {Plans: true, People: true}, "pledges": {Pledges: true}} {
 		t.Run(name, func(t *testing.T) {
-			r := newRecord(*first, *seeds)
-			opt.Decided = func(seed uint64, e failover.Effects) { r.add(t, seed, effects(t, e)) }
-			play(*seeds, opt, func(Result) bool { return false })
-			r.compare(t)
+			run := func() *record {
+				r := newRecord(*first, schedules)
+				opt.Decided = func(seed uint64, e failover.Effects) { r.add(t, seed, effects(t, e)) }
+				play(schedules, opt, func(Result) bool { return false })
+				return r
+			}
+			original, replay := run(), run()
+			for i, sum := range original.sums {
+				if sum == [sha256.Size]byte{} || sum != replay.sums[i] {
+					t.Errorf("schedule %d has the digests %x and %x, want the same nonzero digest twice", *first+uint64(i), sum[:8], replay.sums[i][:8])
+				}
+			}
+			original.compare(t)
 		})
 	}
 }
