@@ -1,5 +1,5 @@
-# Lint: the import rules of the architecture, the size rules of the style page,
-# and the field's usual checks. A waiver (//nolint:NAME // reason) names its reason.
+# Lint: the import rules of docs/architecture.md, the style rules of CONTRIBUTING.md,
+# and the usual checks. A waiver (//nolint:NAME // reason) names its reason.
 version: "2"
 run:
   timeout: 30m
