@@ -16,13 +16,13 @@ func TestS30ARejectionAnswersOneLoss(t *testing.T) {
 	primary, standby, before := f.pair(t)
 	b := business(t, f)
 	must(t)(f.Tripodctl(t.Context(), "hold", standby, "--until", "5m", "--reason", "maintenance"))
-	f.awaitNotReady(t, "from automatic failover")
+	f.awaitNotReady(t, "NoTargetReady", "tripodctl hold "+standby+" --clear")
 	b.powerOff(t, primary)
 	run := f.awaitRunIn(t, v1alpha1.RunAwaitingApproval)
 	must(t)(f.Tripodctl(t.Context(), "approve", run, "--reject", "--comment", "the power is coming back"))
 	f.endsFor(t, run, v1alpha1.RunAborted, "Rejected")
 	must(t)(f.Tripodctl(t.Context(), "hold", standby, "--clear"))
-	f.awaitNotReady(t, "no other automatic failover during this outage of cluster "+primary)
+	f.awaitNotReady(t, "NotActing", run, primary, "tripodctl failover "+application)
 	noError(t, f.Throughout(t.Context(), leaseTTL, "the rejection stands", unmoved(f, before, primary)))
 
 	noError(t, f.Repair(t.Context()))
@@ -59,7 +59,7 @@ func (f *Fleet) stoppedSwitchover(t *testing.T) string {
 	t.Helper()
 	window := f.openCallee(t).answer(http.StatusConflict)
 	run := f.order(t, "switchover", application, "--plan", f.runbook(t, "Ordered", window.hook("BeforeRun", v1alpha1.HookPause)))
-	f.comesTo(t, run, v1alpha1.RunPaused, "hook callee")
+	f.awaitRunReason(t, run, v1alpha1.RunPaused, v1alpha1.ReasonHookFailed, "callee")
 	return run
 }
 

@@ -38,7 +38,7 @@ func TestS16TwoPeopleAttest(t *testing.T) {
 		t.Fatal(err)
 	}
 	said := must(t)(f.Tripodctl(t.Context(), "run", run))
-	says(t, said, "FenceUnproven", "cannot prove that the old primary has stopped", "tripodctl attest "+run)
+	says(t, said, v1alpha1.ReasonFenceUnproven, archiveHome, "tripodctl attest "+run)
 	f.attests(t, run, people)
 	if err := f.awaitRun(t.Context(), run, v1alpha1.RunCompleted); err != nil {
 		t.Fatal(err)

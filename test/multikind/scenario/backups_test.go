@@ -143,7 +143,7 @@ func TestS59ARestoreOntoWhatIsThere(t *testing.T) {
 	p.write(t, papersHome, "mistake")
 
 	run := f.order(t, "restore", p.Name(), "--from", good.Name, "--to", target)
-	f.comesTo(t, run, v1alpha1.RunPreflight, "PersistentVolumeClaim "+p.Namespace+"/data already exists and does not belong to the dataset")
+	f.awaitRunReason(t, run, v1alpha1.RunPreflight, "NoTarget", "PersistentVolumeClaim "+p.Namespace+"/data", "velero.io/exclude-from-backup")
 	must(t)(f.Tripodctl(t.Context(), "run", "abort", run))
 	f.comesTo(t, run, v1alpha1.RunAborted)
 	p.hold(t, papersHome, "first", "mistake")

@@ -38,7 +38,9 @@ func TestS146CloudNativePGSwitchesOver(t *testing.T) {
 	// No demotion finishes within a second, so this switchover must roll back.
 	rolledBack := f.order(t, "switchover", cnpgApplication, "--to", cnpgHome, "--pause-limit", "1s")
 	f.finish(rolledBack, v1alpha1.RunAborted)
-	f.comesTo(t, rolledBack, v1alpha1.RunAborted, "rolled back")
+	if run, err := f.recoveryRun(ctx, rolledBack); err != nil || run.Status.Timeline.ClosingAt == nil {
+		t.Fatalf("the switchover %+v ended before it blocked writes, so it had nothing to roll back: %v", run, err)
+	}
 	f.awaitStreaming(cnpgAway, cnpgHome)
 	noError(t, b.AwaitTransfers(ctx, 50, time.Minute))
 	f.auditLedger(b)
@@ -93,7 +95,7 @@ func TestS147CloudNativePGFailsOverAfterAttestation(t *testing.T) {
 
 	f.inject(t, fault.Fault{Kind: fault.PowerOff, Center: cnpgHome})
 	run := f.approveFailover()
-	f.comesTo(t, run, v1alpha1.RunPaused, "cannot prove that the old primary has stopped")
+	f.awaitRunReason(t, run, v1alpha1.RunPaused, v1alpha1.ReasonFenceUnproven, cnpgHome)
 	if f.psql(cnpgAway, "SELECT pg_is_in_recovery()") != "t" {
 		t.Fatal("the replica was promoted without an attestation")
 	}

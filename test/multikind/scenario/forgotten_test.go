@@ -37,7 +37,14 @@ func TestEmptiedDiskUnderAHubMember(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if err := f.Throughout(t.Context(), 2*leaseTTL, "the hub has no leader", f.statusSays(stale, 2, "leader none")); err != nil {
+	leaderless := func(ctx context.Context) (string, error) {
+		text, code := f.statusAt(ctx, stale)
+		if status, err := f.askHub(ctx, stale); err != nil || status.GetLeader() != "" || code != 2 {
+			return fmt.Sprintf("the leader is %q (%v), and hub status exits with %d:\n%s", status.GetLeader(), err, code, text), nil
+		}
+		return "", nil
+	}
+	if err := f.Throughout(t.Context(), 2*leaseTTL, "the hub has no leader", leaderless); err != nil {
 		t.Error(err)
 	}
 	f.heal(t)

@@ -36,15 +36,18 @@ func TestS20TheTargetIsLostBeforeItHasTakenOver(t *testing.T) {
 	f.comesTo(t, first, v1alpha1.RunPaused, "--instead-of "+first)
 
 	next := f.order(t, "failover", application, "--instead-of", first, "--to", primary)
-	f.comesTo(t, next, v1alpha1.RunAwaitingApproval, standby+" may have accepted writes during an earlier, unfinished failover", "fails over to cluster "+primary)
+	f.comesTo(t, next, v1alpha1.RunAwaitingApproval, standby+" may have accepted writes during an earlier, unfinished failover")
 	asks, err := f.recoveryRun(t.Context(), next)
 	if err != nil {
 		t.Fatal(err)
 	}
+	if target := asks.Status.Datasets[0].Target; target != primary {
+		t.Fatalf("the replacement's target is %s, want %s", target, primary)
+	}
 	if l := asks.Status.Loss; l == nil || l.Extent == v1alpha1.LossUnknown || l.Seconds > 60 {
 		t.Fatalf("people are shown %+v: the target was lost at once", l)
 	}
-	says(t, must(t)(f.Tripodctl(t.Context(), "run", first)), "run "+next+" was requested to replace it")
+	says(t, must(t)(f.Tripodctl(t.Context(), "run", first)), v1alpha1.ReasonReplaced, "tripodctl run abort "+next)
 	must(t)(f.Tripodctl(t.Context(), "approve", next, "--accept-loss", strconv.FormatInt(asks.Status.Loss.Seconds, 10), "--kubeconfig", another))
 	f.comesTo(t, next, v1alpha1.RunCompleted)
 	f.comesTo(t, first, v1alpha1.RunAborted)

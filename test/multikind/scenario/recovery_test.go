@@ -2,7 +2,6 @@ package scenario
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/encoding/protojson"
+
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/machine"
 )
@@ -119,11 +121,8 @@ func (f *Fleet) sign(t *testing.T, o operator, statement string) string {
 func (f *Fleet) refusesWrites(t *testing.T) {
 	t.Helper()
 	err := f.await(t.Context(), time.Minute, "the survivor knows no leader", func(ctx context.Context) (string, error) {
-		text, err := f.Tripodctl(ctx, "hub", "status", "--hub", f.address(remoteCenter))
-		if err != nil || strings.Contains(text, "leader none") {
-			return "", err
-		}
-		return text, nil
+		status, err := f.askHub(ctx, remoteCenter)
+		return status.GetLeader(), err
 	})
 	if err != nil {
 		t.Error(err)
@@ -176,7 +175,7 @@ func (f *Fleet) leftBehind(t *testing.T) {
 			t.Error(err)
 		}
 		if status, err := f.askHub(t.Context(), center); err != nil || status.Leader != "" {
-			t.Errorf("hub-%s, which was left behind, knows the leader %q: %v", center, status.Leader, err)
+			t.Errorf("hub-%s, which was left behind, knows the leader %q: %v", center, status.GetLeader(), err)
 		}
 	}
 }
@@ -226,30 +225,24 @@ func (f *Fleet) loseMember(t *testing.T, center string) {
 	f.inside(t.Context(), t, center, stopped+"\nrm -rf "+hubFolder+"/data")
 }
 
-// hubStatus is what a member says of the hub.
-type hubStatus struct {
-	Leader      string `json:"leader"`
-	Incarnation uint64 `json:"incarnation"`
-}
-
 // askHub asks the member in center; any member if it is empty.
-func (f *Fleet) askHub(ctx context.Context, center string) (hubStatus, error) {
+func (f *Fleet) askHub(ctx context.Context, center string) (*hubv1.StatusResponse, error) {
 	arguments := []string{"hub", "status", "-o", "json"}
 	if center != "" {
 		arguments = append(arguments, "--hub", f.address(center))
 	}
 	text, err := f.Tripodctl(ctx, arguments...)
 	if err != nil {
-		return hubStatus{}, err
+		return nil, err
 	}
-	var status hubStatus
-	if err := json.Unmarshal([]byte(text), &status); err != nil {
-		return hubStatus{}, fmt.Errorf("read the hub's status: %w", err)
+	status := &hubv1.StatusResponse{}
+	if err := protojson.Unmarshal([]byte(text), status); err != nil {
+		return nil, fmt.Errorf("read the hub's status: %w", err)
 	}
 	return status, nil
 }
 
-func (f *Fleet) hubStatus(t *testing.T) hubStatus {
+func (f *Fleet) hubStatus(t *testing.T) *hubv1.StatusResponse {
 	t.Helper()
 	status, err := f.askHub(t.Context(), "")
 	if err != nil {

@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/encoding/protojson"
+
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
 	"tripod.dev/tripod/test/multikind/fault"
 )
 
@@ -138,19 +141,20 @@ func (f *Fleet) carry(t *testing.T, from, to string) {
 // no change.
 func (f *Fleet) sealedHub(t *testing.T, primary string) {
 	t.Helper()
-	var shown string
-	err := f.await(t.Context(), 2*time.Minute, "the difference is shown", func(ctx context.Context) (missing string, err error) {
-		shown, err = f.Tripodctl(ctx, "hub", "restore", "diff", "--hub", f.address(remoteCenter))
-		if err == nil && strings.Contains(shown, "have not reported") {
-			return shown, nil
+	var difference hubv1.RestoreDifferenceResponse
+	err := f.await(t.Context(), 2*time.Minute, "every cluster has reported", func(ctx context.Context) (missing string, err error) {
+		text, err := f.Tripodctl(ctx, "hub", "restore", "diff", "-o", "json", "--hub", f.address(remoteCenter))
+		if err == nil {
+			err = protojson.Unmarshal([]byte(text), &difference)
 		}
-		return "", err
+		return strings.Join(difference.GetSilent(), ", "), err
 	})
-	if err != nil {
-		t.Fatal(err)
+	if err != nil || !difference.GetSealed() {
+		t.Fatalf("the restored hub is sealed: %t (%v)", difference.GetSealed(), err)
 	}
+	shown := must(t)(f.Tripodctl(t.Context(), "hub", "restore", "diff", "--hub", f.address(remoteCenter)))
 	t.Log(shown)
-	says(t, shown, "read-only until", "Dataset", "pay/ledger-db", "primary "+primary, "the hub will adopt the primary",
+	says(t, shown, "tripodctl hub restore approve", "Dataset", "pay/ledger-db", "primary "+primary, "the hub will adopt the primary",
 		"ConfigMap/"+guest+"/extra", "the object stays")
 	_, err = f.Kubectl(t.Context(), nil, "--context", "hub", "--server", "https://"+f.address(remoteCenter)+":6443", "create", "namespace", guest)
 	saysError(t, err, "restored from a backup and is read-only", "tripodctl hub restore diff")

@@ -128,5 +128,5 @@ func TestS35AnEvacuationBesideACircle(t *testing.T) {
 func (f *Fleet) cannotBeDeleted(t *testing.T, run string) {
 	t.Helper()
 	_, err := f.atHub(t, "delete", "recoveryrun", run)
-	saysError(t, err, "run "+run+" is in progress")
+	saysError(t, err, "Forbidden", "tripodctl run "+run)
 }

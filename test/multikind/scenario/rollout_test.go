@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/traffic"
 )
@@ -22,13 +25,14 @@ func TestS40ANewTemplateRolls(t *testing.T) {
 			time.Now(), image))
 	}
 	patch(`{"updateStrategy":null}`)
-	f.awaitOutput(t, "restart all replicas at once", true, "preflight", "pay/ledger")
+	f.awaitOutput(t, "OnDelete", true, "preflight", "pay/ledger")
 	must(t)(f.atHub(t, "-n", "pay", "patch", "statefulset", "ledger-db", "--type", "merge", "-p",
 		`{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}`))
-	f.awaitOutput(t, "restart all replicas at once", false, "preflight", "pay/ledger")
+	f.awaitOutput(t, "OnDelete", false, "preflight", "pay/ledger")
 	f.rolls(t, func(string) {
 		template("tripod.dev/postgresql:missing")
-		f.awaitOutput(t, "south-1 has a pod that is not running (ErrImageNeverPull)", true, "apps")
+		f.awaitOutput(t, "(ErrImageNeverPull)", true, "apps")
+		f.awaitReplicaWaits(t, remoteCenter, "(ErrImageNeverPull)")
 		template("tripod.dev/postgresql:15")
 	})
 	for _, c := range f.Lab.Centers() {
@@ -64,7 +68,8 @@ func TestS40ADrainRolls(t *testing.T) {
 		}
 		there("cordon", "-l", "kubernetes.io/hostname")
 		defer there("uncordon", "-l", "kubernetes.io/hostname")
-		f.awaitOutput(t, primary+" has a pod that is not running (Pending)", true, "apps")
+		f.awaitOutput(t, "(Pending)", true, "apps")
+		f.awaitReplicaWaits(t, primary, "(Pending)")
 	})
 }
 
@@ -115,7 +120,16 @@ func TestS41ADatabaseIsNotStoppedInSilence(t *testing.T) {
 	}
 	f.withoutStandIn(t)
 	f.inject(t, fault.Fault{Kind: fault.Stop, Process: "postgres", Center: standby})
-	f.awaitOutput(t, "writes are waiting for the synchronous standby in cluster "+standby, true, "apps")
+	var summary string
+	f.awaitLedgerDataset(t, "writes wait for "+standby, func(d *v1alpha1.Dataset) bool {
+		c := meta.FindStatusCondition(d.Status.Conditions, v1alpha1.ConditionAvailable)
+		if c == nil || c.Reason != "WritesAwaitStandby" {
+			return false
+		}
+		summary, _, _ = strings.Cut(c.Message, " (") // The standby's state in parentheses may still change.
+		return strings.Contains(summary, standby)
+	})
+	f.awaitOutput(t, summary, true, "apps")
 	f.inject(t, fault.Fault{Kind: fault.Cont, Process: "postgres", Center: standby})
 	must(t)("", f.AwaitApplication(t.Context(), 2*time.Minute))
 }

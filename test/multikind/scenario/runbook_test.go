@@ -169,11 +169,11 @@ func (f *Fleet) endsFor(t *testing.T, run string, phase v1alpha1.RunPhase, reaso
 	}
 }
 
-// awaitNotReady waits until the ledger is not Ready with want in reason or message, and
+// awaitNotReady waits until the ledger is not Ready with all names in its reason or message, and
 // checks that tripodctl says so.
-func (f *Fleet) awaitNotReady(t *testing.T, want string) {
+func (f *Fleet) awaitNotReady(t *testing.T, names ...string) {
 	t.Helper()
-	noError(t, f.await(t.Context(), time.Minute, "the ledger is not Ready: "+want, func(ctx context.Context) (string, error) {
+	noError(t, f.await(t.Context(), time.Minute, fmt.Sprintf("the ledger is not Ready: %q", names), func(ctx context.Context) (string, error) {
 		api, err := f.API()
 		if err != nil {
 			return "", err
@@ -183,7 +183,7 @@ func (f *Fleet) awaitNotReady(t *testing.T, want string) {
 			return "", err
 		}
 		ready := meta.FindStatusCondition(app.Status.Conditions, v1alpha1.ConditionReady)
-		if ready == nil || !strings.Contains(ready.Reason+ready.Message, want) {
+		if ready == nil || !namesAll(ready.Reason+" "+ready.Message, names) {
 			return fmt.Sprintf("the condition is %+v", ready), nil
 		}
 		said, _ := f.prepare(ctx, "tripodctl", "apps").CombinedOutput() // the exit code is 2 while the ledger is down

@@ -123,7 +123,7 @@ func TestS54AReleaseIsKeptReadyAndMoves(t *testing.T) {
 	shop.has("north-1", "ingress/storefront {.spec.rules[0].host}", "shop.north-1.example.test")
 	shop.has("north-1", replicasOf, "0")
 
-	shop.is("storefront", v1alpha1.ConditionReady, "True", "north-1 could take over")
+	shop.awaitReason("storefront", v1alpha1.ConditionReady, "True", "TargetReady", "north-1")
 	if err := shop.AwaitNoLossBeside(t.Context(), "north-2"); err != nil {
 		t.Fatal(err)
 	}
@@ -226,18 +226,18 @@ func TestS55TwoApplicationsSelectOneObject(t *testing.T) {
 	office := newTenant(t, fleet(t), "office")
 	for _, name := range []string{"orders", "reports"} {
 		office.protect(name, `{selector: {matchLabels: {`+name+`: "yes"}}, clusters: [{name: north-1}, {name: north-2}]}`)
-		office.is(name, v1alpha1.ConditionStandbyReady, "False", "has no object")
+		office.awaitReason(name, v1alpha1.ConditionStandbyReady, "False", "NothingSelected")
 	}
 	office.apply("direct-north-1", twoOwners)
-	office.is("reports", v1alpha1.ConditionConflict, "True", "application orders already owns object deployments.apps/shared")
+	office.awaitReason("reports", v1alpha1.ConditionConflict, "True", "SelectedTwice", "orders", "deployments.apps/shared")
 	office.is("orders", v1alpha1.ConditionConflict, "False", "")
 	office.has("north-2", keptBy, "orders/1/north-1")
 
-	office.is("reports", v1alpha1.ConditionReady, "True", "north-2 could take over")
+	office.awaitReason("reports", v1alpha1.ConditionReady, "True", "TargetReady", "north-2")
 	office.switchover("reports", "north-2")
 	office.has("north-1", "configmap/of-reports {.metadata.annotations.tripod\\.dev/standby}", "reports/2/north-2")
 	office.is("reports", v1alpha1.ConditionRunning, "True", "north-2")
-	office.is("reports", v1alpha1.ConditionConflict, "True", "application orders already owns object deployments.apps/shared")
+	office.awaitReason("reports", v1alpha1.ConditionConflict, "True", "SelectedTwice", "orders", "deployments.apps/shared")
 	office.has("north-1", replicas, "1")
 	office.has("north-2", replicas, "0")
 
@@ -276,14 +276,14 @@ func TestS128StandbyLacksAnOperatorAndAPullSecret(t *testing.T) {
 	addPullSecret("north-1")
 	kubectl("north-1", "create", "configmap", "cache")
 	reconcile("north-1")
-	n.is("cache", v1alpha1.ConditionStandbyReady, "False", "its owner ConfigMap/cache is not copied")
+	n.awaitReason("cache", v1alpha1.ConditionStandbyReady, "False", "StandbyKinds", "ConfigMap/cache", v1alpha1.LabelLocal)
 	kubectl("north-1", "label", "configmap", "cache", "app=cache")
-	n.is("cache", v1alpha1.ConditionStandbyReady, "False", "ServiceAccount default does not list the pull Secret pull")
+	n.awaitReason("cache", v1alpha1.ConditionStandbyReady, "False", "StandbyReferences", "ServiceAccount default", "Secret pull", "imagePullSecrets")
 	addPullSecret("north-2")
-	n.is("cache", v1alpha1.ConditionStandbyReady, "False", "no operator has reconciled the copy of configmaps/cache")
+	n.awaitReason("cache", v1alpha1.ConditionStandbyReady, "False", "StandbyOperators", "configmaps/cache")
 	reconcile("north-2")
 	n.is("cache", v1alpha1.ConditionStandbyReady, "True", "north-1")
-	n.is("cache", v1alpha1.ConditionReady, "True", "north-2 could take over")
+	n.awaitReason("cache", v1alpha1.ConditionReady, "True", "TargetReady", "north-2")
 	n.switchover("cache", "north-2")
 	n.is("cache", v1alpha1.ConditionRunning, "True", "north-2")
 }

@@ -168,7 +168,7 @@ func (f gatewayFleet) testSwitchover(t *testing.T) {
 	noError(t, f.awaitGlobalService(t.Context(), ledger.APIService, "is not proven for the new pod", hasRemoteReport(v1alpha1.RoutePending, 1, 2)))
 
 	run := f.order(t, "switchover", application, "--to", standby)
-	f.comesTo(t, run, v1alpha1.RunVerifying, "cluster "+remoteCenter+" does not serve the new route")
+	f.awaitRunReason(t, run, v1alpha1.RunVerifying, "RouteUnproven", remoteCenter)
 	noError(t, f.Throughout(t.Context(), 2*time.Second, "the run waits for the proof", func(ctx context.Context) (string, error) {
 		return f.phaseMissing(ctx, run, v1alpha1.RunVerifying)
 	}))

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -17,16 +18,18 @@ func TestS105BrokenGatewaysAreReported(t *testing.T) {
 	t.Run("frozen pod", f.testFrozenGateway)
 	t.Run("second pod", f.testSecondGatewayPod)
 	_, standby, _ := f.pair(t)
-	for _, c := range []struct{ missing, command, message string }{
-		{"Gateway", "delete gateway public", "Gateway edge/public does not exist"},
-		{"client listener", `patch gateway public --type json -p [{"op":"remove","path":"/spec/listeners/0"}]`, "has no HTTP or HTTPS listener"},
-		{"peer listener", `patch gateway public --type json -p [{"op":"remove","path":"/spec/listeners/1"}]`, "has no listener named \"peer\""},
-		{"certificate", "delete secret tripod-peer-tls", "Secret edge/tripod-peer-tls"},
+	for _, c := range []struct{ missing, command, reason, object string }{
+		{"Gateway", "delete gateway public", "GatewayMissing", "edge/public"},
+		{"client listener", `patch gateway public --type json -p [{"op":"remove","path":"/spec/listeners/0"}]`, "ListenerMissing", "edge/public"},
+		{"peer listener", `patch gateway public --type json -p [{"op":"remove","path":"/spec/listeners/1"}]`, "PeerListenerMissing", "edge/public"},
+		{"certificate", "delete secret tripod-peer-tls", "CertificateMissing", "edge/tripod-peer-tls"},
 	} {
 		t.Run("missing "+c.missing, func(t *testing.T) {
 			f.kubectlIn(t, standby, "", strings.Fields("-n edge "+c.command)...)
-			failed := f.awaitFailed(t, standby, map[string]string{"Routes": c.message})
-			says(t, f.shell(t, 2, "tripodctl preflight "+application+" | grep Failed"), c.message)
+			reported := f.checkGlobalService(ledger.APIService, func(g *v1alpha1.GlobalService) bool { return g.RouteIn(standby).Reason == c.reason })
+			failed := errors.Join(f.await(t.Context(), 2*time.Minute, "the route has the reason "+c.reason, reported),
+				f.awaitFailed(t, standby, map[string]string{"Routes": c.object}))
+			says(t, f.shell(t, 2, "tripodctl preflight "+application+" | grep Failed"), c.object)
 			noError(t, f.installGateway(t.Context(), standby))
 			noError(t, failed)
 			noError(t, f.AwaitRoute(t.Context(), ledger.APIService))

@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -57,7 +56,7 @@ func (u *upgrade) play() {
 	measured(t, u.clients, "pay")
 	u.works("the release runs")
 	u.operatedBy(u.next)
-	level := u.level()
+	level := u.hubStatus(t).GetLevel()
 	began := traffic.Monotonic()
 
 	u.member("south-1", u.next)
@@ -181,21 +180,14 @@ func (u *upgrade) agent(cluster string, v version) {
 	u.works("the agent of " + cluster + " runs " + v.programs)
 }
 
-// level is the level of the hub's command set, as tripodctl prints it.
-func (u *upgrade) level() string {
-	out := must(u.t)(u.Tripodctl(u.t.Context(), "hub", "members"))
-	level := regexp.MustCompile(`level \d+`).FindString(out)
-	if level == "" {
-		u.t.Fatalf("tripodctl hub members prints no level:\n%s", out)
-	}
-	return level
-}
-
 // downgrade starts the released binary on one member of a fully upgraded hub. The binary must
 // refuse to run if the upgrade has raised the level of the command set, and must work otherwise.
-func (u *upgrade) downgrade(at, releasedLevel string) {
-	u.awaitOutput(u.t, "is not enabled yet", false, "hub", "members")
-	if u.level() == releasedLevel {
+func (u *upgrade) downgrade(at string, releasedLevel uint32) {
+	noError(u.t, u.await(u.t.Context(), 90*time.Second, "the hub has raised its level as far as it can", func(ctx context.Context) (string, error) {
+		status, err := u.askHub(ctx, "")
+		return status.GetLevelWaits(), err
+	}))
+	if u.hubStatus(u.t).GetLevel() == releasedLevel {
 		u.member(at, u.old)
 	} else {
 		saysError(u.t, u.replaceMember(at, u.old), "install the tripod-hub that the other members run")

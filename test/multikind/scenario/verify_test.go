@@ -31,7 +31,7 @@ func TestS79ADifferentReplicaIsFoundAndRecloned(t *testing.T) {
 		leader = primary
 	}
 	noError(t, f.LeadFrom(t.Context(), leader))
-	f.awaitOutput(t, "differs from the primary of dataset pay/ledger-db (table ledger.rates, id = 421", true, "preflight", "pay/ledger")
+	f.awaitOutput(t, "pay/ledger-db (table ledger.rates, id = 421", true, "preflight", "pay/ledger")
 	noError(t, f.await(t.Context(), time.Minute, "the new leader exports the difference", func(ctx context.Context) (string, error) {
 		if all, err := f.metrics(ctx, leader); !strings.Contains(fmt.Sprint(all), `key_range="id = 421"`) {
 			return "the metric is absent", err

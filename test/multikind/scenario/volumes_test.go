@@ -39,7 +39,10 @@ func TestS50AVolumeMovesByPlan(t *testing.T) {
 	s.as(s.people[0], "approve", run)
 	f.comesTo(t, run, v1alpha1.RunReturning)
 	f.inject(t, fault.Fault{Kind: fault.Cont, Process: center.Storage, Center: scribeHome})
-	f.comesTo(t, run, v1alpha1.RunAborted, scribeHome+" is the primary as before")
+	f.comesTo(t, run, v1alpha1.RunAborted)
+	s.awaitDataset("the source is the primary again", func(d *v1alpha1.Dataset) bool {
+		return d.Status.Phase != v1alpha1.DatasetSteady || d.Status.Primary != scribeHome
+	})
 	s.await(t, scribeHome, 50)
 	s.inStep(scribeHome)
 	all := slices.Concat(s.acknowledged(scribeHome), s.acknowledged(scribeAway))
@@ -73,7 +76,7 @@ func TestS51AVolumesCenterLosesPowerAndReturns(t *testing.T) {
 	f.inject(t, fault.Fault{Kind: fault.Cont, Process: center.Storage, Center: scribeAway})
 
 	run, shown := s.acceptLoss()
-	f.comesTo(t, run, v1alpha1.RunPaused, "cannot prove that the old primary has stopped")
+	f.awaitRunReason(t, run, v1alpha1.RunPaused, v1alpha1.ReasonFenceUnproven, scribeHome)
 	var sworn int64
 	for _, person := range s.people {
 		sworn = traffic.Monotonic()
