@@ -67,7 +67,7 @@ func mended(t *testing.T, c *storetest.Cluster, m *storetest.Member) {
 		return m.Store.Revision() > 1 && m.Store.Unadmitted() == "" && m.Store.AppliedIndex() >= c.Leader().Store.AppliedIndex()
 	})
 	c.Converged()
-	assertSameHash(t, c, patience(t))
+	c.SameHash()
 }
 
 // TestAnAuditOfTheFirstVersionIsTakenUp: its verdict kept the member from starting until a

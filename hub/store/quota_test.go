@@ -83,7 +83,7 @@ func TestDatabaseOverItsQuotaRefusesGrowthOnEveryMember(t *testing.T) {
 		t.Error("a member has forgotten the alarm over a restart")
 	}
 	relieve(t, c, ctx, last)
-	assertSameHash(t, c, ctx)
+	c.SameHash()
 }
 
 // relieve deletes and compacts until the hub takes writes again by itself.

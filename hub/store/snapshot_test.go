@@ -1,7 +1,6 @@
 package store_test
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -71,24 +70,7 @@ func TestLaggingMemberIsCaughtUpBySnapshotWithItsWatches(t *testing.T) {
 			next++
 		}
 	}
-	assertSameHash(t, c, ctx)
-}
-
-func assertSameHash(t *testing.T, c *storetest.Cluster, ctx context.Context) {
-	t.Helper()
-	want, rev, err := c.Members[0].Store.Maintenance().Hashes().Hash()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, m := range c.Members[1:] {
-		got, r, err := m.Store.Maintenance().Hashes().Hash()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got != want || r != rev {
-			t.Fatalf("%s has hash %x at %d, m0 has %x at %d", m.Name, got, r, want, rev)
-		}
-	}
+	c.SameHash()
 }
 
 func TestRestartAfterSnapshotsKeepsEverything(t *testing.T) {

@@ -150,7 +150,7 @@ func TestAllMembersAreDefragmentedUnderLoad(t *testing.T) {
 	if before == 0 {
 		t.Error("nothing was acknowledged meanwhile, so this test shows nothing")
 	}
-	same(t, c)
+	c.SameHash()
 	for i, m := range c.Members {
 		if size, _ := m.Store.Maintenance().Size(); size > 2<<20 {
 			t.Errorf("the database of %s still has %d bytes", m.Name, size)
@@ -195,22 +195,6 @@ func makeHoles(t *testing.T, c *storetest.Cluster, ctx context.Context) {
 		_, err = client.Compact(ctx, get.Header.Revision, clientv3.WithCompactPhysical())
 		return err
 	})
-}
-
-func same(t *testing.T, c *storetest.Cluster) {
-	t.Helper()
-	c.Converged()
-	hashes := map[uint32]string{}
-	for _, m := range c.Members {
-		hash, _, err := m.Store.Maintenance().Hashes().Hash()
-		if err != nil {
-			t.Fatal(err)
-		}
-		hashes[hash] += " " + m.Name
-	}
-	if len(hashes) != 1 {
-		t.Errorf("members differ: %v", hashes)
-	}
 }
 
 func TestAHubOfOneMemberRewritesItsDatabaseInAQuietMoment(t *testing.T) {
@@ -268,7 +252,7 @@ func TestOneMemberIsDefragmentedOnOrder(t *testing.T) {
 	if after, _ := follower.Store.Maintenance().Size(); after > before/2 {
 		t.Errorf("%d bytes before, %d after", before, after)
 	}
-	same(t, c)
+	c.SameHash()
 
 	_, write, release := follower.Store.Maintenance().Copy()
 	if err := order(leader, follower.Name); err == nil || !strings.Contains(err.Error(), "busy with another maintenance task") {

@@ -315,6 +315,23 @@ func (c *Cluster) Eventually(what string, condition func() bool) {
 	}
 }
 
+// SameHash waits until all members have equal databases at one revision. A single comparison is not
+// enough, because the leader commits entries of its own, such as a higher feature level, which change the hash.
+func (c *Cluster) SameHash() {
+	c.tb.Helper()
+	c.Eventually("all members have the same hash at the same revision", func() bool {
+		states := map[[2]int64]bool{}
+		for _, m := range c.Members {
+			hash, revision, err := m.Store.Maintenance().Hashes().Hash()
+			if err != nil {
+				c.tb.Fatal(err)
+			}
+			states[[2]int64{int64(hash), revision}] = true
+		}
+		return len(states) == 1
+	})
+}
+
 // Converged waits until all running members have applied the same entries.
 func (c *Cluster) Converged() {
 	c.tb.Helper()
