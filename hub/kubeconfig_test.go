@@ -22,12 +22,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 // TestAKubeconfigWorksWithOneMemberDown: what `tripodctl kubeconfig` writes leads to
 // every member; when the one dies that the plain contexts lead to, the others' contexts
 // work at once, tripodctl works with the file as it is, and --refresh mends the rest.
 func TestAKubeconfigWorksWithOneMemberDown(t *testing.T) {
+	exhaustive.Only(t)
 	if testing.Short() {
 		t.Skip("three members start")
 	}

@@ -11,10 +11,12 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	hubstore "tripod.dev/tripod/hub/store"
+	"tripod.dev/tripod/test/exhaustive"
 	"tripod.dev/tripod/test/hubprocess"
 )
 
 func TestOrdersAreRefusedWhileAMemberIsOlder(t *testing.T) {
+	exhaustive.Only(t)
 	if testing.Short() {
 		t.Skip("starts a hub of three members")
 	}

@@ -37,6 +37,7 @@ import (
 	"tripod.dev/tripod/hub/identity"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 // rotateCA asks one member to go on with the rotation.
@@ -311,6 +312,7 @@ func (a *fakeAgent) refused(p *process, pair tls.Certificate) error {
 // TestTheCAIsReplacedWithoutAnOutage goes through all stages with members, the leader
 // and an agent away for one each.
 func TestTheCAIsReplacedWithoutAnOutage(t *testing.T) {
+	exhaustive.Only(t)
 	if testing.Short() {
 		t.Skip("three members start")
 	}

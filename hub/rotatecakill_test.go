@@ -8,11 +8,13 @@ import (
 	"time"
 
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 // A leader that loses its power in the middle of a stage leaves a rotation that whoever
 // leads next goes on with: no member is shut out, and in the end all trust one CA.
 func TestALeaderThatDiesInARotationLeavesItToTheNext(t *testing.T) {
+	exhaustive.Only(t)
 	if testing.Short() {
 		t.Skip("three members start")
 	}

@@ -12,12 +12,13 @@ import (
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 // TestAPlansRunSurvivesTheLeaderAtEveryWrite kills the leader just after each of
 // its writes in turn, the creation of the applications' runs included (I6).
 func TestAPlansRunSurvivesTheLeaderAtEveryWrite(t *testing.T) {
-	for n := int64(1); n <= 40; n += 3 {
+	for n := int64(1); n <= 40; n += exhaustive.Choose[int64](13, 3) {
 		h := newHub(t)
 		h.second()
 		stop := h.lead(h.member("hub-south-1", h.Client))

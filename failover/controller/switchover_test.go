@@ -15,6 +15,7 @@ import (
 	"tripod.dev/tripod/failover/evidence"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 // dying is a client whose writes end after the nth, as those of a leader that dies.
@@ -40,7 +41,7 @@ func dying(cl client.Client, n int64) (dies chan struct{}, watched client.Client
 // its writes in turn (invariant I6), with an abort by a person and without.
 func TestASwitchoverSurvivesTheLeaderAtEveryWrite(t *testing.T) {
 	for _, abort := range []bool{false, true} {
-		for n := int64(1); n <= 16; n++ {
+		for n := int64(1); n <= 16; n += exhaustive.Choose[int64](5, 1) {
 			h := newHub(t)
 			stop := h.lead(h.member("hub-south-1", h.Client))
 			h.until("formed and protected", h.protected)

@@ -3,9 +3,11 @@ package sim
 import (
 	"flag"
 	"testing"
+
+	"tripod.dev/tripod/test/exhaustive"
 )
 
-var days = flag.Uint64("days", 600, "schedules among people to play")
+var days = flag.Uint64("days", exhaustive.Choose[uint64](120, 600), "schedules among people to play")
 
 func TestTheInvariantsHoldAmongPeople(t *testing.T) {
 	n := *days

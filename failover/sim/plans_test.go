@@ -4,9 +4,6 @@ import "testing"
 
 func TestTheInvariantsHoldForPlans(t *testing.T) {
 	n := *seeds / 4
-	if testing.Short() {
-		n = 60
-	}
 	var sum Result
 	failed := judge(t, n, Options{Plans: true}, func(r Result) {
 		sum.PlanRuns, sum.Children, sum.Hooks = sum.PlanRuns+r.PlanRuns, sum.Children+r.Children, sum.Hooks+r.Hooks

@@ -7,9 +7,6 @@ import (
 
 func TestTheInvariantsHoldWhileTheHubIsGone(t *testing.T) {
 	n := *seeds / 4
-	if testing.Short() {
-		n = 100
-	}
 	var outages, promotions, runs int
 	failed := judge(t, n, Options{Pledges: true}, func(r Result) {
 		outages, promotions, runs = outages+r.Outages, promotions+r.Promotions, runs+r.Runs

@@ -10,10 +10,12 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 var (
-	seeds      = flag.Uint64("seeds", 1000, "schedules to play")
+	seeds      = flag.Uint64("seeds", exhaustive.Choose[uint64](200, 1000), "schedules to play")
 	first      = flag.Uint64("first", 1, "the first schedule")
 	seed       = flag.Uint64("seed", 0, "play this one schedule and print it")
 	bug        = flag.Int("bug", 0, "with -seed: the planted bug")
@@ -108,9 +110,6 @@ func play(n uint64, opt Options, stop func(Result) bool) {
 
 func TestTheInvariantsHold(t *testing.T) {
 	n := *seeds
-	if testing.Short() {
-		n = 200
-	}
 	var promotions, runs, acknowledged, elections, switchovers, returns, failbacks, instead, taken int
 	failed := judge(t, n, Options{}, func(r Result) {
 		promotions, runs, acknowledged, elections = promotions+r.Promotions, runs+r.Runs, acknowledged+r.Acknowledged, elections+r.Elections
@@ -172,7 +171,7 @@ func TestEveryPlantedBugIsFound(t *testing.T) {
 func findBug(t *testing.T, opt Options) {
 	const within = 1000
 	found, tried := "", 0
-	play(within, opt, func(r Result) bool {
+	finds := func(r Result) bool {
 		tried++
 		for _, v := range r.Violations {
 			if !strings.HasPrefix(v, "liveness") && strings.HasPrefix(v, bugsOfPeople[opt.Bug].check) && found == "" {
@@ -180,7 +179,10 @@ func findBug(t *testing.T, opt Options) {
 			}
 		}
 		return found != ""
-	})
+	}
+	if opt.Seed = knownSeeds[opt.Bug]; opt.Seed == 0 || !finds(Run(opt)) {
+		play(within, opt, finds)
+	}
 	if found == "" {
 		t.Fatalf("not found in %d schedules", within)
 	}

@@ -121,6 +121,7 @@ func (f *fleet) adopts(folder string) {
 }
 
 func TestADatabaseIsTakenOverInPlaceAndGivenBack(t *testing.T) {
+	t.Parallel()
 	for layout, folder := range map[string]string{"the volume's root": ".", "a folder": "pgdata", "Bitnami's": "data"} {
 		t.Run(layout, func(t *testing.T) {
 			if folder != "." {

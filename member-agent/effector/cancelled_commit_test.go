@@ -18,6 +18,7 @@ const transferAgain = "INSERT INTO transfer (id) VALUES (777) ON CONFLICT DO NOT
 // A client gives up a commit that waits for the standby, and asks again. What it is told
 // then, it tells its customer.
 func TestACommitThatIsFoundAfterATimeoutSurvivesAFailover(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
 	// The sockets to north-2 are full: nothing more reaches it.

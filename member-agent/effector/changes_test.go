@@ -11,6 +11,7 @@ import (
 )
 
 func TestChangedSettingsReachEveryCopy(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
 	f.commit(func() {
@@ -64,6 +65,7 @@ func (f *fleet) rotate(name string, values map[string]string) {
 }
 
 func TestNewPasswordsCutNothing(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
 	wait(t, time.Minute, "the first passwords are noted", func() bool {
@@ -96,6 +98,7 @@ func TestNewPasswordsCutNothing(t *testing.T) {
 }
 
 func TestAStandbyThatStandsStillIsSeen(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
 	f.superuser("north-1", "ALTER SYSTEM SET wal_sender_timeout = 0") // as over a thin line

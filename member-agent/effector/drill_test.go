@@ -18,6 +18,7 @@ import (
 // A real standby is copied, and the copy promoted and probed, as in the drill's pod.
 // Replication goes on meanwhile, and neither side learns of it.
 func TestADrillOfARealStandby(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2")
 	f.commit(func() { f.primary, f.epoch = "north-1", 1 })
 	f.powerOn("north-1")

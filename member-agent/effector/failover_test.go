@@ -208,6 +208,7 @@ func (f *fleet) failOver(to string) *agentv1.DirectiveResult {
 }
 
 func TestPowerLossOfThePrimaryLosesNoAcknowledgedTransfer(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
 	l := &ledger{}
@@ -301,6 +302,7 @@ func (f *fleet) mustFence(name string) {
 }
 
 func TestDivergenceThatMayHaveBeenAcknowledgedNeedsAnApproval(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
 	f.powerOff("south-1")

@@ -31,6 +31,7 @@ func (f *fleet) silenceAll(on bool) {
 // A real database and its guard outlive the hub for as long as the standby pledges,
 // and not longer; whoever takes over waits for the last pledge.
 func TestADatabaseOutlivesTheHubOnPledges(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1").withShortLease()
 	f.failsafe = true
 	f.form()
@@ -81,6 +82,7 @@ func TestADatabaseOutlivesTheHubOnPledges(t *testing.T) {
 
 // The target of a promotion is the pledger itself.
 func TestAPledgerIsNotPromotedBeforeItsLastPledgeIsOver(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1").withShortLease()
 	f.failsafe = true
 	f.form()

@@ -60,6 +60,7 @@ func (f *fleet) findsFaultsOfProcesses(name string) {
 }
 
 func TestTheFaultsOfAPostgreSQLPrimaryAreFound(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1")
 	f.formAlone(nil)
 	f.findsFaultsOfProcesses("north-1")
@@ -86,6 +87,7 @@ func TestTheFaultsOfAMariaDBPrimaryAreFound(t *testing.T) {
 
 // The hub adds the stand-in while commits wait for the lost standby, and removes that one afterwards.
 func TestARemoteReplicaTakesThePlaceOfAFrozenStandby(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
 	l := &ledger{}

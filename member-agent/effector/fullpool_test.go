@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 // pool is an application whose connections add up to all that the database has, each with
@@ -67,6 +68,8 @@ func (p *pool) end() {
 
 // Commits that wait for the standby keep their connections, and the agent needs one to bring it back.
 func TestAStandbyComesBackWhileClientsHoldEveryConnection(t *testing.T) {
+	exhaustive.Only(t)
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
 	f.powerOff("north-2") // its pod ends, for instance in a drain

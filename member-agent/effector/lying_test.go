@@ -42,6 +42,7 @@ func (l *liar) Demote(ctx context.Context, c driver.Call) (driver.Observation, e
 // agent's own dials find it, so the directive fails and may be tried again, and what
 // writes goes on; when it has really stopped, it is done.
 func TestAFenceThatSaysYesAndDoesNothingIsNotBelieved(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1")
 	f.commit(func() { f.primary, f.epoch, f.syncSet = "north-1", 1, []string{"north-1"} })
 	f.powerOn("north-1")

@@ -16,6 +16,7 @@ import (
 )
 
 func TestAReleasedPrimaryRunsWithoutAnythingOfTripod(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
 	volume := func(name string) string { return filepath.Join(f.centers[name].dir, "volume") }

@@ -63,6 +63,7 @@ func (f *fleet) startOnVolumes(extract func(into string)) {
 }
 
 func TestReleasedPostgreSQLVolumes(t *testing.T) {
+	t.Parallel()
 	insert := func(f *fleet, values string) {
 		f.query("north-1", func(conn *pgx.Conn) error {
 			_, err := conn.Exec(f.t.Context(), "INSERT INTO transfer VALUES "+values)
@@ -86,6 +87,7 @@ func TestReleasedPostgreSQLVolumes(t *testing.T) {
 }
 
 func TestReleasedMariaDBVolumes(t *testing.T) {
+	t.Parallel()
 	released.SampleDirectory(t, "tripod-guard-mariadb.tar.xz", func(t *testing.T) string {
 		f := formedMariaDBs(t)
 		f.transfers("north-1", 3)

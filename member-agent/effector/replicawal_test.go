@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 func TestAReplicaKeepsItsWALOnTheWALVolume(t *testing.T) {
+	exhaustive.Only(t)
 	f := newFleet(t, "north-1", "north-2")
 	walVolume := filepath.Join(f.dir, "wal")
 	must(t, os.Mkdir(walVolume, 0o750)) // only root may enter, as some storage classes make it

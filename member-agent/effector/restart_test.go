@@ -79,6 +79,7 @@ func (f *fleet) letIn(name string) (took time.Duration) {
 
 // PostgreSQL's recovery makes every commit visible, also one that still waited for a standby.
 func TestARestartedPrimaryShowsNothingThatItsStandbyLacks(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
 

@@ -12,6 +12,7 @@ import (
 
 // The guard has moved the data directory and edited postgresql.auto.conf when PostgreSQL fails to start.
 func TestAFailedTakeoverIsRolledBackOnTheVolume(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1")
 	f.existing("pgdata")
 	autoConf := f.volume("north-1", "pgdata", "postgresql.auto.conf")

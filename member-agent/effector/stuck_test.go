@@ -13,6 +13,7 @@ import (
 	"time"
 
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 var standstill = flag.Duration("standstill", 0, "how long a replay, a base copy and a reader stand still; `make test-stalled-transfers` sets it")
@@ -130,6 +131,7 @@ func (f *fleet) neverCopied(name string) func() {
 const eightMegabytes = "INSERT INTO bulk SELECT g, repeat(md5(g::text), 30) FROM generate_series(1, 8000) g"
 
 func TestPatienceWithALongReplay(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
 	release := f.hold("north-2", ": startup")
@@ -152,6 +154,7 @@ func TestPatienceWithALongReplay(t *testing.T) {
 }
 
 func TestPatienceWithASlowCopyAndASlowReader(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2")
 	f.commit(func() {
 		f.primary, f.epoch, f.syncSet, f.parameters = "north-1", 1, []string{"north-1"}, map[string]string{"copyRate": "64k"}
@@ -181,6 +184,8 @@ func TestPatienceWithASlowCopyAndASlowReader(t *testing.T) {
 }
 
 func TestACopyThatWasAwayOrKilledIsNotCopiedWhole(t *testing.T) {
+	exhaustive.Only(t)
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.commit(func() { f.parameters = map[string]string{"wal_keep_size": "0"} })
 	f.form()
@@ -220,6 +225,7 @@ func TestACopyThatWasAwayOrKilledIsNotCopiedWhole(t *testing.T) {
 }
 
 func TestNoDatabaseIsMadeWhereAnotherOneIs(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2")
 	f.commit(func() { f.primary, f.epoch, f.syncSet = "north-1", 1, []string{"north-1"} })
 	plant := func(name, folder string) string {
@@ -246,6 +252,8 @@ func TestNoDatabaseIsMadeWhereAnotherOneIs(t *testing.T) {
 }
 
 func TestAVolumeWithoutRoomSaysSo(t *testing.T) {
+	exhaustive.Only(t)
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2")
 	must(t, syscall.Mount("tmpfs", f.volume("north-2"), "tmpfs", 0, "size=8m,mode=755"))
 	defer syscall.Unmount(f.volume("north-2"), syscall.MNT_DETACH)

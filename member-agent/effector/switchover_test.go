@@ -67,6 +67,7 @@ func (f *fleet) openAlone(target string) {
 // After a return the target has a timeline of its own, and PostgreSQL has removed the files of
 // the one before: its divergence must be counted without them.
 func TestAPlannedSwitchoverLosesNothingWhetherItReturnsOrNot(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
 	l := &ledger{}
@@ -122,6 +123,7 @@ func TestAPlannedSwitchoverLosesNothingWhetherItReturnsOrNot(t *testing.T) {
 // A replica connects by itself to the former primary's address, and receives the new primary's
 // log from there until the moment at which it is stopped. That log is no divergence.
 func TestAReplicaThatReceivesUntilItIsStoppedIsNotAhead(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
 	l := &ledger{}

@@ -17,6 +17,7 @@ import (
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	"tripod.dev/tripod/test/authority"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 // begin makes north-1 the primary, with north-2 in the sync set.
@@ -96,6 +97,8 @@ func (f *fleet) verifies(name, host string) {
 }
 
 func TestSettingsRulesAndCertificatesOfOnesOwnHoldAfterAMove(t *testing.T) {
+	exhaustive.Only(t)
+	t.Parallel()
 	const odd = "it's \\ a \"value\"\nfsync = off"
 	f, company := newFleet(t, "north-1", "north-2"), authority.New(t, "company")
 	f.certify(company, "db.example.test")
@@ -168,6 +171,8 @@ func TestSettingsRulesAndCertificatesOfOnesOwnHoldAfterAMove(t *testing.T) {
 }
 
 func TestLogicalSlotsOutliveAMoveOrAreSaidNotTo(t *testing.T) {
+	exhaustive.Only(t)
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2")
 	given := map[string]string{"wal_level": "logical"}
 	keeps, create := major(t) >= 17, "SELECT pg_create_logical_replication_slot('cdc', 'test_decoding')"

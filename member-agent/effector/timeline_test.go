@@ -18,6 +18,7 @@ import (
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/volume"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 const segment = 16 << 20
@@ -69,6 +70,7 @@ func (f *fleet) tail(primary string) {
 // to stream from its old address again. Whoever believes that counts it as a
 // standby that holds writes of which it has not seen one.
 func TestAStandbyAheadOnAnOlderTimelineIsNeverCounted(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
 	f.fill("north-1")
@@ -111,6 +113,8 @@ func TestAStandbyAheadOnAnOlderTimelineIsNeverCounted(t *testing.T) {
 // Stopped in that moment it holds no more than before, and follows the new primary as
 // if it had not looked.
 func TestAFileOfATimelineIsNotItsLog(t *testing.T) {
+	exhaustive.Only(t)
+	t.Parallel()
 	t.Run("an empty one", func(t *testing.T) {
 		getsOntoATimeline(t, func([]byte, wal.LSN) []byte { return make([]byte, segment) })
 	})
@@ -124,6 +128,8 @@ func TestAFileOfATimelineIsNotItsLog(t *testing.T) {
 // The same one, stopped a moment later, holds a part of the new timeline's log. Who
 // began that timeline it was never told, and its log has to tell.
 func TestAPieceOfATimelineTellsWhoseItIs(t *testing.T) {
+	exhaustive.Only(t)
+	t.Parallel()
 	getsOntoATimeline(t, func(log []byte, _ wal.LSN) []byte { return log })
 }
 
@@ -181,6 +187,7 @@ func (f *fleet) received(name string) (at int64) {
 // other, both begin timeline 2 at the same place. PostgreSQL cannot tell the two
 // apart, and would let a replica of the one go on with the log of the other.
 func TestTwoPromotionsToOneTimelineNumberAreToldApart(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
 	f.twoOfOneNumber()
@@ -245,6 +252,8 @@ func (f *fleet) twoOfOneNumber() {
 // primary's again, and so gets onto a timeline of which nobody has told it who began it.
 // When it is stopped then, the log itself has to tell whether it is the primary's.
 func TestAReplicaThatReconnectedByItselfIsKnownByItsLog(t *testing.T) {
+	exhaustive.Only(t)
+	t.Parallel()
 	t.Run("the primary's", func(t *testing.T) {
 		f := newFleet(t, "north-1", "north-2", "south-1")
 		f.form()

@@ -42,6 +42,7 @@ func (r *verifyRig) startWorkload(more ...string) (stop func()) {
 }
 
 func TestVerifyFindsAChangedRowAndARecloneRepairsIt(t *testing.T) {
+	t.Parallel()
 	forBothFamilies(t, func(t *testing.T, r *verifyRig) {
 		stop := r.startWorkload()
 		if report := r.requireEqual(); report.Rows < 10001 {

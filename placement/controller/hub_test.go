@@ -26,6 +26,8 @@ import (
 	"tripod.dev/tripod/test/multikind/kubeapi"
 )
 
+var apiServers kubeapi.Pool
+
 // hub is one hub member's placement side over a real API server.
 type hub struct {
 	t       *testing.T
@@ -47,8 +49,7 @@ type hub struct {
 }
 
 func newHub(t *testing.T) *hub {
-	config := kubeapi.Start(t)
-	kubeapi.InstallKinds(t, config)
+	config := apiServers.Borrow(t)
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{v1alpha1.AddToScheme, corev1.AddToScheme, appsv1.AddToScheme} {
 		if err := add(scheme); err != nil {

@@ -23,6 +23,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/applier"
 	"tripod.dev/tripod/placement/render"
+	"tripod.dev/tripod/test/exhaustive"
 	"tripod.dev/tripod/test/multikind/kubeapi"
 )
 
@@ -72,6 +73,7 @@ type company struct {
 const many = 450
 
 func TestManyTemplates(t *testing.T) {
+	exhaustive.Only(t)
 	c := &company{hub: newHub(t), agent: applier.Config{RESTConfig: kubeapi.Start(t)}}
 	c.handOver = 100 * time.Millisecond
 	var err error

@@ -22,10 +22,11 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/placement"
 	"tripod.dev/tripod/placement/render"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 var (
-	cases = flag.Int("cases", 8, "how many people with random rights write random manifests")
+	cases = flag.Int("cases", exhaustive.Choose(3, 8), "how many people with random rights write random manifests")
 	first = flag.Uint64("first", 1, "the seed of the first of them")
 )
 

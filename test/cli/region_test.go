@@ -18,6 +18,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
+	"tripod.dev/tripod/test/exhaustive"
 	"tripod.dev/tripod/test/hubprocess"
 	"tripod.dev/tripod/test/internal/routeagent"
 )
@@ -31,6 +32,7 @@ type regionFleet struct {
 }
 
 func TestTheLossOfARegion(t *testing.T) {
+	exhaustive.Only(t)
 	f := startRegionFleet(t)
 	f.registerOperators(t)
 	expect(t, f.as("alice", "declare-lost"), 1, `(?s)nothing was changed.*hub-b answers.*hub-c answers`)

@@ -10,17 +10,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 // all has every fault played, which takes minutes. Without it a job gets a sample of them.
-var all = os.Getenv("TRIPOD_EVERY_STEP") != ""
+var all = exhaustive.Enabled()
 
 const sample = 4
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"tripod.dev/tripod/test/exhaustive"
 	"tripod.dev/tripod/test/robustness/bugs"
 )
 
@@ -19,6 +20,7 @@ func TestUpgrade(t *testing.T) {
 // TestAnEarlyRaiseIsFound shows that TestUpgrade fails when the level is raised
 // while a member does not understand it.
 func TestAnEarlyRaiseIsFound(t *testing.T) {
+	exhaustive.Only(t)
 	for _, bug := range bugs.Upgrade {
 		t.Run(bug.Name, func(t *testing.T) {
 			s := prepare(t)

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	bolt "go.etcd.io/bbolt"
+
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 // TestWhatIsCheckedIsFound flips bits where keys are: if the check finds nothing wrong,
@@ -34,8 +36,8 @@ func whatIsCheckedIsFound(t *testing.T, pageSize int) {
 		t.Fatalf("the tree has %d branches and %d leaves, at least 3 and 100 are wanted", len(branches), len(leaves))
 	}
 	random := rand.New(rand.NewPCG(1, 2))
-	refused := 0
-	for n := range 1000 {
+	flips, refused := exhaustive.Choose(100, 1000), 0
+	for n := range flips {
 		altered := slices.Clone(whole)
 		of := branches
 		if n%2 == 1 {
@@ -56,8 +58,8 @@ func whatIsCheckedIsFound(t *testing.T, pageSize int) {
 			t.Fatalf("flip %d, bit %d of the page at %d: %v", n, bit, at, err)
 		}
 	}
-	if refused < 300 {
-		t.Fatalf("%d of 1,000 flips were refused: they do not hit what they should", refused)
+	if refused < flips*3/10 {
+		t.Fatalf("%d of %d flips were refused: they do not hit what they should", refused, flips)
 	}
 }
 
