@@ -20,7 +20,9 @@ AS_ROOT := test/host/as-root.sh
 IN_TOOLBOX = $(AS_ROOT) bin/toolbox run $(SETS)
 MULTIKIND := $(AS_ROOT) bin/multikind
 # make lint runs vet. Here it would analyze all of Kubernetes again on a new machine.
-GO_TEST = $(IN_TOOLBOX) go test -vet=off
+# make qualify passes -json in TEST_FLAGS, so every test target must use one of these two commands.
+GO_TEST = $(IN_TOOLBOX) go test -vet=off $(TEST_FLAGS)
+HOST_TEST = $(GO) test -vet=off $(TEST_FLAGS)
 
 # The next release. Other builds are called by their commit.
 RELEASE_VERSION ?= 0.1.0
@@ -42,7 +44,7 @@ OLDEST_KUBERNETES = $(shell awk '$$1 == "k8s.io/kubernetes" {print $$2}' test/mu
 # Agent and guard run in pods: other systems get tripodctl and the hub.
 ON_LINUX = $(filter linux/%,$(NATIVE))
 
-release-surface test test-unit shell scenarios console-pictures: SETS = tests
+release-surface test test-exhaustive test-unit shell scenarios console-pictures: SETS = tests
 test-oldest-kubernetes test-fault-injection test-overload test-stalled-transfers: SETS = tests
 test-cells test-mariadb test-mcs test-postgresql test-verify test-workload: SETS = tests
 patroni: SETS = peers
@@ -83,6 +85,6 @@ uninstall: ## Stop that hub and remove the programs; PURGE=1 removes its data to
 .PHONY: clean
 clean: demo-down ## Also remove what was built, and the toolbox
 	@[ ! -x bin/toolbox ] || bin/toolbox clean
-	rm -rf bin _demo _release _scenarios
+	rm -rf bin _demo _qualify _release _scenarios
 
-include $(addprefix make/,build.mk verify.mk test.mk long-tests.mk bench.mk setup.mk former-names.mk)
+include $(addprefix make/,build.mk verify.mk test.mk qualify.mk long-tests.mk bench.mk setup.mk former-names.mk)

@@ -3,39 +3,44 @@
 # WITH_MYSQL installs MySQL for the command after it. Without micromamba, that command skips its MySQL parts.
 WITH_MYSQL = TRIPOD_MYSQL=$${TRIPOD_MYSQL:-$$($(AS_ROOT) test/mysql/programs.sh 8.4.2)}
 
-.PHONY: scenarios
-scenarios: toolbox build clients cloudnative-pg velero mcs-conformance ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/data/scenarios.csv
+# CORPUS is a directory of other people's manifests/ and releases/, which are no part of the project. FOLDER replaces one of the two.
+CORPUS ?= test/arrive/testdata
+corpus = "$(abspath $(or $(FOLDER),$(CORPUS)/$(1)))"
+
+SCENARIO_PROGRAMS = cloudnative-pg mcs-conformance otlp-receiver velero
+
+.PHONY: otlp-receiver
+otlp-receiver:
 	cd test/multikind/otlpreceiver && $(GO) build -ldflags '-s -w' -o ../../../bin/ .
-	$(WITH_MYSQL) $(GO_TEST) ./test/multikind/scenario -count $(ROUNDS) -timeout 0 -v -all -results $(CURDIR)/_scenarios -releases $(abspath $(call corpus,releases)) $(if $(ONLY),-run '^Test($(ONLY))([A-Z]|$$)')
+
+.PHONY: scenarios
+scenarios: toolbox build clients $(SCENARIO_PROGRAMS) ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json
+	$(WITH_MYSQL) $(GO_TEST) ./test/multikind/scenario -count $(ROUNDS) -timeout 0 -v -all -results $(CURDIR)/_scenarios -releases $(call corpus,releases) $(if $(ONLY),-run '^Test($(ONLY))([A-Z]|$$)')
 
 .PHONY: simulate
 simulate: ## Run the failover engine's seeded simulation; SEEDS=100000 FIRST=1
-	$(GO) test ./failover/sim -run 'TheInvariantsHold|GetsWritesBack' -count 1 -timeout 0 -v -seeds $(SEEDS) -days $(SEEDS) -first $(FIRST)
+	$(HOST_TEST) ./failover/sim -run 'TheInvariantsHold|GetsWritesBack' -count 1 -timeout 0 -v -seeds $(SEEDS) -days $(SEEDS) -first $(FIRST)
 
 .PHONY: simulate-cells
 simulate-cells: ## Simulate moves of slots during faults, and a KeySpace of 100 cells; MOVES=10000 FIRST=1
-	$(GO) test ./failover/internal/cellsim -run 'Invariants|Scale' -count 1 -timeout 0 -v -moves $(or $(MOVES),10000) -first $(FIRST)
+	$(HOST_TEST) ./failover/internal/cellsim -run 'Invariants|Scale' -count 1 -timeout 0 -v -moves $(or $(MOVES),10000) -first $(FIRST)
 
 .PHONY: simulate-orders
 simulate-orders: ## Simulate release orders with a fault at every write, and with random faults; ORDERS=10000
-	$(GO) test ./placement/internal/order -run Fault -count 1 -timeout 0 -v -order-exhaustive -order-seeds $(or $(ORDERS),10000)
+	$(HOST_TEST) ./placement/internal/order -run Fault -count 1 -timeout 0 -v -order-exhaustive -order-seeds $(or $(ORDERS),10000)
 
 .PHONY: fuzz
 fuzz: ## Fuzz the gateway's path router and header filter; DURATION=10m each
-	$(GO) test ./hub/gateway -run '^$$' -fuzz FuzzParse -fuzztime $(DURATION)
-	$(GO) test ./hub/gateway -run '^$$' -fuzz FuzzClean -fuzztime $(DURATION)
+	$(HOST_TEST) ./hub/gateway -run '^$$' -fuzz FuzzParse -fuzztime $(DURATION)
+	$(HOST_TEST) ./hub/gateway -run '^$$' -fuzz FuzzClean -fuzztime $(DURATION)
 
 .PHONY: test-access
 test-access: build ## Compare what the hub admits with what real clusters allow, for random permissions; CASES=500 FIRST=1
-	$(GO) test ./test/access -run 'TestAccess/nobody' -count 1 -timeout 0 -v -cases $(or $(CASES),500) -first $(FIRST)
-
-# Other people's manifests are no part of the project. Without them the project's own are tried.
-corpus = $(firstword $(wildcard ../shared/corpus/$(1)) test/arrive/testdata/$(1))
-arrive = $(GO) test -c -o bin/arrive ./test/arrive && folder=$$(realpath -m "$(or $(FOLDER),$(call corpus,$(1)))") && cd test/arrive && ../../bin/arrive
+	$(HOST_TEST) ./test/access -run 'TestAccess/nobody' -count 1 -timeout 0 -v -cases $(or $(CASES),500) -first $(FIRST)
 
 .PHONY: test-autoscaling
 test-autoscaling: build ## Test divided autoscalers and a FleetQuota through an outage, with Kubernetes' HPA controller in two clusters
-	$(GO) test -vet=off ./test/arrive -run TestAutoscaling -count 1 -v -autoscaling
+	$(HOST_TEST) ./test/arrive -run TestAutoscaling -count 1 -v -autoscaling
 
 .PHONY: test-charts
 test-charts: build clients ## Compare direct and placed installations of rendered charts, with the health checks of kubectl, Helm, Flux and Argo CD; FOLDER=my/releases
@@ -43,7 +48,7 @@ test-charts: build clients ## Compare direct and placed installations of rendere
 	cd test/arrive/argocd && $(GO) build -o ../../../bin/argocd-health .
 	cd test/arrive/flux && $(GO) build -o ../../../bin/ tool && \
 		install -m 644 "$$($(GO) list -m -f '{{.Dir}}' github.com/fluxcd/kustomize-controller)"/config/crd/bases/*_kustomizations.yaml ../../../bin/kustomizations.yaml
-	@$(call arrive,releases) -test.v -test.run 'TestArrive|TestReleases' -gitops -releases "$$folder"
+	$(HOST_TEST) ./test/arrive -count 1 -timeout 0 -v -run 'TestArrive|TestReleases' -gitops -releases $(call corpus,releases)
 
 # Istio's generated code compiles faster without optimization, and the test measures no time.
 ISTIO_BUILD = -tags disable_pgv -ldflags='-s -w' $(foreach p,istio.io/ github.com/envoyproxy/ sigs.k8s.io/gateway-api,-gcflags='$(p)...=-N -l -dwarf=false')
@@ -52,16 +57,16 @@ ISTIO_BUILD = -tags disable_pgv -ldflags='-s -w' $(foreach p,istio.io/ github.co
 test-istio: build ## Test the traffic driver Istio with a real istiod and gRPC's xDS client
 	cd test/istio && $(GO) build $(ISTIO_BUILD) -o ../../bin/istiod istio.io/istio/pilot/cmd/pilot-discovery
 	cd test/istio && $(GO) build $(ISTIO_BUILD) -o ../../bin/xdsclient ./xdsclient
-	$(GO) test -vet=off ./member-agent/internal/routing/istio -run TestIstiod -count 1 -v -istio "$(CURDIR)/bin"
+	$(HOST_TEST) ./member-agent/internal/routing/istio -run TestIstiod -count 1 -v -istio "$(CURDIR)/bin"
 
 .PHONY: test-images
 test-images: build ## Test image policies with a real registry and real cosign, and measure how soon a deleted image is named
-	$(GO) test -vet=off -exec "$(CURDIR)/test/images/run.sh" ./test/access -run '^TestImages$$' -count 1 -v -images
+	$(HOST_TEST) -exec "$(CURDIR)/test/images/run.sh" ./test/access -run '^TestImages$$' -count 1 -v -images
 
 .PHONY: test-operators
 test-operators: build ## Test standby applications with the real controllers of cert-manager and KEDA
 	test/operators/build.sh bin
-	$(GO) test -vet=off ./standby/controller -run TestRealOperators -count 1 -v -parallel 4 -operators "$(CURDIR)/bin"
+	$(HOST_TEST) ./standby/controller -run TestRealOperators -count 1 -v -parallel 4 -operators "$(CURDIR)/bin"
 
 .PHONY: test-cloudnativepg
 test-cloudnativepg: toolbox build cloudnative-pg ## Test switchover, rollback, drill, failover and removal with the real CloudNativePG operator
@@ -69,24 +74,24 @@ test-cloudnativepg: toolbox build cloudnative-pg ## Test switchover, rollback, d
 
 .PHONY: test-cells-cli
 test-cells-cli: ## Run every command of docs/cells.md against a real hub with simulated databases
-	$(GO) test ./test/cli -count 1 -v -run TestTraffic/cells -cells
+	$(HOST_TEST) ./test/cli -count 1 -v -run TestTraffic/cells -cells
 
 .PHONY: test-capacity
 test-capacity: build ## Compare capacity verdicts with kube-scheduler in random fleets, and follow one through a real hub and agent; FLEETS=1000 FIRST=1
-	$(GO) test -vet=off ./test/multikind/capacity -count 1 -timeout 30m -v -rows -fleets $(or $(FLEETS),1000) -first $(FIRST)
-	$(GO) test -vet=off ./test/arrive -count 1 -v -run TestCapacity -capacity
+	$(HOST_TEST) ./test/multikind/capacity -count 1 -timeout 30m -v -rows -fleets $(or $(FLEETS),1000) -first $(FIRST)
+	$(HOST_TEST) ./test/arrive -count 1 -v -run TestCapacity -capacity
 
 .PHONY: test-ceph
 test-ceph: toolbox build ## Test the Ceph storage hook with two real Ceph clusters: switchover, power loss, split-brain and resync; CEPH=16 or 18
-	$(GO) test -vet=off ./test/ceph -count 1 -timeout 20m -v -ceph $(or $(CEPH),16)
+	$(HOST_TEST) ./test/ceph -count 1 -timeout 20m -v -ceph $(or $(CEPH),16)
 
 .PHONY: test-console
 test-console: programs ## Test the console in Chromium: sign-in, permissions, and 500 clusters with 2,000 applications
-	$(GO) test ./test/console -count 1 -timeout 20m -v -browser
+	$(HOST_TEST) ./test/console -count 1 -timeout 20m -v -browser
 
 .PHONY: test-fault-injection
 test-fault-injection: toolbox build ## Inject each fault at each call of backups, restores, volumes and standby applications; make test runs a sample
-	TRIPOD_EVERY_STEP=1 $(GO_TEST) -count 1 -timeout 30m -run 'EveryStep|WhicheverStep' \
+	TRIPOD_EXHAUSTIVE=1 $(GO_TEST) -count 1 -timeout 30m -run 'EveryStep|WhicheverStep' \
 		./backup/controller $(addprefix ./failover/driver/,restore csiaddons hook) ./standby/controller
 
 .PHONY: test-machines
@@ -98,7 +103,7 @@ test-machines: toolbox build ## The lab under systemd and cgroup v2 in QEMU, the
 
 .PHONY: test-manifests
 test-manifests: build ## Apply, change and delete manifests directly and through the hub, and compare; FOLDER=my/manifests
-	@$(call arrive,manifests) -test.run TestFolder -folder "$$folder"
+	$(HOST_TEST) ./test/arrive -count 1 -timeout 0 -v -run TestFolder -folder $(call corpus,manifests)
 
 .PHONY: test-import
 test-import: SETS = tests,peers
@@ -106,7 +111,7 @@ test-import: toolbox module ## Import real PostgreSQL and MySQL databases under 
 	newer=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && $(GO_TEST) ./internal/cli/imports/postgresql -count 1 -timeout 30m -v -thorough && \
 		$(GO_TEST) ./member-agent/effector -count 1 -timeout 20m -v -run '^TestImport' -newer $$newer
 	for version in 8.0.33 8.4.2; do programs=$$($(AS_ROOT) test/mysql/programs.sh $$version) && \
-		$(AS_ROOT) $(GO) test -vet=off ./member-agent/effector -run '^TestMySQLImport' -count 1 -timeout 30m -v -mysql-programs $$programs || exit; done
+		$(AS_ROOT) $(HOST_TEST) ./member-agent/effector -run '^TestMySQLImport' -count 1 -timeout 30m -v -mysql-programs $$programs || exit; done
 
 .PHONY: test-mariadb
 test-mariadb: toolbox ## Real MariaDBs of 10.11 and 11.8 under real guards: losses, restarts, clones, passwords, events, parameters and an upgrade
@@ -116,7 +121,7 @@ test-mariadb: toolbox ## Real MariaDBs of 10.11 and 11.8 under real guards: loss
 .PHONY: test-mysql
 test-mysql: ## Real MySQL 8.0 and 8.4 under real guards: failures, errant transactions, planned operations and the DDL workload; needs micromamba
 	for version in 8.0.33 8.4.2; do programs=$$($(AS_ROOT) test/mysql/programs.sh $$version) && \
-		$(AS_ROOT) $(GO) test -vet=off ./member-agent/effector -run MySQL -skip '^TestMySQLImport' -count 1 -timeout 40m -v -mysql-programs $$programs -workload.seeds 1 || exit; done
+		$(AS_ROOT) $(HOST_TEST) ./member-agent/effector -run MySQL -skip '^TestMySQLImport' -count 1 -timeout 40m -v -mysql-programs $$programs -workload.seeds 1 || exit; done
 
 .PHONY: test-mcs
 test-mcs: toolbox build mcs-conformance ## Multi-cluster Services in a lab: failures, and the upstream conformance suite, whose report goes to _scenarios/mcs
@@ -146,16 +151,16 @@ test-overload: toolbox build ## 200 writers, 200 MB over a slow line, a large de
 .PHONY: test-postgresql
 test-postgresql: toolbox module ## Takeovers, a restore and a major upgrade under real guards; then the guards' tests with PostgreSQL 17
 	newer=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && $(GO_TEST) ./member-agent/effector -count 1 -timeout 20m -v -run 'Take[no]|TakesOver|Archive|Upgrade' -newer $$newer && \
-		$(IN_TOOLBOX) sh -c "mount -t tmpfs none /usr/lib/postgresql && PATH=$$newer:\$$PATH go test ./member-agent/effector -count 1 -timeout 20m -newer $$newer"
+		$(IN_TOOLBOX) sh -c "mount -t tmpfs none /usr/lib/postgresql && PATH=$$newer:\$$PATH go test -vet=off $(TEST_FLAGS) ./member-agent/effector -count 1 -timeout 40m -newer $$newer"
 
 .PHONY: test-rbac
 test-rbac: ## A million random (user, rules, request) triples against Kubernetes' RBAC; SEED=7
-	$(GO) test ./hub/apiserver -run TestWhoMayAgreesWithRBAC -triples 1000000 -seed $(SEED) -v -timeout 60m
+	$(HOST_TEST) ./hub/apiserver -run TestWhoMayAgreesWithRBAC -triples 1000000 -seed $(SEED) -v -timeout 60m
 
 .PHONY: test-release
 test-release: toolbox build clients release ## Check a release's contents, and install, run and remove it in every way; ONLY=Helm chooses
 	@$(MAKE) --no-print-directory deps PACKAGES='skopeo procps'
-	$(AS_ROOT) $(GO) test -vet=off ./test/install -count 1 -timeout 40m -v -run '$(ONLY)' $(SHORT) -release '$(abspath $(OUT))' -version $(RELEASE_VERSION) -platforms '$(PLATFORMS)'
+	$(AS_ROOT) $(HOST_TEST) ./test/install -count 1 -timeout 40m -v -run '$(ONLY)' $(SHORT) -release '$(abspath $(OUT))' -version $(RELEASE_VERSION) -platforms '$(PLATFORMS)'
 
 .PHONY: test-robustness
 test-robustness: ## Inject faults into the store and check its history; DURATION=1h SEED=7 (0 is random) DAMAGE=200
@@ -178,15 +183,36 @@ test-cells: toolbox module ## Move slots between real guards with standbys, thro
 	$(GO_TEST) ./failover/guard/postgresql/internal/cell ./member-agent/effector -run '^TestCells' -count 1 -timeout 20m -v -cells
 
 .PHONY: test-verify
-test-verify: toolbox module ## Replica verification on real databases: DDL, lag, a promotion, damaged pages, missing rows; TRIPOD_OLD_GUARD=BINARY adds an upgrade
-	$(GO_TEST) ./member-agent/effector -run '^TestVerify' -count 1 -timeout 30m -v -verify
+test-verify: toolbox module ## Replica verification on real databases: DDL, lag, a promotion, damaged pages, missing rows, an upgrade of the guard
+	test/released/build.sh 7db1377
+	TRIPOD_OLD_GUARD=$(CURDIR)/bin/released/7db1377/tripod-guard $(GO_TEST) ./member-agent/effector -run '^TestVerify' -count 1 -timeout 30m -v -verify
 
 .PHONY: test-etcd-standby
 test-etcd-standby: build bin/etcdutl ## Mirror a Kubernetes cluster's etcd, attest its loss, start a real API server on the standby and join it to the hub
-	$(GO) test ./failover/driver/internal/etcd -run '^TestA(ControlPlane|Snapshot)' -count 1 -v -etcd.etcdutl $(CURDIR)/bin/etcdutl
+	$(HOST_TEST) ./failover/driver/internal/etcd -run '^TestA(ControlPlane|Snapshot)' -count 1 -v -etcd.etcdutl $(CURDIR)/bin/etcdutl
 
 .PHONY: test-workload
 test-workload: toolbox module ## DDL, routines and accounts on real PostgreSQL and MariaDB under every fault, then all contents are compared; SEEDS=2 SEED=1
 	$(GO_TEST) ./member-agent/effector -run TestWorkload -count 1 -v -timeout 0 -workload.seeds $(SEEDS) -workload.seed $(SEED)
 test-workload: SEEDS = 2
 test-workload: SEED = 1
+
+# The race detector needs cgo, so these targets compile everything a second time, with the host's C compiler.
+# A package is concurrent if its code, apart from its tests, starts a goroutine or uses a lock or an atomic value.
+CONCURRENT = $(sort $(dir $(addprefix ./,$(shell git grep -lE '^\s+go [a-z]|"(golang.org/x/)?sync(/[a-z]+)?"$$' -- '*.go' ':!*_test.go' ':!*.pb.go' ':!test/'))))
+
+.PHONY: test-race
+test-race test-race-scenarios: SETS = tests
+test-race: toolbox build clients ## Run the tests of the concurrent packages with the race detector; IN=./hub/store/... chooses; needs gcc
+	CGO_ENABLED=1 $(AS_ROOT) $(HOST_TEST) -race -exec '$(CURDIR)/bin/toolbox run $(SETS) env CGO_ENABLED=0' \
+		-count 1 -timeout 90m $(or $(IN),$(CONCURRENT))
+
+# The images contain no C library, so the programs are linked statically. Every scenario fails if a log has a report of the detector.
+.PHONY: test-race-scenarios
+test-race-scenarios: toolbox build clients ## Lose a center, switch over and lose the hub, with the race detector in hub, agent and guard; needs gcc
+	mkdir -p bin/race
+	find bin -maxdepth 1 -type f ! -name 'tripod-*' -exec ln -f -t bin/race {} +
+	CGO_ENABLED=1 $(GO) build -race -tags netgo,osusergo -ldflags '-w -linkmode external -extldflags -static' -o bin/race/ \
+		./cmd/tripod-hub ./cmd/tripod-agent ./cmd/tripod-guard
+	TRIPOD_PROGRAMS=$(CURDIR)/bin/race $(GO_TEST) ./test/multikind/scenario -count 1 -timeout 40m -v \
+		-run '^Test(S2CenterWithTheHubsLeaderLosesPower|S17PlannedSwitchover|S10AllHubMembersDie)$$'

@@ -1,20 +1,34 @@
 ##@ Test
 
-# The effector's tests take longest, so they start first. They mostly wait, so one more package runs than there are cores.
-UNIT = $(GO_TEST) -p $$(($$(nproc) + 1)) ./member-agent/effector $$($(GO) list ./... | grep -v -e '/member-agent/effector$$' -e /test/multikind/scenario -e /test/released/stored) -timeout 40m
+# Less garbage collection saves processor time in the linker and in the API servers that the tests start.
+UNIT_TEST = GOGC=300 $(GO_TEST) -json -timeout 40m
+UNTIMED_TESTS = packages=$$(test/packages.sh untimed) && $(UNIT_TEST) -p 1 $$packages
+# These tests mostly wait, so more of them run than there are cores.
+TIMED_TESTS = packages=$$(test/packages.sh timed) && $(UNIT_TEST) -p $$(($$(nproc) + 2)) -parallel $$(($$(nproc) + 2)) $$packages
 # What releases have stored is opened with the programs in bin, which Go's cache of results does not see.
-STORED = TRIPOD_PROGRAMS=$(CURDIR)/bin $(GO_TEST) ./test/released/stored -count 1
+STORED_TESTS = TRIPOD_PROGRAMS=$(CURDIR)/bin $(UNIT_TEST) ./test/released/stored -count 1
+# The scenarios of cells and MySQL need labs of their own. They run apart, so that all others share one.
+OWN_LABS := ^TestS(140|151)[A-Z]
+LAB_TEST = $(GO_TEST) -json ./test/multikind/scenario -count 1 -timeout 30m
+LAB_TESTS = $(LAB_TEST) -skip '$(OWN_LABS)' || failed=1; $(WITH_MYSQL) $(LAB_TEST) -run '$(OWN_LABS)'
+
+# The reporter runs its arguments at the same time. The variables keep their quotes on the way through the environment.
+REPORT = bin/testreport $(filter -json,$(TEST_FLAGS))
+test test-unit: export TIMED_STAGES = $(TIMED_TESTS) || failed=1; $(STORED_TESTS) && [ -z "$$failed" ]
+test test-unit: export UNTIMED_STAGE = $(UNTIMED_TESTS)
+test: export LAB_STAGES = $(LAB_TESTS) || failed=1
+
+.PHONY: bin/testreport
+bin/testreport:
+	@$(GO) build -ldflags '-s -w' -o $@ ./test/testreport
 
 .PHONY: test
-test: toolbox build clients ## Run the unit, conformance and simulation tests, then a subset of the lab scenarios
-	$(UNIT)
-	$(STORED)
-	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 40m -v
+test: toolbox build clients bin/testreport ## Run one lab scenario for each main feature, and the unit, conformance and simulation tests
+	@$(REPORT) "$$LAB_STAGES; $$TIMED_STAGES" "$$UNTIMED_STAGE"
 
 .PHONY: test-unit
-test-unit: toolbox build clients ## Run the tests that need no lab
-	$(UNIT)
-	$(STORED)
+test-unit: toolbox build clients bin/testreport ## Run the tests that need no lab
+	@$(REPORT) "$$TIMED_STAGES" "$$UNTIMED_STAGE"
 
 # make test-quick omits the packages whose tests import one of SERVERS, and the SLOW ones, which start databases or hubs.
 SERVERS := kubeapi|hubprocess|storefleet|multikind/lab
@@ -23,7 +37,7 @@ SLOW := $(SLOW)|hub/(apiserver|session|store|store/(clientcases|conformance|dbfi
 
 .PHONY: test-quick
 test-quick: ## Unit tests that need no lab, no root and no other program
-	$(GO) test -short $$($(GO) list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... | \
+	$(HOST_TEST) -short $$($(GO) list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... | \
 		grep -vE '$(SERVERS)' | cut -d ' ' -f 1 | grep -vE '^tripod.dev/tripod/($(SLOW))$$')
 
 .PHONY: test-install
@@ -33,3 +47,7 @@ test-install: ## Run CI's subset of test-release: this machine's platform and on
 .PHONY: shell
 shell: toolbox ## Start a root shell with the toolbox's programs, to run single tests
 	@$(IN_TOOLBOX) bash --norc
+
+.PHONY: test-exhaustive
+test-exhaustive: toolbox build clients ## Run every seed and variant of the tests that make test only samples
+	TRIPOD_EXHAUSTIVE=1 $(GO_TEST) -count 1 -timeout 60m $(sort $(dir $(addprefix ./,$(shell git grep -l '"tripod.dev/tripod/test/exhaustive"' -- '*_test.go'))))

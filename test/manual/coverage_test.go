@@ -41,6 +41,7 @@ var notRunVerbatim = map[section]string{
 	{"runs", "When the target cannot take over"}:     "S20",
 	{"scenarios", ""}:                                "the commands run the tests",
 	{"terminal", "What is recorded"}:                 "S61",
+	{"testing", ""}:                                  "test/qualify",
 	{"upgrade", "Agents"}:                            "S47",
 	{"verify", "When a replica differs"}:             "S79",
 	{"volumes", "Use csi-addons"}:                    "S50 and S51",

@@ -4,9 +4,9 @@ set -eu
 root=/var/cache/tripod/mysql-$1
 
 if [ ! -e "$root/installed" ]; then
-	command -v micromamba >/dev/null || { echo "the MySQL tests need micromamba in PATH"; exit 1; }
+	client=$(command -v micromamba || command -v mamba || command -v conda) || { echo "the MySQL tests need micromamba, mamba or conda on the PATH"; exit 1; }
 	rm -rf "$root"
-	micromamba create --yes --quiet --prefix "$root" --override-channels --channel conda-forge "mysql-server=$1" "mysql-client=$1"
+	"$client" create --yes --quiet --prefix "$root" --override-channels --channel conda-forge "mysql-server=$1" "mysql-client=$1"
 	touch "$root/installed"
 fi >&2
 echo "$root"

@@ -21,8 +21,8 @@ type variant struct{ disaster, passes string }
 // Proof is a test that plays a scenario.
 type Proof struct {
 	Test string
-	// Slice is true when `make test` plays it, too: the whole lab takes no more
-	// than 12 minutes there.
+	// Slice is true when `make test` runs it, too. That is one scenario for each main
+	// feature, and a few that take only seconds.
 	Slice bool
 }
 
@@ -60,7 +60,7 @@ func losses() []Scenario {
 			variants: []variant{
 				{"A center loses power during a deployment through the hub", "The deployment pipeline succeeds."},
 			},
-			Proofs: []Proof{always("TestS1CenterLosesPower"), sometimes("TestS1APipelineGoesOnThroughTheLossOfACenter")}},
+			Proofs: []Proof{sometimes("TestS1CenterLosesPower"), sometimes("TestS1APipelineGoesOnThroughTheLossOfACenter")}},
 		{ID: "S2", Disaster: "A center with both the primary and the hub leader loses power",
 			Passes: "The synchronous standby takes over automatically, and no data is lost.",
 			Proofs: []Proof{always("TestS2CenterWithTheHubsLeaderLosesPower")}},
@@ -69,7 +69,7 @@ func losses() []Scenario {
 			Proofs: []Proof{sometimes("TestS3OnlyAnAsynchronousCopyLeft")}},
 		{ID: "S4", Disaster: "A one-way partition separates the hub leader from a cluster",
 			Passes: "No failover occurs.",
-			Proofs: []Proof{always("TestS4OneWayPartition")}},
+			Proofs: []Proof{sometimes("TestS4OneWayPartition")}},
 		{ID: "S5", Disaster: "The link to the synchronous standby is cut, and no other replica may replace that standby",
 			Passes: "No failover occurs. Commits wait until the link returns.",
 			variants: []variant{
@@ -97,7 +97,7 @@ func controlPlaneFailures() []Scenario {
 			Proofs: []Proof{sometimes("TestS9TheCityIsGoneWithTheMajority")}},
 		{ID: "S10", Disaster: "All hub members die",
 			Passes: "Nothing is deleted or moved after the restart.",
-			Proofs: []Proof{sometimes("TestS10AllHubMembersDie")}},
+			Proofs: []Proof{always("TestS10AllHubMembersDie")}},
 		{ID: "S11", Disaster: "The hub is restored from an old backup",
 			Passes: "The hub shows how the backup differs from the clusters, and is read-only until an operator approves. Nothing is deleted.",
 			Proofs: []Proof{sometimes("TestS11TheHubIsRestoredFromAnOldBackup")}},
@@ -109,7 +109,7 @@ func controlPlaneFailures() []Scenario {
 			Proofs: []Proof{sometimes("TestS13AMemberWasAwayWhilePlacementsChanged")}},
 		{ID: "S14", Disaster: "The agent crash-loops in a healthy cluster",
 			Passes: "Nothing is deleted or failed over, and the primary continues without a pause.",
-			Proofs: []Proof{always("TestS14TheAgentCrashLoops")}},
+			Proofs: []Proof{sometimes("TestS14TheAgentCrashLoops")}},
 	}
 }
 
@@ -117,7 +117,7 @@ func fencingFailures() []Scenario {
 	return []Scenario{
 		{ID: "S15", Disaster: "The old primary returns with its client sessions still open",
 			Passes: "The old primary refuses all writes and becomes a standby.",
-			Proofs: []Proof{always("TestS15OldPrimaryReturns")}},
+			Proofs: []Proof{sometimes("TestS15OldPrimaryReturns")}},
 		{ID: "S16", Disaster: "The command to stop the old primary times out, or falsely reports success",
 			Passes: "The standby is not promoted until the hub has independent proof that the old primary has stopped.",
 			variants: []variant{
@@ -177,13 +177,13 @@ func operations() []Scenario {
 		{ID: "S25", Disaster: "One cluster is down while a client lists and watches all clusters", Missing: "The tests of `hub/view` cover it."},
 		{ID: "S26", Disaster: "A user approves their own request, or approves in another user's name",
 			Passes: "The approval is refused and recorded in the audit log.",
-			Proofs: []Proof{always("TestS26ApprovalsThatDoNotCount")}},
+			Proofs: []Proof{sometimes("TestS26ApprovalsThatDoNotCount")}},
 		{ID: "S27", Disaster: "Someone edits an entry in the signed record of a failover",
 			Passes: "Verification of the record fails and names the entry.",
 			Proofs: []Proof{always("TestS27EditedEvidenceIsFound")}},
 		{ID: "S28", Disaster: "The primary's center loses power after clients have canceled and retried commits that waited for the standby",
 			Passes: "The failover preserves every transfer that a client saw as committed.",
-			Proofs: []Proof{always("TestS28ClientsCancelBeforeTheCenterIsLost")}},
+			Proofs: []Proof{sometimes("TestS28ClientsCancelBeforeTheCenterIsLost")}},
 		{ID: "S29", Disaster: "The primary restarts while commits wait for the standby, and then its center loses power",
 			Passes: "The failover preserves every transfer that a client saw as committed.",
 			Proofs: []Proof{sometimes("TestS29ThePrimaryRestartsWhileCommitsWait")}},
@@ -242,10 +242,10 @@ func databases() []Scenario {
 			variants: []variant{
 				{"The synchronous standby stalls", "`tripodctl apps` names the standby that commits are waiting for."},
 			},
-			Proofs: []Proof{always("TestS41ADatabaseIsNotStoppedInSilence")}},
+			Proofs: []Proof{sometimes("TestS41ADatabaseIsNotStoppedInSilence")}},
 		{ID: "S42", Disaster: "Scripts start drills and move a region through the API",
 			Passes: "Every example in [Automation](automation.md) works as written.",
-			Proofs: []Proof{always("TestS42TheRunbooksOfTheManual")}},
+			Proofs: []Proof{sometimes("TestS42TheRunbooksOfTheManual")}},
 		{ID: "S43", Disaster: "The hub leader loses power while `tripodctl` is watching an operation",
 			Passes: "The command keeps watching, and exits successfully when the operation ends.",
 			variants: []variant{
@@ -265,7 +265,7 @@ func beside() []Scenario {
 	return []Scenario{
 		{Disaster: "An operator requests the failover of a healthy application",
 			Passes: "The old primary confirms that it has stopped before the new one starts.",
-			Proofs: []Proof{always("TestOrderedFailover")}},
+			Proofs: []Proof{sometimes("TestOrderedFailover")}},
 		{Disaster: "Each kind of process receives SIGKILL in turn",
 			Passes: "Every component recovers with the same data, and nothing is deleted.",
 			Proofs: []Proof{sometimes("TestAnyProcessKilled")}},

@@ -13,7 +13,7 @@ func adoption() []Scenario {
 			Proofs: []Proof{always("TestS48LeavingIsRefusedOrAnnounced"), sometimes("TestS48EverythingLeaves")}},
 		{ID: "S49", Disaster: "A new user follows the manual literally",
 			Passes: "Every command succeeds.",
-			Proofs: []Proof{always("TestS49TheManualIsFollowed"), sometimes("TestS49TheManualMovesTheLedger"), sometimes("TestS49TheTaskPagesAreFollowed")}},
+			Proofs: []Proof{sometimes("TestS49TheManualIsFollowed"), sometimes("TestS49TheManualMovesTheLedger"), sometimes("TestS49TheTaskPagesAreFollowed")}},
 		{ID: "S148", Disaster: "A PostgreSQL database is [imported](import.md) under load. The commands are killed, and the Dataset switches over",
 			Passes: "The repeated commands complete the import. No acknowledged write is lost, and the source stays closed without a replication slot.",
 			Proofs: []Proof{sometimes("TestS148ADatabaseIsImported")}},

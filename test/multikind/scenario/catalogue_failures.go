@@ -4,13 +4,13 @@ func singleFailures() []Scenario {
 	return []Scenario{
 		{ID: "S88", Disaster: "The synchronous standby's center, link or database fails",
 			Passes: "Writes continue, because the remote replica acknowledges commits until the standby returns.",
-			Proofs: []Proof{always("TestS88TheStandbysCenterIsLost"), sometimes("TestS88TheStandbysLinkOrDatabaseFails"), sometimes("TestS88MariaDBLosesItsStandby")}},
+			Proofs: []Proof{sometimes("TestS88TheStandbysCenterIsLost"), sometimes("TestS88TheStandbysLinkOrDatabaseFails"), sometimes("TestS88MariaDBLosesItsStandby")}},
 		{ID: "S89", Disaster: "In a healthy cluster, the primary hangs, cannot start, crash-loops or cannot be scheduled",
 			Passes: "Failover is automatic, and no data is lost.",
 			variants: []variant{
 				{"The same fault then occurs on the new primary", "No second failover occurs."},
 			},
-			Proofs: []Proof{always("TestS89ThePrimaryHangs"), sometimes("TestS89ThePrimaryCannotStart"), sometimes("TestS89ThePrimaryCrashesAgainAndAgain"),
+			Proofs: []Proof{sometimes("TestS89ThePrimaryHangs"), sometimes("TestS89ThePrimaryCannotStart"), sometimes("TestS89ThePrimaryCrashesAgainAndAgain"),
 				sometimes("TestS89ThePrimarysPodCannotBeScheduled"), sometimes("TestS89AFaultFollowsTheRole"), sometimes("TestS89MariaDBHangs"),
 				sometimes("TestS89AManualFailoverNeedsNoPodAndNoAttestation")}},
 		{ID: "S90", Disaster: "The primary restarts quickly, or needs a long crash recovery",

@@ -17,7 +17,7 @@ func mariadbs() []Scenario {
 		{ID: "S140", Disaster: "The center of a MySQL primary loses power",
 			Passes: "Failover is automatic, and no data is lost. The old primary rejoins, after an approval if it has errant transactions. " +
 				"A failback waits until its target has caught up.",
-			Proofs: []Proof{sometimes("TestS140MySQLLosesPower")}},
+			Proofs: []Proof{always("TestS140MySQLLosesPower")}},
 		{ID: "S141", Disaster: "A drill, a verification, and the rollout of a setting and new passwords run under load",
 			Passes: "The replicas are equal, the primary switches over once, and no transfer is lost or duplicated.",
 			Proofs: []Proof{sometimes("TestS141MySQLIsDrilledVerifiedAndRolledOut")}},

@@ -25,7 +25,7 @@ func takeovers() []Scenario {
 			Proofs: []Proof{sometimes("TestS65AtASize")}},
 		{ID: "S100", Disaster: "A database moves while an unmodified application uses its Services",
 			Passes: "The application moves with the primary, and keeps writing through the same Service names.",
-			Proofs: []Proof{always("TestS100AnUnchangedApplicationFollowsItsDatabase")}},
+			Proofs: []Proof{sometimes("TestS100AnUnchangedApplicationFollowsItsDatabase")}},
 		{ID: "S101", Disaster: "A replica's lag exceeds the limit of a [read Service](services.md#read-from-the-nearest-replica)",
 			Passes: "The Service stops sending reads to that replica.",
 			variants: []variant{

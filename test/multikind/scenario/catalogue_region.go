@@ -2,10 +2,10 @@ package scenario
 
 func regionScenarios() []Scenario {
 	return []Scenario{
-		{ID: "S151", Disaster: "The northern region loses power under load, with two of three cells and the hub's majority, and returns",
+		{ID: "S151", Disaster: "After a move of slots, the northern region loses power under load, with two of three cells and the hub's majority, and returns",
 			Passes: "The manual's commands work as written, without an identity provider. All cells accept writes in the south, and lose no more than was shown. " +
 				"Hub members, protection and primaries return.",
-			Proofs: []Proof{sometimes("TestS151TheNorthIsLostAndReturns")}},
+			Proofs: []Proof{always("TestS151TheNorthIsLostAndReturns")}},
 		{ID: "S152", Disaster: "Operators declare the north lost while only the link is cut, and both regions accept writes",
 			Passes: "The hub refuses while it reaches the north. The north stops at first contact. Its writes and edited objects are saved and readable, " +
 				"and it returns although its epochs are ahead.",

@@ -17,7 +17,7 @@ func releaseScenarios() []Scenario {
 			Proofs: []Proof{sometimes("TestS112BlueGreenIsAbortedAfterTheSwitch")}},
 		{ID: "S113", Disaster: "Deployments and a StatefulSet are released without a gateway, and one is scaled during its release",
 			Passes: "No request fails, and each Service keeps its minimum of ready pods. A changed ConfigMap replaces the pods that use it.",
-			Proofs: []Proof{sometimes("TestS113PodsAreDrainedWithoutAGateway")}},
+			Proofs: []Proof{always("TestS113PodsAreDrainedWithoutAGateway")}},
 		{ID: "S114", Disaster: "A gateway hangs while pods with slow requests are drained",
 			Passes: "The old pods keep running until the gateway continues. No request fails.",
 			Proofs: []Proof{sometimes("TestS114AStalledGatewayDelaysTheDrain")}},

@@ -57,10 +57,10 @@ func stopWithoutFailures(t *testing.T, b *Bank, load *cellload.Load) cellload.Tr
 	return transfers
 }
 
-func TestS107CellsSurviveAMoveAndALostCenter(t *testing.T) {
-	f, ctx := fleetForCells(t), t.Context()
-	b, err := f.DeployCells(ctx, true)
-	noError(t, err)
+// moveSlotsSouth moves 100 slots from north-1 to south-1 under load, and requires that no request fails.
+func moveSlotsSouth(t *testing.T, b *Bank) {
+	t.Helper()
+	ctx := t.Context()
 	load := b.Start(ctx, cellload.Config{PerSecond: transferRate})
 	noError(t, b.AwaitTransfers(ctx, load, 50))
 	t.Log(must(t)(b.Move(ctx, "200-299", "ledger-c")))
@@ -68,6 +68,13 @@ func TestS107CellsSurviveAMoveAndALostCenter(t *testing.T) {
 	if first, last := moved[0].Cluster, moved[len(moved)-1].Cluster; first != "north-1" || last != "south-1" {
 		t.Errorf("the moved slots were served by %s and then by %s, want north-1 and then south-1", first, last)
 	}
+}
+
+func TestS107CellsSurviveAMoveAndALostCenter(t *testing.T) {
+	f, ctx := fleetForCells(t), t.Context()
+	b, err := f.DeployCells(ctx, true)
+	noError(t, err)
+	moveSlotsSouth(t, b)
 
 	result, seen, err := b.LoseCenter(ctx, "south-1", "north-1")
 	noError(t, err)

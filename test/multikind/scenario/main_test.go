@@ -32,7 +32,7 @@ var shared struct {
 // Without -run a slice of the scenarios is played, with -all every one.
 var (
 	all     = flag.Bool("all", false, "play every scenario, not only those of `make test`")
-	results = flag.String("results", "", "`directory` for result.json; docs/data/scenarios.csv is updated, too")
+	results = flag.String("results", "", "`directory` for result.json")
 )
 
 // labName is the lab's name: `scenario`, or what TRIPOD_LAB_NAME says, so that
@@ -50,22 +50,31 @@ func binDir(t *testing.T) string {
 func TestMain(m *testing.M) {
 	flag.Parse()
 	shared.recorder.Folder = *results
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	interrupts := make(chan os.Signal, 1)
+	signal.Notify(interrupts, os.Interrupt, syscall.SIGTERM)
+	go func() {
+		<-interrupts
+		signal.Ignore(syscall.SIGPIPE) // The same signal has ended the process that reads the output.
+		removeLab()
+		os.Exit(1)
+	}()
 	code := m.Run()
-	stop()
-	if *results != "" {
-		if err := shared.recorder.Document(page); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			code = max(code, 1)
-		}
-	}
-	if os.Getenv("TRIPOD_KEEP_LAB") == "" && (shared.fleet != nil || shared.err != nil) {
-		if err := lab.Down(context.WithoutCancel(ctx), "", labName(), func(string) {}); err != nil {
-			fmt.Fprintln(os.Stderr, "take the lab away:", err)
-			code = max(code, 1)
-		}
+	if (shared.fleet != nil || shared.err != nil) && !removeLab() {
+		code = max(code, 1)
 	}
 	os.Exit(code)
+}
+
+// removeLab removes the shared lab, unless TRIPOD_KEEP_LAB is set. It reports whether that has worked.
+func removeLab() bool {
+	if os.Getenv("TRIPOD_KEEP_LAB") != "" {
+		return true
+	}
+	err := lab.Down(context.Background(), "", labName(), func(string) {})
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "remove the lab:", err)
+	}
+	return err == nil
 }
 
 // record skips a scenario that is not wanted now, and writes down what comes of the
@@ -77,13 +86,14 @@ func record(t *testing.T) {
 	case testing.Short():
 		t.Skip("the lab takes minutes: not with -short")
 	case !*all && !named && !InSlice(t.Name()):
-		t.Skip("only `make scenarios`, or -run, plays it")
+		t.Skip("`make scenarios` runs it")
 	}
 	start := time.Now()
 	played := &Outcome{Test: t.Name(), Round: shared.recorder.Round(t.Name())}
 	shared.played = played
 	t.Cleanup(func() {
-		played.Passed, played.Duration = !t.Failed(), seconds(time.Since(start).Round(100*time.Millisecond))
+		played.Passed, played.Duration = !t.Failed() && !t.Skipped(), seconds(time.Since(start).Round(100*time.Millisecond))
+		t.Attr("figures", played.Figures())
 		if err := shared.recorder.Add(*played); err != nil {
 			t.Error(err)
 		}
@@ -137,6 +147,9 @@ func repairedFleet(t *testing.T, config lab.Config) *Fleet {
 	}
 	f := shared.fleet
 	f.tell = tell
+	if hasRaceDetector(t) {
+		failOnDataRaces(t, f)
+	}
 	if err := f.Repair(t.Context()); err != nil {
 		t.Fatalf("repair the fleet: %v", err)
 	}

@@ -19,10 +19,14 @@ var onMySQL *Fleet
 // mysqlFleet returns the shared fleet, repaired, with the ledger of deploy/mysql.
 func mysqlFleet(t *testing.T) *Fleet {
 	installation := os.Getenv("TRIPOD_MYSQL")
-	if installation == "" {
-		t.Skip("set TRIPOD_MYSQL to the directory that `test/mysql/programs.sh 8.4.2` prints")
-	}
 	record(t)
+	if installation == "" {
+		const missing = "MySQL is not installed: put micromamba on the PATH, or set TRIPOD_MYSQL to the directory above MySQL's bin"
+		if os.Getenv("CI") == "true" {
+			t.Fatal(missing)
+		}
+		t.Skip(missing)
+	}
 	start := time.Now()
 	tell := func(line string) { fmt.Printf("%7.1fs  %s\n", time.Since(start).Seconds(), line) }
 	if onMySQL == nil || shared.fleet != onMySQL {

@@ -2,11 +2,11 @@ package scenario
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"tripod.dev/tripod/test/multikind/validate"
@@ -18,7 +18,8 @@ type Outcome struct {
 	Scenario string `json:"scenario,omitempty"`
 	Test     string `json:"test"`
 	Round    int    `json:"round"`
-	Passed   bool   `json:"passed"`
+	// Passed is false for a test that has failed or was skipped.
+	Passed bool `json:"passed"`
 	// RTO is the longest time, in seconds, from a fault to the acknowledgement of a
 	// transfer that was sent after it.
 	RTO *float64 `json:"rto,omitempty"`
@@ -45,6 +46,30 @@ func (o *Outcome) measure(outage time.Duration, audited *validate.Report) {
 		o.Lost, o.FoundLost, o.ReadLost = &audited.Lost, &audited.FoundLost, &audited.ReadLost
 		o.Duplicated, o.TwoEpochs = &audited.Duplicated, &audited.AcceptedByTwoEpochs
 	}
+}
+
+// Figures describes what the test has measured, for the results of `make qualify`.
+func (o Outcome) Figures() string {
+	var figures []string
+	if o.RTO != nil {
+		figures = append(figures, fmt.Sprintf("RTO %.1f s", *o.RTO))
+	}
+	if o.BeyondDrivers != nil {
+		figures = append(figures, fmt.Sprintf("%.1f s beyond the drivers", *o.BeyondDrivers))
+	}
+	for _, c := range []struct {
+		count    *int
+		name     string
+		showZero bool
+	}{
+		{o.Lost, "lost", true}, {o.FoundLost, "found and lost", false}, {o.ReadLost, "read and lost", false},
+		{o.Duplicated, "duplicated", true}, {o.TwoEpochs, "by two epochs", true},
+	} {
+		if c.count != nil && (*c.count > 0 || c.showZero) {
+			figures = append(figures, fmt.Sprintf("%d %s", *c.count, c.name))
+		}
+	}
+	return strings.Join(figures, ", ")
 }
 
 // Recorder keeps the outcomes of one run of the suite. One goroutine uses it.
@@ -89,21 +114,3 @@ func (r *Recorder) Add(o Outcome) error {
 	}
 	return nil
 }
-
-// Document updates the results file at path. Tests that did not run keep their earlier figures.
-func (r *Recorder) Document(path string) error {
-	page, err := os.ReadFile(path)
-	if err != nil {
-		return fmt.Errorf("read the scenarios' results: %w", err)
-	}
-	after, err := document(string(page), r.outcomes)
-	if err != nil {
-		return fmt.Errorf("write the table of %s: %w", path, err)
-	}
-	if err := os.WriteFile(path, []byte(after), 0o644); err != nil {
-		return fmt.Errorf("write the scenarios' results: %w", err)
-	}
-	return nil
-}
-
-var errNoMarks = errors.New("it lacks the marks " + tableBegin + " and " + tableEnd)

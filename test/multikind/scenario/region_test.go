@@ -171,6 +171,7 @@ func (r regionTest) followsTheWayBack() {
 func TestS151TheNorthIsLostAndReturns(t *testing.T) {
 	r := newRegionTest(t)
 	f, ctx := r.fleet, t.Context()
+	moveSlotsSouth(t, r.Bank) // The audit then shows that moved slots survive the loss of their former owner.
 	f.follows(t, "region", "Prepare")
 	stopped, err := r.LoseNorth(ctx)
 	noError(t, err)

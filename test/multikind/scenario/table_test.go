@@ -17,9 +17,7 @@ import (
 )
 
 const (
-	folder = "../../.."
-	// page is the file of results that `make scenarios` updates.
-	page          = folder + "/docs/data/scenarios.csv"
+	folder        = "../../.."
 	cataloguePage = folder + "/docs/scenarios.md"
 )
 
@@ -138,6 +136,8 @@ func TestScenariosWithoutATopicAreListedInNumericOrder(t *testing.T) {
 	const want = `
 ### Other scenarios
 
+` + "`make qualify FEATURE=other`" + ` runs these.
+
 | # | Situation | Expected result |
 |---|---|---|
 | S999 † | a | b |
@@ -149,29 +149,14 @@ func TestScenariosWithoutATopicAreListedInNumericOrder(t *testing.T) {
 	}
 }
 
-func TestFiguresOfTestsThatWereNotPlayedStay(t *testing.T) {
-	outcome := func(test string, rto time.Duration, lost int) Outcome {
-		o := Outcome{Test: test, Passed: lost == 0, Duration: 31.4}
-		o.measure(rto, &validate.Report{Lost: lost, ReadLost: 2 * lost})
-		return o
+func TestFiguresOmitWhatWasNotMeasured(t *testing.T) {
+	var lossy, unmeasured Outcome
+	lossy.measure(7*time.Second, &validate.Report{Lost: 2, ReadLost: 4})
+	if got, want := lossy.Figures(), "RTO 7.0 s, 2 lost, 4 read and lost, 0 duplicated, 0 by two epochs"; got != want {
+		t.Errorf("the figures are %q, want %q", got, want)
 	}
-	first, err := document("", []Outcome{outcome("TestS1CenterLosesPower", 5100*time.Millisecond, 0), outcome("TestS4OneWayPartition", 0, 0)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	second, err := document(first, []Outcome{outcome("TestS1CenterLosesPower", 6*time.Second, 0), outcome("TestS1CenterLosesPower", 7*time.Second, 2)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	const want = `test,result
-TestS1CenterLosesPower,"1 of 2 passed, RTO 7.0 s, 2 lost, 4 read and lost, 0 duplicated, 0 by two epochs, 31 s long"
-TestS4OneWayPartition,"1 of 1 passed, 0 lost, 0 duplicated, 0 by two epochs, 31 s long"
-`
-	if second != want {
-		t.Errorf("the results are\n%s\nwant\n%s", second, want)
-	}
-	if _, err := document("# Not a file of results", nil); err == nil {
-		t.Error("a file of another format was overwritten")
+	if unmeasured.measure(0, nil); unmeasured.Figures() != "" {
+		t.Errorf("a test that measured nothing has the figures %q", unmeasured.Figures())
 	}
 }
 

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"tripod.dev/tripod/test/multikind/scenario"
+)
+
+// check is one unit of the qualification: a make target, or one test of a lab scenario.
+type check struct {
+	// name is the target, or the name of the scenario's test.
+	name     string
+	features []string
+	// estimate is its duration on two cores, until a result has the real one.
+	estimate time.Duration
+	// scenario is nil for a target.
+	scenario *scenario.Scenario
+}
+
+const (
+	// wholeSuite is the target that runs or skips every Go test.
+	wholeSuite       = "test"
+	scenarioPackage  = "test/multikind/scenario"
+	scenarioEstimate = 3 * time.Minute
+)
+
+func target(name string, minutes time.Duration, features ...string) check {
+	return check{name: name, features: features, estimate: minutes * time.Minute}
+}
+
+// targets lists the make targets of the qualification. A test compares it with the Makefile.
+func targets() []check {
+	return []check{
+		target("test-exhaustive", 30, "failover", "hub", "placement", "postgresql", "access"),
+		target("test-race", 45, "race"),
+		target("test-race-scenarios", 20, "race"),
+		target("simulate", 180, "failover", "region"),
+		target("simulate-cells", 5, "cells"),
+		target("simulate-orders", 15, "releases"),
+		target("fuzz", 21, "access"),
+		target("test-access", 30, "access"),
+		target("test-autoscaling", 10, "placement"),
+		target("test-capacity", 10, "isolation"),
+		target("test-cells", 10, "cells"),
+		target("test-cells-cli", 3, "cells"),
+		target("test-ceph", 20, "volumes"),
+		target("test-charts", 30, "placement", "releases"),
+		target("test-console", 10, "console"),
+		target("test-etcd-standby", 5, "etcd"),
+		target("test-fault-injection", 15, "backups", "volumes"),
+		target("test-images", 5, "releases"),
+		target("test-import", 45, "postgresql", "mysql"),
+		target("test-install", 10, "install"),
+		target("test-istio", 15, "traffic"),
+		target("test-machines", 90, "install"),
+		target("test-manifests", 10, "placement"),
+		target("test-mariadb", 40, "mariadb"),
+		target("test-mysql", 60, "mysql"),
+		target("test-no-false-failover", 13, "failover", "isolation"),
+		target("test-oldest-kubernetes", 25, "install"),
+		target("test-operators", 15, "volumes"),
+		target("test-overload", 20, "hub"),
+		target("test-postgresql", 30, "postgresql", "region"),
+		target("test-quick", 5, "install"),
+		target("test-rbac", 5, "access"),
+		target("test-release", 60, "install"),
+		target("test-robustness", 20, "hub"),
+		target("test-robustness-bugs", 15, "hub"),
+		target("test-stalled-transfers", 5, "postgresql"),
+		target("test-verify", 15, "postgresql", "mariadb"),
+		target("test-workload", 30, "postgresql", "mariadb"),
+	}
+}
+
+// subsetTargets only select tests that the plan has anyway: the first is a part of `make test`, and the others run scenarios.
+var subsetTargets = []string{"test-unit", "test-cloudnativepg", "test-mcs"}
+
+// notTests matches the test functions that are benchmarks or tools. They are skipped unless a flag asks for them.
+var notTests = regexp.MustCompile(`^Test(Bench.*|Cost.*|KeepFleet|Replay)$`)
+
+// fullPlan returns every check. Scenarios of one feature are adjacent, so that they can share a lab.
+func fullPlan() []check {
+	plan := []check{target(wholeSuite, 20)}
+	for _, s := range scenario.ByFeature() {
+		for _, proof := range s.Proofs {
+			plan = append(plan, check{name: proof.Test, features: []string{s.Feature()}, estimate: scenarioEstimate, scenario: &s})
+		}
+	}
+	return append(plan, targets()...)
+}
+
+func featuresOf(plan []check) []string {
+	names := map[string]bool{}
+	for _, c := range plan {
+		for _, feature := range c.features {
+			names[feature] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(names))
+}
+
+// selectChecks limits the plan to a feature, and to the checks whose name or scenario number matches a pattern. Both may be empty.
+func selectChecks(plan []check, feature, only string) ([]check, error) {
+	feature = strings.ToLower(strings.TrimSpace(feature))
+	if known := featuresOf(plan); feature != "" && !slices.Contains(known, feature) {
+		return nil, fmt.Errorf("there is no feature %q: choose one of %s", feature, strings.Join(known, ", "))
+	}
+	if _, err := regexp.Compile(only); err != nil {
+		return nil, fmt.Errorf("the selection %q is not a regular expression: %w", only, err)
+	}
+	pattern := regexp.MustCompile("(?i)^(" + only + ")$")
+	selected := slices.DeleteFunc(slices.Clone(plan), func(c check) bool {
+		named := only == "" || pattern.MatchString(c.name) || c.scenario != nil && c.scenario.ID != "" && pattern.MatchString(c.scenario.ID)
+		return !named || feature != "" && !slices.Contains(c.features, feature)
+	})
+	if len(selected) == 0 {
+		return nil, fmt.Errorf("no check matches %q: `make qualify-status` lists their names", only)
+	}
+	return selected, nil
+}

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func readFiles(t *testing.T, pattern string) string {
+	t.Helper()
+	paths, err := filepath.Glob("../../" + pattern)
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("nothing matches %s: %v", pattern, err)
+	}
+	var all strings.Builder
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all.Write(text)
+	}
+	return all.String()
+}
+
+func TestThePlanHasEveryTestTargetOfTheMakefile(t *testing.T) {
+	var written []string
+	for _, found := range regexp.MustCompile(`(?m)^((?:test-|simulate|fuzz)[a-z-]*):.*## `).FindAllStringSubmatch(readFiles(t, "make/*.mk"), -1) {
+		written = append(written, found[1])
+	}
+	planned := slices.Clone(subsetTargets)
+	for _, c := range targets() {
+		planned = append(planned, c.name)
+	}
+	if diff := cmp.Diff(slices.Sorted(slices.Values(written)), slices.Sorted(slices.Values(planned))); diff != "" {
+		t.Errorf("plan.go differs from the Makefile (-Makefile +plan):\n%s", diff)
+	}
+}
+
+func TestEveryTestTargetReportsItsSkips(t *testing.T) {
+	call := regexp.MustCompile(`(\$\(GO\)|go) test `)
+	for line := range strings.Lines(readFiles(t, "make/*test*.mk")) {
+		if call.MatchString(line) && !strings.Contains(line, "$(TEST_FLAGS)") && !strings.Contains(line, " test -c ") {
+			t.Errorf("this command ignores TEST_FLAGS, so use $(GO_TEST) or $(HOST_TEST):\n%s", line)
+		}
+	}
+}
+
+func TestTheManualListsEveryFeature(t *testing.T) {
+	page := readFiles(t, "docs/testing.md")
+	for _, feature := range featuresOf(fullPlan()) {
+		if !strings.Contains(page, "`"+feature+"`") {
+			t.Errorf("docs/testing.md does not list the feature %s", feature)
+		}
+	}
+}
+
+func TestSelectionByScenarioNumberAndName(t *testing.T) {
+	selected, err := selectChecks(fullPlan(), "", "s2|test-cells")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(selected) != 2 || selected[0].scenario.ID != "S2" || selected[1].name != "test-cells" {
+		t.Errorf("the selection is %+v", selected)
+	}
+	for _, bad := range [][2]string{{"no-such-feature", ""}, {"", "("}, {"", "a)(b"}, {"cells", "S2"}} {
+		if _, err := selectChecks(fullPlan(), bad[0], bad[1]); err == nil {
+			t.Errorf("the feature %q with the selection %q was accepted", bad[0], bad[1])
+		}
+	}
+}
+
+func TestTheCommittedResultsCanBeRead(t *testing.T) {
+	if _, err := loadResults("../../docs/data/qualification.csv"); err != nil {
+		t.Error(err)
+	}
+}
