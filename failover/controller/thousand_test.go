@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"flag"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"testing"
@@ -26,6 +27,9 @@ var (
 	writeTakes   = flag.Duration("write", time.Millisecond, "that the store of TestACenterWithManyApplicationsIsLost takes; make bench-engine sets 5ms")
 	driverTakes  = flag.Duration("driver", 5*time.Millisecond, "that each command of its simulated drivers takes; make bench-engine sets 1s")
 )
+
+// benchmarkApplications is the number of applications in scenario S22 and in `make bench-engine`.
+const benchmarkApplications = 1000
 
 // layers of applications, each of which depends on two of the layer before.
 const layers = 5
@@ -63,11 +67,11 @@ func TestACenterWithManyApplicationsIsLost(t *testing.T) {
 	row := report.Row{Bench: fmt.Sprintf("failover/plan/%d-applications", *applications), Ours: (took - chain).Seconds(),
 		Unit: "s beyond the drivers", Better: report.Lower, Counts: map[string]int{}}
 	m.store.mu.Lock()
-	for kind, count := range m.store.writes {
-		row.Counts["writesOf"+kind] = count
+	for _, count := range m.store.writes {
+		row.Counts["writes"] += count
 	}
 	m.store.mu.Unlock()
-	if *applications == 1000 {
+	if *applications == benchmarkApplications {
 		row.Goal = new(20.0)
 	}
 	if testing.Verbose() {
@@ -202,10 +206,14 @@ func (m *many) controller(t testing.TB) *Controller {
 	if err != nil {
 		t.Fatal(err)
 	}
+	log := t.Output()
+	if m.n >= benchmarkApplications { // Thousands of log lines would hide the result.
+		log = io.Discard
+	}
 	cfg := Config{Member: "hub-north-2", Incarnation: func() uint64 { return 1 }, Term: func() uint64 { return 7 },
 		Applied: func() int64 { return 1 << 40 }, HubPledges: func() bool { return true }, Leases: m, Vantages: m,
 		Observations: m, Directives: m, Statuses: judged{throughClient{m.store}, t}, Signer: key, Tick: 50 * time.Millisecond,
-		Log: slog.New(slog.NewTextHandler(t.Output(), nil))}
+		Log: slog.New(slog.NewTextHandler(log, nil))}
 	cfg.Engine = failover.DefaultConfig(time.Second, 5*time.Second)
 	cfg.Engine.Suspect, cfg.Engine.Grace = 10*time.Millisecond, time.Nanosecond
 	return newController(cfg, m.store, m.store)
