@@ -1,12 +1,21 @@
 ##@ Build and release
 
 COMMANDS = $(if $(ON_LINUX),./cmd/...,./cmd/tripodctl ./cmd/tripod-hub)
+COMMAND_LDFLAGS = -w -X tripod.dev/tripod/hub.Version=$(VERSION) -X main.version=$(VERSION)
+LAB_PACKAGES := ./test/multikind/kubernode ./test/multikind ./test/multikind/image/pause ./test/register
+# Only tests and benchmarks run these.
+TEST_PACKAGES := ./test/storemember ./test/multikind/image/webapp
+COREDNS := test/multikind/coredns
 
-# The first build compiles Kubernetes, so it shows its progress. Less garbage collection makes the compiler faster.
+# $(call first_build,FILE,PACKAGES) compiles the packages' dependencies with a progress report, unless FILE has been built before.
+first_build = [ -x $(1) ] || $(GO) run ./test/host/progress $(2)
+# $(call in_parallel,TARGETS) makes the targets at the same time, and fails if one of them fails. Variables may follow the call.
+in_parallel = printf '%s\n' $(1) | xargs -P 0 -n 1 $(MAKE) --no-print-directory --assume-old=check
+
 .PHONY: programs
 programs: module ## Build the four programs into bin/
-	@[ -x bin/$(if $(LAB_PACKAGES),kubernode,tripod-hub) ] || GOGC=400 $(GO) run ./test/host/progress $(COMMANDS) $(LAB_PACKAGES)
-	$(GO) build -ldflags '-w -X tripod.dev/tripod/hub.Version=$(VERSION) -X main.version=$(VERSION)' -o bin/ $(COMMANDS)
+	@$(call first_build,bin/tripod-hub,$(COMMANDS))
+	$(GO) build -ldflags '$(COMMAND_LDFLAGS)' -o bin/ $(COMMANDS)
 
 MODULE := failover/guard/postgresql/module/build.sh
 
@@ -14,13 +23,33 @@ MODULE := failover/guard/postgresql/module/build.sh
 module: ## Compile the module that a guard loads into PostgreSQL
 	@$(if $(ON_LINUX),$(MODULE))
 
-.PHONY: build
-build: LAB_PACKAGES = ./test/multikind ./test/multikind/kubernode
-build: programs ## Build every program into bin/, the lab's, too
-	$(GO) build -ldflags '$(KUBERNETES_LDFLAGS)' -o bin/kubernode ./test/multikind/kubernode
-	$(GO) build -ldflags '-s -w' -o bin/ ./test/multikind ./test/storemember ./test/multikind/image/pause ./test/multikind/image/webapp ./test/register
+.PHONY: build demo-programs
+build: ## Build every program into bin/, the lab's, too
+demo-programs: TEST_PACKAGES :=
+build demo-programs: module
+	@$(call first_build,bin/kubernode,$(COMMANDS) $(LAB_PACKAGES))
+	@$(call in_parallel,link-programs link-coredns) VERSION='$(VERSION)' TEST_PACKAGES='$(TEST_PACKAGES)'
+
+# One command links the programs on all cores. For each package, the last matching -ldflags applies.
+.PHONY: link-programs
+link-programs:
+	$(GO) build -ldflags '-s -w' -ldflags './cmd/...=$(COMMAND_LDFLAGS)' -ldflags './test/multikind/kubernode=$(KUBERNETES_LDFLAGS)' \
+		-o bin/ $(LAB_PACKAGES) $(COMMANDS) $(TEST_PACKAGES)
 	$(GO) build -ldflags '-s -w' -o bin/ledger-api ./test/multikind/image/ledgerapi
-	cd test/multikind/coredns && $(GO) build -ldflags '-s -w' -o ../../../bin/coredns .
+
+.PHONY: link-coredns
+link-coredns:
+	$(GO) -C $(COREDNS) build -ldflags '-s -w' -o ../../../bin/coredns .
+
+.PHONY: demo-downloads
+demo-downloads: check
+	@$(call in_parallel,toolbox go-modules traefik)
+
+# Go downloads GOMAXPROCS modules at a time. The build repeats a failed download, and reports its error.
+.PHONY: go-modules
+go-modules:
+	@[ -x bin/kubernode ] || GOMAXPROCS=8 $(GO) list -e -deps $(COMMANDS) $(LAB_PACKAGES) >/dev/null
+	@[ -x bin/coredns ] || GOMAXPROCS=8 $(GO) -C $(COREDNS) list -e -deps . >/dev/null
 
 .PHONY: images
 images: programs ## Write this commit's images into bin/images; PREFIX=registry.example/tripod names them

@@ -12,8 +12,12 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
+	"runtime"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -21,6 +25,8 @@ const (
 	reportInterval = 15 * time.Second
 	// packageOverhead is the cost of starting the compiler and reading the imports, in bytes of source.
 	packageOverhead = 60_000
+	// With up to fewCores cores, every core always has a package to compile, and a compiler's own threads only add overhead.
+	fewCores = 4
 )
 
 func main() {
@@ -68,10 +74,19 @@ func uncompiled(patterns []string) (map[string]int64, error) {
 
 func compile(costs map[string]int64) error {
 	var done, total int64
+	cores := runtime.GOMAXPROCS(0)
 	for _, cost := range costs {
 		total += cost
 	}
-	build := exec.Command("go", append([]string{"build", "-v"}, slices.Sorted(maps.Keys(costs))...)...)
+	work, err := os.MkdirTemp(os.Getenv("GOTMPDIR"), "tripod-build-")
+	if err != nil {
+		return err
+	}
+	defer removeInBackground(work)
+	// The go command also receives an interrupt from the terminal. This process outlives it to remove the directory.
+	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
+	build := exec.Command("go", append([]string{"build", "-v", "-work", "-p", strconv.Itoa(cores)}, slices.Sorted(maps.Keys(costs))...)...)
+	build.Env = slices.Concat(compilerEnvironment(cores), os.Environ(), []string{"GOTMPDIR=" + work})
 	output, err := build.StderrPipe()
 	if err := errors.Join(err, build.Start()); err != nil {
 		return err
@@ -80,14 +95,30 @@ func compile(costs map[string]int64) error {
 	start, reported := time.Now(), time.Now()
 	for lines := bufio.NewScanner(output); lines.Scan(); {
 		cost, isPackage := costs[lines.Text()]
-		if done += cost; !isPackage {
+		if done += cost; !isPackage && !strings.HasPrefix(lines.Text(), "WORK=") {
 			fmt.Fprintln(os.Stderr, lines.Text())
-		} else if time.Since(reported) >= reportInterval {
+		} else if isPackage && time.Since(reported) >= reportInterval {
 			reported = time.Now()
 			fmt.Println(describe(float64(done)/float64(total), time.Since(start)))
 		}
 	}
 	return build.Wait()
+}
+
+// compilerEnvironment trades memory for speed. It does not change the compiler's output, so other builds share the cache.
+func compilerEnvironment(cores int) []string {
+	environment := []string{"GOGC=off", "GOMEMLIMIT=1536MiB"}
+	if cores <= fewCores {
+		environment = append(environment, "GOMAXPROCS=1")
+	}
+	return environment
+}
+
+// removeInBackground lets the linkers start at once. Removing a build's gigabytes of temporary files takes up to ten seconds.
+func removeInBackground(directory string) {
+	if err := exec.Command("rm", "-rf", directory).Start(); err != nil {
+		fmt.Fprintf(os.Stderr, "progress: remove %s: %v\n", directory, err)
+	}
 }
 
 func describe(fraction float64, elapsed time.Duration) string {
