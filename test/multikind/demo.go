@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"tripod.dev/tripod/test/multikind/internal/priority"
 	"tripod.dev/tripod/test/multikind/scenario"
 )
 
@@ -30,6 +31,7 @@ func demo(which *selection) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			defer priority.Raise()() // The demo's clients run in this process.
 			return run(cmd.Context(), scenario.DemoConfig{
 				Lab:    config,
 				Rounds: rounds, Folder: folder, Out: cmd.OutOrStdout(),

@@ -77,12 +77,19 @@ func (b *Bank) get(ctx context.Context, name string, object client.Object) error
 }
 
 // AwaitReady waits until no slots are moving, and every cell has all of its replicas and proven routes.
-func (b *Bank) AwaitReady(ctx context.Context) error { return b.awaitCells(ctx, true) }
+func (b *Bank) AwaitReady(ctx context.Context) error { return b.awaitCells(ctx, b.checkDatabase, true) }
 
 // AwaitDatabases is AwaitReady without the routes.
-func (b *Bank) AwaitDatabases(ctx context.Context) error { return b.awaitCells(ctx, false) }
+func (b *Bank) AwaitDatabases(ctx context.Context) error {
+	return b.awaitCells(ctx, b.checkDatabase, false)
+}
 
-func (b *Bank) awaitCells(ctx context.Context, withRoutes bool) error {
+// awaitReplicas is AwaitReady without the quorums, which the hub forms only after a cell has been stable for several seconds.
+func (b *Bank) awaitReplicas(ctx context.Context) error {
+	return b.awaitCells(ctx, b.checkReplicas, true)
+}
+
+func (b *Bank) awaitCells(ctx context.Context, check func(ctx context.Context, cell string) (missing string, _ error), withRoutes bool) error {
 	return b.fleet.awaitEvery(ctx, time.Second, 5*time.Minute, "every cell is ready", func(ctx context.Context) (string, error) {
 		k := &v1alpha1.KeySpace{}
 		if err := b.get(ctx, cells.KeySpace, k); err != nil {
@@ -92,7 +99,7 @@ func (b *Bank) awaitCells(ctx context.Context, withRoutes bool) error {
 			return fmt.Sprintf("the hub has observed generation %d of %d, and the move is %+v", k.Status.ObservedGeneration, k.Generation, k.Status.Move), nil
 		}
 		for _, c := range k.Spec.Cells {
-			if missing, err := b.checkDatabase(ctx, c.Name); missing != "" || err != nil {
+			if missing, err := check(ctx, c.Name); missing != "" || err != nil {
 				return missing, err
 			}
 		}
@@ -103,21 +110,36 @@ func (b *Bank) awaitCells(ctx context.Context, withRoutes bool) error {
 	})
 }
 
+// checkDatabase is checkReplicas, and also requires that the primary uses a quorum.
 func (b *Bank) checkDatabase(ctx context.Context, cell string) (missing string, _ error) {
 	d := &v1alpha1.Dataset{}
 	if err := b.get(ctx, cell+"-db", d); err != nil {
 		return "", err
 	}
-	unsettled := func(m v1alpha1.DatasetMemberStatus) bool {
-		if m.Cluster == d.Status.Primary {
-			return len(m.Acknowledges) > 0 // The primary does not use the quorum yet.
-		}
-		return m.HeldSince != nil || m.State != v1alpha1.StateStreaming
+	ignoresQuorum := func(m v1alpha1.DatasetMemberStatus) bool {
+		return m.Cluster == d.Status.Primary && len(m.Acknowledges) > 0
 	}
-	if q := d.Status.Quorum; q == nil || q.Ending || slices.ContainsFunc(d.Status.Members, unsettled) {
+	if q := d.Status.Quorum; q == nil || q.Ending || slices.ContainsFunc(d.Status.Members, ignoresQuorum) {
 		return fmt.Sprintf("%s has the quorum %+v and the replicas %s", d.Name, q, states(d)), nil
 	}
-	return strings.Join(untrue(d.Name, d.Status.Conditions, v1alpha1.ConditionAvailable, v1alpha1.ConditionProtected), "; "), nil
+	return missingProtection(d), nil
+}
+
+func (b *Bank) checkReplicas(ctx context.Context, cell string) (missing string, _ error) {
+	d := &v1alpha1.Dataset{}
+	if err := b.get(ctx, cell+"-db", d); err != nil {
+		return "", err
+	}
+	return missingProtection(d), nil
+}
+
+func missingProtection(d *v1alpha1.Dataset) string {
+	for _, m := range d.Status.Members {
+		if m.Cluster != d.Status.Primary && (m.HeldSince != nil || m.State != v1alpha1.StateStreaming) {
+			return fmt.Sprintf("%s has the replicas %s", d.Name, states(d))
+		}
+	}
+	return strings.Join(untrue(d.Name, d.Status.Conditions, v1alpha1.ConditionAvailable, v1alpha1.ConditionProtected), "; ")
 }
 
 func (b *Bank) checkRoutes(ctx context.Context) (missing string, _ error) {
@@ -147,13 +169,28 @@ func (b *Bank) ReturnHome(ctx context.Context) error {
 	if err := b.AwaitReady(ctx); err != nil {
 		return err
 	}
+	if err := b.switchHome(ctx); err != nil {
+		return err
+	}
+	return b.AwaitReady(ctx)
+}
+
+// returnHomeEarly is ReturnHome without its waits for the quorums.
+func (b *Bank) returnHomeEarly(ctx context.Context) error {
+	if err := b.awaitReplicas(ctx); err != nil {
+		return err
+	}
+	return b.switchHome(ctx)
+}
+
+func (b *Bank) switchHome(ctx context.Context) error {
 	for _, c := range b.Displaced() {
 		if _, err := b.fleet.Tripodctl(ctx, "switchover", cells.Namespace+"/"+c.Name, "--to", c.Home); err != nil {
 			return err
 		}
 		b.fleet.tell(fmt.Sprintf("the primary of %s is back in %s", c.Name, c.Home))
 	}
-	return b.AwaitReady(ctx)
+	return nil
 }
 
 // Owner returns the cell that owned a slot when the KeySpace was last read.

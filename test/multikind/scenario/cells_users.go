@@ -93,6 +93,20 @@ func (b *Bank) AwaitTransfers(ctx context.Context, load *cellload.Load, n int) e
 // LoseCenter cuts the power of a center that has one cell's primary, and returns when all cells accept transfers again.
 // The hub's leader is in the center leader at that moment.
 func (b *Bank) LoseCenter(ctx context.Context, lost, leader string) (Result, []CellResult, error) {
+	warmUp := func(ctx context.Context, load *cellload.Load) error { return b.AwaitTransfers(ctx, load, 50) }
+	return b.loseCenter(ctx, lost, leader, lossLoad{perSecond: transferRate, beforeFault: warmUp, transfersAfter: 70})
+}
+
+// lossLoad describes the users during the loss of a center.
+type lossLoad struct {
+	perSecond int
+	// beforeFault returns when the power may be cut.
+	beforeFault func(context.Context, *cellload.Load) error
+	// transfersAfter is the number of transfers that every cell must acknowledge after the fault.
+	transfersAfter int
+}
+
+func (b *Bank) loseCenter(ctx context.Context, lost, leader string, users lossLoad) (Result, []CellResult, error) {
 	f, result := b.fleet, Result{Lost: lost, LeaderLost: lost == leader}
 	if err := f.AwaitNoLossBeside(ctx, lost); err != nil {
 		return result, nil, err
@@ -100,9 +114,9 @@ func (b *Bank) LoseCenter(ctx context.Context, lost, leader string) (Result, []C
 	if err := f.LeadFrom(ctx, leader); err != nil {
 		return result, nil, err
 	}
-	load := b.Start(ctx, cellload.Config{PerSecond: transferRate}, lost)
+	load := b.Start(ctx, cellload.Config{PerSecond: users.perSecond}, lost)
 	defer load.Stop()
-	if err := b.AwaitTransfers(ctx, load, 50); err != nil {
+	if err := users.beforeFault(ctx, load); err != nil {
 		return result, nil, err
 	}
 	f.tell("every center accepts writes, and the hub's leader is in " + leader)
@@ -110,13 +124,13 @@ func (b *Bank) LoseCenter(ctx context.Context, lost, leader string) (Result, []C
 	if err != nil {
 		return result, nil, err
 	}
-	if err := b.AwaitTransfers(ctx, load, 70); err != nil {
+	if err := b.AwaitTransfers(ctx, load, users.transfersAfter); err != nil {
 		return result, nil, err
 	}
-	transfers := load.Stop().Where(func(t cellload.Transfer) bool { return t.Done.After(effect.Wall) })
 	if err := f.describeRun(ctx, &result); err != nil {
 		return result, nil, err
 	}
+	transfers := load.Stop().Where(func(t cellload.Transfer) bool { return t.Done.After(effect.Wall) })
 	var seen []CellResult
 	for _, c := range b.keySpace.Status.Cells {
 		own := b.OfCell(transfers, c.Name)

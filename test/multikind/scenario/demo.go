@@ -70,6 +70,9 @@ func Demo(ctx context.Context, config DemoConfig) error {
 		return err
 	}
 	defer api.stop()
+	if err := errors.Join(fleet.awaitSettled(ctx, nil), fleet.AwaitApplication(ctx, 3*time.Minute)); err != nil {
+		return err
+	}
 	fleet.show(ctx, config.Out, "apps")
 	chapter("Clients make transfers")
 	journals, err := fleet.journalsIn(ctx, config.Folder)

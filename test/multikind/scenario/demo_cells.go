@@ -18,6 +18,9 @@ import (
 // cellRTOObjective is rtoSeconds in deploy/cells. It allows for nine databases that share two cores.
 const cellRTOObjective = 15.0
 
+// demoTransferRate is the number of transfers per second across all cells. Two slow cores can serve it during a failover.
+const demoTransferRate = 15
+
 // DemoCells boots a fleet, deploys the ledger as three cells, cuts the power of one center in each round, and audits.
 // It fails if the audit finds a violation, or a failover misses its objective.
 func DemoCells(ctx context.Context, config DemoConfig) error {
@@ -73,7 +76,11 @@ func bootCells(ctx context.Context, config DemoConfig) (*Bank, func(chapter stri
 }
 
 func (b *Bank) demoRound(ctx context.Context, round int, lost string, result *DemoResult, out io.Writer) error {
-	r, seen, err := b.LoseCenter(ctx, lost, lost)
+	// The previous round has not waited for the quorums. Without its quorum, a cell would pause when it loses a standby.
+	if err := b.AwaitReady(ctx); err != nil {
+		return err
+	}
+	r, seen, err := b.loseCenter(ctx, lost, lost, lossLoad{perSecond: demoTransferRate, beforeFault: b.fleet.awaitSettled, transfersAfter: 10})
 	if err != nil {
 		return err
 	}
@@ -86,7 +93,10 @@ func (b *Bank) demoRound(ctx context.Context, round int, lost string, result *De
 	}
 	b.fleet.show(ctx, out, "run", r.Run)
 	b.fleet.tell("power returns to " + lost)
-	return b.Restore(ctx)
+	if err := b.fleet.Repair(ctx); err != nil {
+		return err
+	}
+	return b.returnHomeEarly(ctx)
 }
 
 func (b *Bank) saveDemo(folder string, result DemoResult, audit cellaudit.Report) error {

@@ -44,8 +44,11 @@ func DemoRegion(ctx context.Context, config DemoConfig) error {
 	if err := d.operators.AwaitReady(ctx); err != nil {
 		return err
 	}
-	d.load = bank.Start(ctx, cellload.Config{PerSecond: transferRate}, northernCenters...)
+	d.load = bank.Start(ctx, cellload.Config{PerSecond: demoTransferRate}, northernCenters...)
 	defer d.load.Stop()
+	if err := bank.fleet.awaitSettled(ctx, d.load); err != nil {
+		return err
+	}
 	losses, err := d.loseNorth(ctx)
 	if err != nil {
 		return err
