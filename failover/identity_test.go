@@ -161,7 +161,7 @@ func TestANamesakeDoesNotTakeUpTheRoleChangeOfADeletedRun(t *testing.T) {
 	d.remove("move")
 	d.move("move", v1alpha1.ActionSwitchover, "south-1", "")
 	d.play(3 * time.Second)
-	d.wantRun("move", v1alpha1.RunAborted, ReasonNothingToDo, "nothing was changed")
+	d.wantRun("move", v1alpha1.RunAborted, ReasonNothingToDo, "")
 	d.wantRun("move.rest", v1alpha1.RunCompleted, "", "")
 	d.wantAt("ledger", "north-2")
 }

@@ -242,7 +242,7 @@ func TestAnUnknownLossIsAcceptedInWords(t *testing.T) {
 	}
 	w.order("south-1")
 	w.turns(3)
-	if l := w.run().Status.Loss; l == nil || l.Extent != v1alpha1.LossUnknown || !strings.Contains(w.run().Status.Message, "possible loss is unknown") {
+	if l := w.run().Status.Loss; l == nil || l.Extent != v1alpha1.LossUnknown || !strings.Contains(w.run().Status.Message, l.Message) {
 		t.Fatalf("shown: %+v, %s", l, w.run().Status.Message)
 	}
 	w.approve("ben", snapshot.UnknownLoss)

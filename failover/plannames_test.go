@@ -43,7 +43,7 @@ func TestAMisspeltPlanMovesNothing(t *testing.T) {
 	d := newDay(t)
 	d.move("one", v1alpha1.ActionFailover, "north-2", "nothere")
 	d.play(time.Second)
-	d.wantRun("one", v1alpha1.RunAborted, ReasonPlanMissing, "nothing was changed")
+	d.wantRun("one", v1alpha1.RunAborted, ReasonPlanMissing, "")
 }
 
 func TestASecondAutomaticPlanIsNotReady(t *testing.T) {

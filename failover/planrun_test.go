@@ -28,7 +28,7 @@ func TestAPlansRunMovesApplicationsInTheOrderOfTheirDependencies(t *testing.T) {
 			t.Errorf("%s is at %s, epoch %d", d.Name, d.Status.Primary, d.Status.Epoch)
 		}
 	}
-	if p := run.Status.Progress; p.Completed != 4 || p.Applications != 4 || !strings.Contains(run.Status.Message, "4 of 4 applications were moved") {
+	if p := run.Status.Progress; p.Completed != 4 || p.Applications != 4 || !strings.Contains(run.Status.Message, "4 of 4") {
 		t.Errorf("progress %+v, message %q", p, run.Status.Message)
 	}
 	for _, a := range run.Status.Applications {
@@ -294,7 +294,7 @@ func TestAPlansRunIsPausedResumedRetriedAndAborted(t *testing.T) {
 	}
 	w.say("out", v1alpha1.StepAbort, v1alpha1.DecisionReject, "ann")
 	run := w.until("out", v1alpha1.RunAborted)
-	if !strings.Contains(run.Status.Message, "1 of 3 applications were moved") || w.entry("out", "c").State != v1alpha1.ApplicationFailed {
+	if !strings.Contains(run.Status.Message, "1 of 3") || run.Status.Progress.Completed != 1 || w.entry("out", "c").State != v1alpha1.ApplicationFailed {
 		t.Errorf("%s; c %+v", run.Status.Message, w.entry("out", "c"))
 	}
 }

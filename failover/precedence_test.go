@@ -35,7 +35,7 @@ func TestWhatHasChangedNothingGivesWayToALoss(t *testing.T) {
 			}
 			d.blackout("north-1")
 			d.wantAt("ledger", "north-2")
-			d.wantRun("order", v1alpha1.RunAborted, ReasonSourceLost, "north-1 was lost")
+			d.wantRun("order", v1alpha1.RunAborted, ReasonSourceLost, "north-1")
 		})
 	}
 }

@@ -128,8 +128,8 @@ func TestALostCenterIsAnsweredWithTheNewestBackupThatHasNotBurnt(t *testing.T) {
 	w.wantRun(v1alpha1.RunAwaitingApproval, "")
 	w.approve("bob", w.run().Status.Loss.Seconds)
 	w.turns(6)
-	if w.wantRun(v1alpha1.RunPaused, "cannot prove that the old primary has stopped"); len(w.restores()) > 0 {
-		t.Fatalf("restored without a proof: %q", w.restores())
+	if w.wantRun(v1alpha1.RunPaused, "north-1"); w.run().Status.Reason != ReasonFenceUnproven || len(w.restores()) > 0 {
+		t.Fatalf("without a proof, the run has the reason %s and has restored %q", w.run().Status.Reason, w.restores())
 	}
 	for _, person := range []string{"bob", "carol"} {
 		w.approve(person, 0)
@@ -203,7 +203,9 @@ func TestARestoreOfADatabaseChangesNothing(t *testing.T) {
 	w := newWorld(t).steady()
 	w.orderRestore("far", "north-2")
 	w.turns(5)
-	w.wantRun(v1alpha1.RunAborted, "no initialized dataset that uses backups for recovery")
+	if w.wantRun(v1alpha1.RunAborted, "pay/ledger"); w.run().Status.Reason != ReasonNothingToDo {
+		t.Errorf("the run has the reason %s, want %s", w.run().Status.Reason, ReasonNothingToDo)
+	}
 }
 
 func TestARestoreBesideADatabaseIsApprovedAndHoldsUpNoFailover(t *testing.T) {

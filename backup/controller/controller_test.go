@@ -95,10 +95,12 @@ func TestTargetsAreCheckedAgainWithoutANewBackup(t *testing.T) {
 		w := newWorld(t, p, "south")
 		w.hub.Put("files/datasets/papers", "spec: {driver: velero}")
 		w.start()
-		w.Until(func() string { return w.says("every cluster of the Dataset meets the requirements") })
+		w.Until(func() string { return w.says("reason:AsDeclared status:True type:Restorable") })
 		w.Do(func() { w.hub.Put("clusters/south", "spec: {storageClasses: [{name: disks, local: ssd}]}") })
-		w.Until(func() string { return w.says("In cluster south, StorageClass ssd does not exist") })
+		w.Until(func() string {
+			return cmp.Or(w.says("reason:RequirementsNotMet status:False type:Restorable"), w.says("cluster south, StorageClass ssd"))
+		})
 		w.Do(func() { w.clusters["south"].Put("storageclasses/ssd", "") })
-		w.Until(func() string { return w.says("every cluster of the Dataset meets the requirements") })
+		w.Until(func() string { return w.says("reason:AsDeclared status:True type:Restorable") })
 	})
 }

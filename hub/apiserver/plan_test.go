@@ -2,10 +2,13 @@ package apiserver
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -25,29 +28,29 @@ func testPlans(t *testing.T, h *hub) {
 	}
 	for text, want := range map[string]string{
 		"waves: [{name: data, applications: {names: [{namespace: pay, name: ledger}]}, parallelism: 3}], use: Automatic": "",
-		"waves: [{name: data, applications: {}}, {name: data, applications: {}}]":                                        "Duplicate value",
+		"waves: [{name: data, applications: {}}, {name: data, applications: {}}]":                                        "FieldValueDuplicate spec.waves[1]",
 		"waves: [{name: Data, applications: {}}]":                                                                        "spec.waves[0].name",
-		"use: Always": "supported values",
+		"use: Always": "FieldValueNotSupported spec.use",
 		"safety: {maxLostFraction: 0.5, minActiveCenters: 1}":                  "",
 		"approvals: {required: 2, groups: [a, b]}":                             "",
 		"hooks: [{name: a, at: BeforeRun, plan: {name: b}}]":                   "a hook can call another plan only at BeforePlan",
 		"hooks: [{name: a, at: BeforeRun, weights: {service: b}}]":             "set a weight",
-		"hooks: [{name: a, at: BeforeRun, weights: {service: b, target: -1}}]": "greater than or equal to 0",
+		"hooks: [{name: a, at: BeforeRun, weights: {service: b, target: -1}}]": "FieldValueInvalid spec.hooks[0].weights.target",
 		"hooks: [{name: a, at: BeforeRun, scale: {in: Named, name: b}}]":       "cluster is required for in: Named",
-		"hooks: [{name: a, at: BeforeRun, ask: {text: b}, drills: also}]":      "Unsupported value",
+		"hooks: [{name: a, at: BeforeRun, ask: {text: b}, drills: also}]":      "FieldValueNotSupported spec.hooks[0].drills",
 		"hooks: [{name: a, at: BeforeRun, ask: {text: b}, drills: Also}]":      "",
-		"approvals: {required: 17}":                                            "less than or equal to 16",
-		"approvals: {required: 0}":                                             "greater than or equal to 1",
+		"approvals: {required: 17}":                                            "FieldValueInvalid spec.approvals.required",
+		"approvals: {required: 0}":                                             "FieldValueInvalid spec.approvals.required",
 		"approvals: {groups: ['']}":                                            "approvals.groups[0]",
-		"approvals: {groups: [a, a]}":                                          "Duplicate value",
+		"approvals: {groups: [a, a]}":                                          "FieldValueDuplicate spec.approvals.groups[1]",
 		"approvals: {required: 2, expireSeconds: 30}":                          "expireSeconds must be at least 60",
 		"approvals: {expireSeconds: 30}":                                       "",
-		"safety: {maxLostFraction: 1.5}":                                       "less than or equal to 1",
+		"safety: {maxLostFraction: 1.5}":                                       "FieldValueInvalid spec.safety.maxLostFraction",
 		"hooks: [{name: a, at: BeforePromote, http: {url: 'https://x.example.test'}}, {name: b, at: AfterRun, wait: {condition: 'true'}}]": "",
 		"hooks: [{name: a, at: BeforePromote}]":                                                 "a hook must set exactly one of",
 		"hooks: [{name: a, at: AfterRoute, wait: {condition: 'true'}, grpc: {address: 'x:1'}}]": "a hook must set exactly one of",
-		"hooks: [{name: a, at: Sometimes, wait: {condition: 'true'}}]":                          "supported values",
-		"hooks: [{name: a, at: AfterRun, wait: {condition: 'true'}, timeoutSeconds: 7200}]":     "less than or equal to 3600",
+		"hooks: [{name: a, at: Sometimes, wait: {condition: 'true'}}]":                          "FieldValueNotSupported spec.hooks[0].at",
+		"hooks: [{name: a, at: AfterRun, wait: {condition: 'true'}, timeoutSeconds: 7200}]":     "FieldValueInvalid spec.hooks[0].timeoutSeconds",
 		"hooks: [{name: a, at: AfterRun, wait: {condition: 'size(clusters) > '}}]":              "spec.hooks[0].wait.condition",
 		"hooks: [{name: a, at: AfterRun, wait: {condition: 'size(clusters)'}}]":                 "returns a value of type int instead of a bool",
 		"hooks: [{name: a, at: AfterRun, wait: {condition: 'pods.size() > 0'}}]":                "undeclared reference to 'pods'",
@@ -55,8 +58,8 @@ func testPlans(t *testing.T, h *hub) {
 	} {
 		plan := object(t, "{apiVersion: tripod.dev/v1alpha1, kind: RecoveryPlan, metadata: {generateName: p-}, spec: {applications: {}, "+text+"}}")
 		made, err := in(h.admin(), plansResource, "").Create(context.Background(), plan, metav1.CreateOptions{})
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", text, err, want)
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(withCauses(err), want) {
+			t.Errorf("%s: %s, want %q", text, withCauses(err), want)
 		}
 		if err != nil {
 			continue
@@ -65,4 +68,15 @@ func testPlans(t *testing.T, h *hub) {
 			t.Errorf("%s: spec.use has no default", text)
 		}
 	}
+}
+
+// withCauses returns an error's message, followed by the type and field of each cause.
+func withCauses(err error) string {
+	text := fmt.Sprint(err)
+	if status, ok := errors.AsType[*apierrors.StatusError](err); ok && status.ErrStatus.Details != nil {
+		for _, cause := range status.ErrStatus.Details.Causes {
+			text += fmt.Sprintf("\n%s %s", cause.Type, cause.Field)
+		}
+	}
+	return text
 }

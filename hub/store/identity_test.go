@@ -19,6 +19,9 @@ import (
 	"tripod.dev/tripod/hub/store/storetest"
 )
 
+// certificateRemedy is required by one test and forbidden by another, so a rewording cannot make the second one pass unnoticed.
+const certificateRemedy = "give it a certificate"
+
 type lockedBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -51,7 +54,7 @@ func TestMemberOfAnotherHubIsRefusedAndNamed(t *testing.T) {
 	}
 	c.Eventually("the leader names the peer and the remedy", func() bool {
 		text := logs[leader.Name].String()
-		return strings.Contains(text, `m2`) && strings.Contains(text, "give it a certificate from this hub's CA")
+		return strings.Contains(text, `m2`) && strings.Contains(text, certificateRemedy)
 	})
 	if _, err := c.Client(leader).Put(patience(t), "key", "value"); err != nil {
 		t.Fatal(err)
@@ -87,7 +90,7 @@ func TestAMemberThatHangsUpIsNotCalledForeign(t *testing.T) {
 	c.Eventually("the member that hangs up is named", func() bool {
 		return strings.Contains(logs["m0"].String(), `the handshake with hub member`)
 	})
-	if strings.Contains(logs["m0"].String(), "give it a certificate") {
+	if strings.Contains(logs["m0"].String(), certificateRemedy) {
 		t.Fatal("a certificate is asked for, which would not help")
 	}
 }

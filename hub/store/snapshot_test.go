@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -8,10 +9,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"tripod.dev/tripod/hub/store"
+	"tripod.dev/tripod/hub/store/datadir"
 	"tripod.dev/tripod/hub/store/etcdapi"
 	"tripod.dev/tripod/hub/store/storetest"
 )
@@ -49,7 +52,7 @@ func TestLaggingMemberIsCaughtUpBySnapshotWithItsWatches(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := leader.Store.Maintenance().Snapshot(); err != nil && !strings.Contains(err.Error(), "nothing new") {
+	if err := leader.Store.Maintenance().Snapshot(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		t.Fatal(err)
 	}
 	c.Network.Heal()
@@ -177,7 +180,7 @@ func TestLostLogIsNoticed(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := m.TryStart()
-	if err == nil || !strings.Contains(err.Error(), "part of the Raft log is lost") {
+	if !errors.Is(err, datadir.ErrLostLog) {
 		t.Fatalf("got %v", err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"tripod.dev/tripod/hub/store"
+	"tripod.dev/tripod/hub/store/commandset"
 	"tripod.dev/tripod/hub/store/etcdapi"
 	"tripod.dev/tripod/hub/store/storetest"
 )
@@ -109,11 +110,8 @@ func TestGoingBackWorksUntilTheLevelIsRaised(t *testing.T) {
 		err = m2.Ended()
 		m2.Stop()
 	}
-	for _, text := range []string{`member "m2" is too old. It supports feature level 1`,
-		"requires level 2", "install the tripod-hub"} {
-		if !strings.Contains(fmt.Sprint(err), text) {
-			t.Errorf("going back after the raise: %v, want %q in it", err, text)
-		}
+	if old, ok := errors.AsType[*commandset.TooOldError](err); !ok || old.Member != "m2" || old.Understands != 1 || old.Level != 2 {
+		t.Errorf("going back after the raise: %v, want m2 at level 1 to be too old for level 2", err)
 	}
 	if !errors.Is(err, store.ErrTooOld) {
 		t.Errorf("not %v: %v", store.ErrTooOld, err)
@@ -166,8 +164,7 @@ func TestAProgramThatIsTooOldCannotJoin(t *testing.T) {
 	}
 	err := fresh.Ended()
 	fresh.Stop()
-	if !errors.Is(err, store.ErrTooOld) ||
-		!strings.Contains(err.Error(), `member "m3" is too old. It supports feature level 1`) {
+	if old, ok := errors.AsType[*commandset.TooOldError](err); !errors.Is(err, store.ErrTooOld) || !ok || old.Member != "m3" || old.Understands != 1 {
 		t.Fatalf("an old program that joins ends with %v", err)
 	}
 	if err := on.install(fresh, 2); err != nil {

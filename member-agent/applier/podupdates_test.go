@@ -59,7 +59,7 @@ func (app *application) testGroups(created int32) {
 	app.assign("v2", "", "")
 	app.awaitHealthy("v2 v2")
 	app.awaitFinished(created)
-	app.awaitEvent(corev1.EventTypeNormal, "PodUpdateFinished", "Kubernetes controls")
+	app.awaitEvent(corev1.EventTypeNormal, "PodUpdateFinished", "")
 }
 
 func (app *application) testRollback(created int32) {
@@ -99,7 +99,7 @@ func (app *application) testScaleUpWithUnreadyCanary() {
 	}
 	app.assign("v1", "", "")
 	app.awaitHealthy("v1 v1 v1 v1")
-	app.awaitEvent(corev1.EventTypeNormal, "PodUpdateFinished", "Kubernetes controls")
+	app.awaitEvent(corev1.EventTypeNormal, "PodUpdateFinished", "")
 	app.awaitEvent(corev1.EventTypeNormal, "PodUpdateStarted", "Do not resume") // The later passes have not repeated it.
 }
 

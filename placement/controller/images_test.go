@@ -113,7 +113,7 @@ func TestALateApprovalOfACanaryChangesTheHash(t *testing.T) {
 	p.Spec.Release = &v1alpha1.ReleasePolicy{Trigger: v1alpha1.ReleaseManual, DebounceSeconds: 1, Pods: &v1alpha1.PodUpdatePolicy{}}
 	h.create(api(2))
 	h.create(p)
-	h.released("revision 1 is released")
+	h.releasedRevision(1)
 	h.setImage("next")
 	h.released("AwaitingRelease")
 	order := h.createOrder("first", `{applications: [{name: ledger, revision: 2}], stages: [{name: beta, canary: {}, soakSeconds: 0, onSuccess: Pause}]}`)

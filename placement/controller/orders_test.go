@@ -101,7 +101,7 @@ func TestAnOrderRollsBackAndAQueuedOrderReleases(t *testing.T) {
 	for _, object := range []client.Object{deployment, settings("used"), p, window} {
 		h.create(object)
 	}
-	h.released("revision 1 is released")
+	h.releasedRevision(1)
 	h.patch(settings("used"), `{"data":{"k":"changed"}}`)
 	h.create(settings("added"))
 	worker := api(2)
@@ -148,7 +148,7 @@ func TestAnOrderRollsBackAndAQueuedOrderReleases(t *testing.T) {
 	if replicas := second.Status.Applications[0].Clusters[0].Replicas; replicas != 4 {
 		t.Errorf("the order measures %d replicas, want those of the changed and the added workload", replicas)
 	}
-	h.released("revision 2 is released")
+	h.releasedRevision(2)
 	h.delivers(`"tripod.dev/config-revision":"2"`)
 	h.deleteObject(second)
 	h.within("the order's Approval is deleted", func() (bool, any) {

@@ -37,6 +37,19 @@ func (h *hub) released(text string, healthy ...string) {
 	})
 }
 
+// releasedRevision waits until all clusters have a revision. The healthy clusters keep reporting meanwhile.
+func (h *hub) releasedRevision(revision int64, healthy ...string) {
+	h.t.Helper()
+	h.within(fmt.Sprint("the release of revision ", revision), func() (bool, any) {
+		for _, cluster := range healthy {
+			h.report(cluster)
+		}
+		s := h.placement("ledger").Status
+		c := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionReleased)
+		return c != nil && c.Reason == "Released" && s.Release != nil && s.Release.StableRevision == revision, s
+	})
+}
+
 // deploys waits until a cluster's Deployment has a replica count and an image, for current and for older agents.
 func (h *hub) deploys(cluster, want string) {
 	h.t.Helper()
@@ -65,7 +78,7 @@ func TestAReleaseOutlastsALeaderAndACenter(t *testing.T) {
 	h.released("a version without staged releases")
 	upgraded.Store(true)
 	h.create(settings("old"))
-	h.released("revision 1 is released", "n1", "n2")
+	h.releasedRevision(1, "n1", "n2")
 
 	stop()
 	h.patch(api(4), `{"spec":{"template":{"spec":{"containers":[{"name":"c","image":"next"}]}}}}`)
@@ -94,7 +107,7 @@ func TestAReleaseOutlastsALeaderAndACenter(t *testing.T) {
 	h.writes.failing.Store(false)
 	h.lease("n1", metav1.ConditionTrue)
 	h.deploys("n1", "2 next")
-	h.released("revision 2 is released", "n1", "n2", "n3")
+	h.releasedRevision(2, "n1", "n2", "n3")
 	h.state("n3", "new api", "")
 
 	for _, name := range []string{"large", "larger"} {

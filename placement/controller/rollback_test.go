@@ -51,7 +51,7 @@ func TestARollbackChangesOnlyWhatWasStaged(t *testing.T) {
 	for _, object := range []client.Object{api(1), credentials, settings("moved"), inherited, p, other} {
 		h.create(object)
 	}
-	h.released("revision 1 is released")
+	h.releasedRevision(1)
 
 	// The credentials change while they are exempt, and two ConfigMaps change their owner.
 	d := &v1alpha1.Dataset{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "db"},

@@ -27,7 +27,7 @@ func TestInvalidResourcesDoNotBlockARollback(t *testing.T) {
 	for _, object := range []client.Object{api(1), hook, manuallyStaged("ledger")} {
 		h.create(object)
 	}
-	h.released("revision 1 is released")
+	h.releasedRevision(1)
 	h.patch(api(1), nextImage)
 	h.requestRelease(0)
 	h.deploys("n1", "1 next")

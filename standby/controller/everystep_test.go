@@ -105,7 +105,7 @@ func TestTwoApplicationsSelectOneObjectWithAFaultAtEveryStep(t *testing.T) {
 	everystep.Run(t, func(t *testing.T, p *everystep.Play) {
 		w := newRivals(t, p)
 		w.Until(func() string {
-			return cmp.Or(has(w.hub, youngerApp, "status.conditions", "every standby cluster has"),
+			return cmp.Or(has(w.hub, youngerApp, "status.conditions", "reason:Ready status:True type:StandbyReady"),
 				has(w.hub, youngerApp, "status.conditions", "application older already owns object deployments.apps/shared"),
 				has(w.hub, olderApp, "status.conditions", "configmaps/taken is not copied, because it already exists"), has(w.b, own, "metadata.managedFields", "helm"))
 		})
@@ -116,7 +116,8 @@ func TestTwoApplicationsSelectOneObjectWithAFaultAtEveryStep(t *testing.T) {
 		w.Until(func() string {
 			return cmp.Or(has(w.b, own, "spec.replicas", "3"), has(w.a, own, "spec.replicas", "0"), has(w.b, shared, "spec.replicas", "0"),
 				has(w.b, own, "metadata.managedFields", "!"+standby.FieldManager), has(w.a, own, "metadata.managedFields", "!"+standby.FieldManager),
-				has(w.hub, youngerApp, "status.standby", "!tombstones"), has(w.hub, youngerApp, "status.conditions", "every standby cluster has the application's objects from the active cluster b"))
+				has(w.hub, youngerApp, "status.standby", "!tombstones"), has(w.hub, youngerApp, "status.standby.active", "b"),
+				has(w.hub, youngerApp, "status.conditions", "reason:Ready status:True type:StandbyReady"))
 		})
 	}, "PATCH "+own+" in b")
 }

@@ -20,7 +20,7 @@ func (f *fleet) stageForOrders(t *testing.T, namespace string) {
 	f.root.awaits(t, "Cluster north-1", string(v1alpha1.AgentFeaturePodUpdates))
 	f.root.creates(t, manifest(template, ""), manifest(placement, placing("ConfigMap", "staged", "clusters: {names: [north-1]}",
 		"release: {trigger: Manual, debounceSeconds: 1, minHealthySeconds: 1, pods: {}}")))
-	f.root.awaits(t, placement, "revision 1 is released")
+	f.root.awaitRelease(t, placement, 1)
 	must(t, f.root.patch(t.Context(), template, "data: {a: b}"))
 	f.root.awaits(t, placement, `"latestRevision":2`)
 }

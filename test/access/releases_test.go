@@ -2,8 +2,15 @@ package access
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
 	"regexp"
 	"testing"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 func (f *fleet) revisionsGrantNothing(t *testing.T) {
@@ -14,7 +21,7 @@ func (f *fleet) revisionsGrantNothing(t *testing.T) {
 	}
 	team.creates(t, manifest("Secret staged/login", ""), manifest("ConfigMap staged/app", ""),
 		manifest(placement, placing("Secret", "login", "release: {trigger: Manual, debounceSeconds: 1, minHealthySeconds: 1}")))
-	status := team.awaits(t, placement, "revision 1 is released")
+	status := team.awaitRelease(t, placement, 1)
 	stored := "Secret staged/tripod-revision-" + regexp.MustCompile(`"digest":"(\w{32})`).FindStringSubmatch(status)[1]
 	for _, err := range []error{
 		team.create(ctx, manifest("Secret staged/own", "type: tripod.dev/revision.v1")),
@@ -33,7 +40,7 @@ func (f *fleet) revisionsGrantNothing(t *testing.T) {
 	deployer := f.person(t, "deployer")
 	refused(t, deployer.patch(ctx, placement, "spec: {whenLost: Move}"), "placing Secret login")
 	must(t, team.patch(ctx, placement, request(`{"id":"b"}`)))
-	team.awaits(t, placement, "revision 2 is released")
+	team.awaitRelease(t, placement, 2)
 	must(t, deployer.patch(ctx, placement, "spec: {whenLost: Move}"))
 	refused(t, deployer.patch(ctx, placement, request(`{"id":"c","revision":1}`)), "placing Secret login")
 	must(t, team.onTrial().patch(ctx, placement, request(`{"id":"c","revision":1}`)))
@@ -71,9 +78,26 @@ func (f *fleet) revisionsAreCheckedForNewClusters(t *testing.T) {
 		manifest("ValidatingAdmissionPolicyBinding widened", "spec: {policyName: widened, validationActions: [Deny]}"),
 		manifest(placement, placing("ConfigMap", "widened", "clusters: {names: [north-1]}", "release: {trigger: Manual, debounceSeconds: 1}",
 			"overrides: [{clusters: {names: [south-1]}, patches: [{kind: ConfigMap, jsonPatch: [{op: add, path: /data, value: {a: b}}]}]}]")))
-	f.root.awaits(t, placement, "revision 1 is released")
+	f.root.awaitRelease(t, placement, 1)
 	isRefused(t, "this data is forbidden", func(ctx context.Context) error {
 		return f.root.onTrial().patch(ctx, placement, "spec: {overrides: null, clusters: {names: [north-1, south-1]}}")
 	})
 	must(t, f.root.delete(t.Context(), placement))
+}
+
+// awaitRelease waits until a Placement has released a revision to all clusters, and returns the Placement as JSON.
+func (a *actor) awaitRelease(t *testing.T, placement string, revision int64) (text string) {
+	t.Helper()
+	eventually(t, fmt.Sprint("the release of revision ", revision), func(ctx context.Context) (err error) {
+		var p v1alpha1.Placement
+		if text, err = a.read(ctx, placement); err == nil {
+			err = json.Unmarshal([]byte(text), &p)
+		}
+		c := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionReleased)
+		if c == nil || c.Reason != "Released" || p.Status.Release == nil || p.Status.Release.StableRevision != revision {
+			return errors.Join(err, errors.New(text))
+		}
+		return err
+	})
+	return text
 }

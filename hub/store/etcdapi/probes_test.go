@@ -1,11 +1,14 @@
 package etcdapi_test
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"tripod.dev/tripod/hub/store"
 	"tripod.dev/tripod/hub/store/etcdapi"
@@ -48,7 +51,7 @@ func TestProbesFindHealthAndQuotaWhereEtcdHasThem(t *testing.T) {
 
 	c.Eventually("the quota is exceeded", func() bool {
 		_, err := client.Put(t.Context(), "key", strings.Repeat("v", 200_000))
-		return err != nil && strings.Contains(err.Error(), "space exceeded")
+		return errors.Is(err, rpctypes.ErrNoSpace)
 	})
 	answers("/health", `503 {"health":"false","reason":"ALARM NOSPACE"}`)
 	answers("/readyz", "200 ok")

@@ -255,7 +255,7 @@ func TestOneMemberIsDefragmentedOnOrder(t *testing.T) {
 	c.SameHash()
 
 	_, write, release := follower.Store.Maintenance().Copy()
-	if err := order(leader, follower.Name); err == nil || !strings.Contains(err.Error(), "busy with another maintenance task") {
+	if err := order(leader, follower.Name); err == nil || !strings.Contains(err.Error(), store.ErrBusy.Error()) {
 		t.Errorf("while a backup is taken: %v", err)
 	}
 	if n, err := write(&strings.Builder{}); err != nil || n == 0 {

@@ -2,9 +2,7 @@ package peering
 
 import (
 	"errors"
-	"fmt"
 	"net"
-	"strings"
 	"testing"
 
 	"tripod.dev/tripod/hub/store/commandset"
@@ -66,7 +64,7 @@ func TestMembersTellEachOtherWhatTheyUnderstand(t *testing.T) {
 			if (errs[i] != nil) != (test.old != "") || stopped[i] != (test.old == name) {
 				t.Errorf("%+v: %s finds %v and stops: %t", test, name, errs[i], stopped[i])
 			}
-			if test.old != "" && (!errors.Is(errs[i], commandset.ErrTooOld) || !strings.Contains(errs[i].Error(), fmt.Sprintf("member %q is too old", test.old))) {
+			if old, ok := errors.AsType[*commandset.TooOldError](errs[i]); test.old != "" && (!ok || old.Member != test.old) {
 				t.Errorf("%+v: %s says %v", test, name, errs[i])
 			}
 		}
