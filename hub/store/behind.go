@@ -2,18 +2,18 @@ package store
 
 import (
 	"context"
-	"os"
 	"path/filepath"
 	"strconv"
 	"time"
 
 	"tripod.dev/tripod/hub/store/datadir"
+	"tripod.dev/tripod/internal/durable"
 )
 
-// rememberBehind writes the file.
+// rememberBehind writes the file durably. Two obsolete members that lost it in a power cut could form a hub of their own.
 func (s *Store) rememberBehind(newer uint64) {
 	path := filepath.Join(s.cfg.DataDir, datadir.BehindFile)
-	if err := os.WriteFile(path, []byte(strconv.FormatUint(newer, 10)+"\n"), 0o600); err != nil {
+	if err := durable.WriteFile(path, []byte(strconv.FormatUint(newer, 10)+"\n"), 0o600); err != nil {
 		s.log.Error("cannot record that the hub was recovered without this member", "path", path, "error", err)
 	}
 }

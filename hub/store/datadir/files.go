@@ -24,6 +24,7 @@ import (
 	"tripod.dev/tripod/hub/store/raftlog"
 	"tripod.dev/tripod/hub/store/settings"
 	"tripod.dev/tripod/hub/store/storeerr"
+	"tripod.dev/tripod/internal/durable"
 )
 
 // Dir is what a member keeps under its data directory besides the database:
@@ -131,12 +132,12 @@ func claimName(dir, name string) error {
 	have, err := os.ReadFile(path)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return os.WriteFile(path, []byte(name+"\n"), 0o600)
+		return durable.WriteFile(path, []byte(name+"\n"), 0o600)
 	case err != nil:
 		return fmt.Errorf("cannot read member name: %w", err)
 	case len(have) == 0:
-		// A crash between creating and writing it.
-		return os.WriteFile(path, []byte(name+"\n"), 0o600)
+		// An earlier release did not sync the file, so a crash could leave it empty.
+		return durable.WriteFile(path, []byte(name+"\n"), 0o600)
 	case strings.TrimSpace(string(have)) != name:
 		return fmt.Errorf("data directory %s belongs to member %q, not to %q. Correct \"name\" in the configuration file, "+
 			"or give hub member %q an empty directory",
