@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"tripod.dev/tripod/internal/durable"
 )
 
 // mode is what a copy is told to be.
@@ -73,15 +75,10 @@ func (s *store) keep(k kept) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.OpenFile(s.path("state.new"), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(b)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+	if err := durable.WriteFile(s.path("state.json"), b, 0o600); err != nil {
 		return fmt.Errorf("keep the copy's state: %w", err)
 	}
-	return os.Rename(s.path("state.new"), s.path("state.json"))
+	return nil
 }
 
 // append is durable on return.

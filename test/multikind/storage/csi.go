@@ -92,6 +92,9 @@ func (c *controller) CreateVolume(ctx context.Context, r *csi.CreateVolumeReques
 			return nil, err
 		}
 	}
+	if err := syncFilesystem(c.pool.root); err != nil {
+		return nil, err
+	}
 	return &csi.CreateVolumeResponse{Volume: &csi.Volume{
 		VolumeId: r.GetName(), CapacityBytes: r.GetCapacityRange().GetRequiredBytes(), ContentSource: r.GetVolumeContentSource(),
 	}}, nil
@@ -150,6 +153,9 @@ func (c *controller) CreateSnapshot(ctx context.Context, r *csi.CreateSnapshotRe
 		if err := snapshot(ctx, from, path); err != nil {
 			return nil, err
 		}
+	}
+	if err := syncFilesystem(c.pool.root); err != nil {
+		return nil, err
 	}
 	return &csi.CreateSnapshotResponse{Snapshot: &csi.Snapshot{
 		SnapshotId: r.GetName(), SourceVolumeId: r.GetSourceVolumeId(), CreationTime: timestamppb.Now(), ReadyToUse: true,

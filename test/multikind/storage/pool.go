@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 
+	"golang.org/x/sys/unix"
+
 	"tripod.dev/tripod/test/multikind/internal/san"
 )
 
@@ -116,6 +118,15 @@ func (p *Pool) snapshotLUN(ctx context.Context, id, path string) error {
 		return errors.Join(err, remove(context.WithoutCancel(ctx), path))
 	}
 	return nil
+}
+
+// syncFilesystem makes everything in the pool durable, as an array does before it acknowledges a change.
+func syncFilesystem(path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(unix.Syncfs(int(file.Fd())), file.Close())
 }
 
 func exists(path string) bool {

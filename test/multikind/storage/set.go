@@ -85,10 +85,14 @@ func (s *set) save() error {
 		return err
 	}
 	file := filepath.Join(s.folder, setFile)
-	if err := os.WriteFile(file+".new", content, 0o644); err != nil {
+	// The points that the file names must be durable before the file is.
+	if err := errors.Join(os.WriteFile(file+".new", content, 0o644), syncFilesystem(s.folder)); err != nil {
 		return fmt.Errorf("save set %s: %w", s.Name, err)
 	}
-	return os.Rename(file+".new", file)
+	if err := os.Rename(file+".new", file); err != nil {
+		return err
+	}
+	return syncFilesystem(s.folder)
 }
 
 func (s *set) pointFolder(p point) string {
