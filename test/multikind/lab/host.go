@@ -12,9 +12,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/moby/sys/mountinfo"
-	"golang.org/x/sys/unix"
-
 	"tripod.dev/tripod/test/multikind/center"
 	"tripod.dev/tripod/test/multikind/cgroup"
 )
@@ -123,28 +120,4 @@ func setInotifyLimit(instances int) error {
 		return fmt.Errorf("%w; set fs.inotify.max_user_instances to %d by hand", err, instances)
 	}
 	return nil
-}
-
-// diskOf returns MAJOR:MINOR of the whole disk that holds path, because cgroups do not throttle a partition.
-func diskOf(path string) (string, error) {
-	var stat unix.Stat_t
-	if err := unix.Stat(path, &stat); err != nil {
-		return "", err
-	}
-	number := stat.Dev
-	if unix.Major(number) == 0 { // btrfs reports an anonymous device
-		mounts, err := mountinfo.GetMounts(mountinfo.ParentsFilter(path))
-		if err != nil {
-			return "", err
-		}
-		if len(mounts) > 0 && unix.Stat(mounts[len(mounts)-1].Source, &stat) == nil {
-			number = stat.Rdev
-		}
-	}
-	device := fmt.Sprintf("%d:%d", unix.Major(number), unix.Minor(number))
-	if _, err := os.Stat("/sys/dev/block/" + device + "/partition"); err != nil {
-		return device, nil
-	}
-	disk, err := os.ReadFile("/sys/dev/block/" + device + "/../dev")
-	return strings.TrimSpace(string(disk)), err
 }

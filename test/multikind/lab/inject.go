@@ -165,25 +165,6 @@ func (l *Lab) signal(ctx context.Context, f fault.Fault, nodes []center.Plan, si
 	return effect(f, struck, len(victims)), err
 }
 
-// slowDiskWrites is how many writes a second a slow disk takes: an fdatasync, which is
-// three or so, then waits 150 ms.
-const slowDiskWrites = 20
-
-// limitDisks bounds the writes a second of everything that runs on the nodes now. A
-// container that starts later is not bounded. Zero is no bound.
-func (l *Lab) limitDisks(nodes []center.Plan, writes int) error {
-	device, err := diskOf(l.path())
-	if err != nil {
-		return fmt.Errorf("find the disk of %s: %w", l.path(), err)
-	}
-	for _, node := range nodes {
-		if err := node.Cgroup.LimitWrites(device, writes); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (l *Lab) cuts() fault.Cuts {
 	cuts := fault.Cuts{}
 	for _, direction := range l.state.Cuts {

@@ -37,7 +37,8 @@ func (l *Lab) HubAddresses() []string {
 // Centers returns the plans of the lab's centers.
 func (l *Lab) Centers() []center.Plan { return slices.Clone(l.plans) }
 
-// Folder is where the lab keeps the disk of a center (below lib, logs and tmp).
+// Folder is the host's directory of a node. Its links disk, tmp and lib/tripod-hub lead to the
+// node's disk while the node has power.
 func (l *Lab) Folder(center string) string { return l.path(center) }
 
 // Command prepares a command that runs on a center's first node or on a worker, whatever

@@ -112,23 +112,25 @@ func (l *Lab) powerOn(ctx context.Context, plan center.Plan) (*box, error) {
 		Hostname: plan.Name,
 		Lib:      l.path(plan.Name, "lib"),
 		Log:      l.path(plan.Name, "logs"),
-		Tmp:      l.path(plan.Name, "tmp"),
 		SAN:      l.SANDirectory(),
 		Programs: l.state.BinDir,
 		Toolbox:  l.state.Toolbox,
 	}
-	for _, folder := range []string{layout.Lib, layout.Log, layout.Tmp, layout.SAN} {
+	for _, folder := range []string{layout.Lib, layout.Log, layout.SAN} {
 		if err := os.MkdirAll(folder, 0o755); err != nil {
-			return nil, fmt.Errorf("make disk of %s: %w", plan.Name, err)
+			return nil, fmt.Errorf("create the directories of %s: %w", plan.Name, err)
 		}
 	}
-	if err := os.Chmod(layout.Tmp, 0o1777); err != nil {
-		return nil, fmt.Errorf("make disk of %s: %w", plan.Name, err)
+	disk, err := l.attachDisk(ctx, plan)
+	if err != nil {
+		return nil, err
 	}
+	defer disk.Close()
+	layout.Disk = disk.Name()
 	if err := plan.Cgroup.Make(); err != nil {
 		return nil, err
 	}
-	pid, gate, err := l.startInit(plan)
+	pid, gate, err := l.startInit(plan, disk)
 	if err != nil {
 		return nil, err
 	}
@@ -149,12 +151,12 @@ func (l *Lab) powerOn(ctx context.Context, plan center.Plan) (*box, error) {
 	if err != nil {
 		return nil, fmt.Errorf("boot %s: %w; see %s", plan.Name, err, l.path(plan.Name, "logs", "machine.log"))
 	}
-	return b, l.setPacketRules(ctx, b)
+	return b, errors.Join(l.linkDisk(b), l.setPacketRules(ctx, b))
 }
 
 // startInit starts PID 1 of a machine, waiting at its gate. If this process dies
 // before the gate is opened, so does PID 1.
-func (l *Lab) startInit(plan center.Plan) (pid int, gate *os.File, err error) {
+func (l *Lab) startInit(plan center.Plan, disk *os.File) (pid int, gate *os.File, err error) {
 	if err := os.Remove(l.socket(plan)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return 0, nil, fmt.Errorf("remove old socket: %w", err)
 	}
@@ -182,7 +184,7 @@ func (l *Lab) startInit(plan center.Plan) (pid int, gate *os.File, err error) {
 	init := exec.Command(filepath.Join(l.state.BinDir, "multikind"), "machine")
 	init.Dir = "/"
 	init.Stdout, init.Stderr = log, log
-	init.ExtraFiles = []*os.File{control, inner}
+	init.ExtraFiles = []*os.File{control, inner, disk}
 	init.SysProcAttr = &syscall.SysProcAttr{
 		Setsid: true,
 		Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWPID | syscall.CLONE_NEWUTS |
@@ -212,7 +214,7 @@ func (l *Lab) setPacketRules(ctx context.Context, b *box) error {
 
 // powerOff cuts the power of nodes together: from the returned moment on none of their
 // processes runs and no packet leaves them. When it returns the processes are dead, and
-// memory, mounts and network are gone; the disks are not.
+// memory, mounts and network are gone. The disks keep only what had been written to them.
 func (l *Lab) powerOff(ctx context.Context, nodes ...center.Plan) (at moment, processes int, err error) {
 	for _, node := range nodes {
 		pids, err := node.Cgroup.Processes()
@@ -235,6 +237,11 @@ func (l *Lab) powerOff(ctx context.Context, nodes ...center.Plan) (at moment, pr
 		}
 	}
 	at = now()
+	// A node whose file systems cannot be shut down must not stay frozen, so this error waits.
+	var discardErr error
+	for _, node := range nodes {
+		discardErr = errors.Join(discardErr, l.discardUnsyncedWrites(node))
+	}
 	for _, node := range nodes {
 		if err := node.Cgroup.Kill(ctx); err != nil {
 			return moment{}, 0, fmt.Errorf("kill %s: %w", node.Name, err)
@@ -246,7 +253,7 @@ func (l *Lab) powerOff(ctx context.Context, nodes ...center.Plan) (at moment, pr
 			return moment{}, 0, err
 		}
 	}
-	return at, processes, nil
+	return at, processes, discardErr
 }
 
 // moment is one instant on both clocks.

@@ -121,7 +121,7 @@ func (l *Lab) repairMachine(ctx context.Context, plan center.Plan) (*box, error)
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(l.repairVolume(ctx, b), l.resume(b), l.applyDelays(ctx, b)); err != nil {
+	if err := errors.Join(l.linkDisk(b), l.repairVolume(ctx, b), l.resume(b), l.applyDelays(ctx, b)); err != nil {
 		_ = b.Close()
 		return nil, err
 	}

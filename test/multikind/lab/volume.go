@@ -10,7 +10,9 @@ import (
 )
 
 func (l *Lab) volume(b *box) volume.Volume {
-	return volume.Volume{Image: l.path(b.plan.Name, "volume.img"), Directory: l.state.Volume, PID: b.pid, Toolbox: l.state.Toolbox}
+	return volume.Volume{
+		Image: l.path(b.plan.Name, "volume.img"), Directory: l.state.Volume, Node: b.plan.Address.String(), PID: b.pid, Toolbox: l.state.Toolbox,
+	}
 }
 
 // repairVolume makes the node's volume healthy, if the lab has volumes.

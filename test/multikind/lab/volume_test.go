@@ -3,7 +3,6 @@ package lab
 import (
 	"context"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -12,7 +11,7 @@ import (
 )
 
 const (
-	writeWAL  = "dd if=/dev/urandom of=/var/lib/db/wal bs=64K count=16 conv=fsync; cp /var/lib/db/wal /tmp/expected"
+	writeWAL  = "dd if=/dev/urandom of=/var/lib/db/wal bs=64K count=16 conv=fsync; cp /var/lib/db/wal /tmp/expected; sync /tmp/expected"
 	verifyWAL = "cmp /var/lib/db/wal /tmp/expected"
 	writeNew  = "dd if=/dev/zero of=/var/lib/db/new bs=8K count=1 conv=fsync"
 )
@@ -88,20 +87,11 @@ func TestPowerOffDetachesTheLoopDevices(t *testing.T) {
 	l := labWithVolumes(t)
 	inject(t, l, "fail-volume a-1")
 	inject(t, l, "repair-volume a-1")
-	attached := func() (n int) {
-		files, _ := filepath.Glob("/sys/block/loop*/loop/backing_file")
-		for _, file := range files {
-			if image, _ := os.ReadFile(file); strings.Contains(string(image), l.path("a-1")) {
-				n++
-			}
-		}
-		return n
-	}
-	if attached() == 0 {
+	if loopDevices(l.path("a-1")) == 0 {
 		t.Fatal("no loop device has the volume's image")
 	}
 	inject(t, l, "power-off a-1")
-	if n := attached(); n != 0 {
+	if n := loopDevices(l.path("a-1")); n != 0 {
 		t.Errorf("%d loop devices are still attached", n)
 	}
 }

@@ -21,7 +21,7 @@ func wantReachable(t *testing.T, l *Lab, want map[[2]string]bool) {
 func TestNodesFailOneByOne(t *testing.T) {
 	const first, worker1, worker2, remote = "a-1", "a-1-worker1", "a-1-worker2", "b-1"
 	l := bareLab(t, Config{Centers: []string{first, remote}, Workers: map[string]int{first: 2}})
-	mustSucceed(t, l, worker1, "touch /var/lib/on-disk /run/in-memory")
+	mustSucceed(t, l, worker1, "touch /var/lib/on-disk /run/in-memory; sync /var/lib")
 	mustSucceed(t, l, worker2, "test ! -e /var/lib/on-disk; touch /run/in-memory")
 
 	inject(t, l, "power-off-node "+worker1)

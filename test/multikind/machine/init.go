@@ -18,9 +18,11 @@ import (
 // File descriptors that Run inherits from the lab: the control socket, already
 // listening, and a pipe on which the lab sends the Layout once the machine's
 // cgroups and network are ready. A pipe that closes empty means the lab died.
+// The disk's descriptor keeps its loop device attached until the disk is mounted.
 const (
 	controlFD = 3
 	gateFD    = 4
+	diskFD    = 5
 )
 
 // Run is PID 1 of a machine. It returns only with an error: a machine is not shut
@@ -42,7 +44,7 @@ func Run() error {
 	if err := mountAll(layout); err != nil {
 		return err
 	}
-	if err := prepareKernel(layout); err != nil {
+	if err := errors.Join(unix.Close(diskFD), prepareKernel(layout)); err != nil {
 		return err
 	}
 	processes := newProcesses()
@@ -78,11 +80,7 @@ func mountAll(layout Layout) error {
 	if err := layout.Toolbox.Mount(); err != nil {
 		return err
 	}
-	steps := []struct {
-		source, target, kind string
-		flags                uintptr
-		data                 string
-	}{
+	err := mountEach([]mount{
 		// The kubelet's mount propagation needs shared mounts; the peers are this namespace's alone.
 		{"", "/", "", unix.MS_REC | unix.MS_SHARED, ""},
 		{"proc", "/proc", "proc", 0, ""},
@@ -90,16 +88,58 @@ func mountAll(layout Layout) error {
 		{layout.Programs, BinDir, "", unix.MS_BIND, ""},
 		{layout.SAN, SANDir, "", unix.MS_BIND, ""},
 		{layout.Log, "/var/log", "", unix.MS_BIND, ""},
-		{layout.Lib, "/run/lib", "", unix.MS_BIND, ""},
-		{layout.Tmp, "/tmp", "", unix.MS_BIND, ""},
-		{"/run/lib", "/var/lib", "", unix.MS_BIND, ""},
+		{layout.Lib, HostDir, "", unix.MS_BIND, ""},
+		{layout.Disk, DiskDir, "ext4", 0, DiskOptions},
+	})
+	if err != nil {
+		return err
 	}
-	for _, step := range steps {
-		if err := os.MkdirAll(step.target, 0o755); err != nil {
-			return fmt.Errorf("make mount point %s: %w", step.target, err)
+	return mountStateDirectories()
+}
+
+// mountStateDirectories puts /tmp and /var/lib on the disk. Some directories stay on the host: the cluster's configuration,
+// which the lab writes, the images, which are hard links to its cache, and the files of the kubelet and of CNI.
+// CNI does not sync its cache, and containerd cannot restart a pod whose cache file is empty.
+func mountStateDirectories() error {
+	for _, directory := range []string{DiskDir + "/tmp", DiskDir + "/lib", HostDir + "/kubernetes", HostDir + "/kubelet", HostDir + "/cni"} {
+		if err := os.MkdirAll(directory, 0o755); err != nil {
+			return fmt.Errorf("create state directory: %w", err)
 		}
-		if err := unix.Mount(step.source, step.target, step.kind, step.flags, step.data); err != nil {
-			return fmt.Errorf("mount %q on %s: %w", step.source, step.target, err)
+	}
+	if err := unix.Chmod(DiskDir+"/tmp", 0o1777); err != nil {
+		return fmt.Errorf("set the mode of /tmp: %w", err)
+	}
+	// A bind mount is not possible, because the lab creates this directory while the machine boots.
+	if err := os.Symlink(HostDir+"/containerd", DiskDir+"/lib/containerd"); err != nil && !errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("link to the images: %w", err)
+	}
+	return mountEach([]mount{
+		{DiskDir + "/tmp", "/tmp", "", unix.MS_BIND, ""},
+		{DiskDir + "/lib", "/var/lib", "", unix.MS_BIND, ""},
+		// In new peer groups, the mounts below these directories do not appear below DiskDir or HostDir too.
+		{"", "/var/lib", "", unix.MS_PRIVATE, ""},
+		{HostDir + "/kubernetes", "/var/lib/kubernetes", "", unix.MS_BIND, ""},
+		{HostDir + "/kubelet", "/var/lib/kubelet", "", unix.MS_BIND, ""},
+		{HostDir + "/cni", "/var/lib/cni", "", unix.MS_BIND, ""},
+		{"", "/var/lib", "", unix.MS_REC | unix.MS_PRIVATE, ""},
+		{"", "/var/lib", "", unix.MS_REC | unix.MS_SHARED, ""},
+	})
+}
+
+// mount has the arguments of mount(2).
+type mount struct {
+	source, target, kind string
+	flags                uintptr
+	data                 string
+}
+
+func mountEach(mounts []mount) error {
+	for _, m := range mounts {
+		if err := os.MkdirAll(m.target, 0o755); err != nil {
+			return fmt.Errorf("make mount point %s: %w", m.target, err)
+		}
+		if err := unix.Mount(m.source, m.target, m.kind, m.flags, m.data); err != nil {
+			return fmt.Errorf("mount %q on %s: %w", m.source, m.target, err)
 		}
 	}
 	return nil

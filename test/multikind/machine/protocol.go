@@ -4,8 +4,9 @@
 // everything else in the center with it, mounts included, which is what a power
 // cut does.
 //
-// Inside a machine the usual paths are the center's own: /var/lib, /var/log and
-// /tmp are folders of its disk, /run is empty at every boot. /usr and /etc are the toolbox's.
+// Inside a machine the usual paths are the center's own: /var/lib and /tmp are on
+// its disk, /var/log is a directory of the host, and /run is empty at every boot.
+// /usr and /etc are the toolbox's.
 package machine
 
 import (
@@ -23,10 +24,11 @@ import (
 type Layout struct {
 	// Hostname is the machine's host name.
 	Hostname string `json:"hostname"`
-	// Lib, Log and Tmp become /var/lib, /var/log and /tmp.
+	// Disk is the block device that is mounted at DiskDir.
+	Disk string `json:"disk"`
+	// Lib and Log become HostDir and /var/log.
 	Lib string `json:"lib"`
 	Log string `json:"log"`
-	Tmp string `json:"tmp"`
 	// SAN becomes SANDir. It is the same directory for all machines of a lab.
 	SAN string `json:"san"`
 	// Programs becomes BinDir.
@@ -37,6 +39,17 @@ type Layout struct {
 
 // BinDir is where a machine sees the lab's programs.
 const BinDir = "/run/tripod/bin"
+
+// DiskDir is the root of a machine's disk. Its directories lib and tmp are /var/lib and /tmp.
+const DiskDir = "/run/disk"
+
+// DiskOptions are the ext4 mount options of a machine's disk and volume. With auto_da_alloc, ext4 would
+// flush a file that replaces another one, and so hide a missing fsync. The host keeps its power, so a write that has
+// reached the image is durable, and nobarrier saves a second journal commit on the host. discard keeps the image small.
+const DiskOptions = "errors=remount-ro,noauto_da_alloc,nobarrier,noinit_itable,discard"
+
+// HostDir is where a machine sees its directory lib of the host. Writes to it survive a power loss without an fsync.
+const HostDir = "/run/lib"
 
 // SANDir is where a machine sees the storage that all centers share.
 const SANDir = "/run/tripod/san"

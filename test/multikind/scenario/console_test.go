@@ -133,6 +133,7 @@ func trustDirectory(t *testing.T, f *Fleet, page string) {
 			if err := os.WriteFile(file, []byte("apiVersion: apiserver.config.k8s.io/v1\nkind: AuthenticationConfiguration\njwt: []\n"), 0o600); err != nil {
 				t.Error(err)
 			}
+			f.inCenter(t, c.Name, "sync /var/lib/"+center.HubAuthentication) // the next scenario may cut the power
 		})
 		f.inject(t, fault.Fault{Kind: fault.Kill, Process: "hub", Center: c.Name})
 		if err := f.Repair(t.Context()); err != nil {

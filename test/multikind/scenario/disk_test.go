@@ -31,6 +31,7 @@ data=/var/lib/tripod-hub/data
 umount $data
 rm -rf $data.old && mv $data $data.old
 cp -a /run/small $data
+sync --file-system $data
 umount /run/small && rm -rf $data.old`
 
 // fill leaves eight MiB, less than half of what the store keeps in reserve.

@@ -32,7 +32,7 @@ func TestS69OthersToolsWatchADisaster(t *testing.T) {
 	f, ctx := fleet(t), t.Context()
 	for _, c := range f.Lab.Centers() {
 		noError(t, f.Lab.Start(ctx, c.Name,
-			machine.Process{Name: "otlpreceiver", Argv: []string{machine.BinDir + "/otlpreceiver", "127.0.0.1:4317", "/var/lib/spans.json"}}))
+			machine.Process{Name: "otlpreceiver", Argv: []string{machine.BinDir + "/otlpreceiver", "127.0.0.1:4317", machine.HostDir + "/spans.json"}}))
 	}
 	f.configureHub(t, "tracing: {endpoint: 'http://127.0.0.1:4317'}\n")
 	noError(t, f.AwaitApplication(ctx, 3*time.Minute))

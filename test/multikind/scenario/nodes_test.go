@@ -45,7 +45,7 @@ func TestAClaimStaysOnItsNode(t *testing.T) {
 	kubectl("apply", "-f", "-")
 	kubectl("wait", "pod/db", "--for=condition=Ready", "--timeout=2m")
 	// CoreDNS runs on the first node, so this lookup crosses nodes.
-	kubectl("exec", "db", "--", "sh", "-ec", "getent hosts kubernetes.default; echo kept >/data/file")
+	kubectl("exec", "db", "--", "sh", "-ec", "getent hosts kubernetes.default; echo kept >/data/file; sync /data/file")
 	node := kubectl("get", "pod/db", "-o", "jsonpath={.spec.nodeName}")
 
 	f.inject(t, fault.Fault{Kind: fault.PowerOffNode, Node: node})

@@ -31,7 +31,7 @@ const (
 	storeProcess = "s3"
 	storePort    = "9000"
 	storeBucket  = "backups"
-	storeFolder  = "/var/lib/s3"
+	storeFolder  = machine.HostDir + "/s3" // an object store is durable, but this server does not sync its files
 	storeAccess  = "lab"
 	storeSecret  = "keys-of-a-lab"
 	// smallStore keeps its data in a file system of its own, which a scenario can fill.

@@ -29,7 +29,7 @@ func (s SAN) image(l *lun, center string) string {
 
 // deviceName identifies a center's loop device for a LUN among those of all labs.
 func (st *state) deviceName(l *lun, center string) string {
-	return l.Name + "@" + st.Hosts[center].String()
+	return volume.DeviceName(l.Name, st.Hosts[center].String())
 }
 
 // eachDevice visits the attached loop devices of all SANs.

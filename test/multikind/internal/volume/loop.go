@@ -26,6 +26,10 @@ func Attach(image, name string) (*os.File, error) {
 		return nil, fmt.Errorf("open volume image: %w", err)
 	}
 	defer backing.Close()
+	return attach(backing, name)
+}
+
+func attach(backing *os.File, name string) (*os.File, error) {
 	control, err := os.Open("/dev/loop-control")
 	if err != nil {
 		return nil, fmt.Errorf("find a free loop device: %w", err)
@@ -43,26 +47,47 @@ func Attach(image, name string) (*os.File, error) {
 			return nil, fmt.Errorf("open loop device: %w", err)
 		}
 		if err = unix.IoctlLoopConfigure(int(device.Fd()), &config); err == nil {
-			return device, nil
+			defer device.Close()
+			// A kernel without CONFIG_BLK_DEV_WRITE_MOUNTED does not mount a device that is open for writing.
+			return os.Open(device.Name())
 		}
 		_ = device.Close()
 		// EBUSY means that another node took the device first.
 		if !errors.Is(err, unix.EBUSY) {
-			return nil, fmt.Errorf("attach %s to %s: %w", image, device.Name(), err)
+			return nil, fmt.Errorf("attach %s to %s: %w", backing.Name(), device.Name(), err)
 		}
 	}
 }
 
 func (d loopDevice) sysfs() string { return "/sys/dev/block/" + string(d) }
 
-func (d loopDevice) fail() error {
+func (d loopDevice) open(flag int) (*os.File, error) {
 	target, err := os.Readlink(d.sysfs())
 	if err != nil {
-		return fmt.Errorf("find loop device: %w", err)
+		return nil, fmt.Errorf("find loop device: %w", err)
 	}
-	device, err := os.OpenFile("/dev/"+filepath.Base(target), os.O_RDWR, 0)
+	return os.OpenFile("/dev/"+filepath.Base(target), flag, 0)
+}
+
+// name returns the name that Attach gave the device. It is empty for a device that cannot be
+// opened, as may be the case for the host's devices in a container.
+func (d loopDevice) name() string {
+	device, err := d.open(os.O_RDONLY)
 	if err != nil {
-		return fmt.Errorf("open loop device: %w", err)
+		return ""
+	}
+	defer device.Close()
+	info, err := unix.IoctlLoopGetStatus64(int(device.Fd()))
+	if err != nil {
+		return ""
+	}
+	return unix.ByteSliceToString(info.File_name[:])
+}
+
+func (d loopDevice) fail() error {
+	device, err := d.open(os.O_RDWR)
+	if err != nil {
+		return err
 	}
 	defer device.Close()
 	return SetFailed(device, true)

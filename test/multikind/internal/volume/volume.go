@@ -1,6 +1,7 @@
-// Package volume gives a lab node an ext4 file system on a loop device, which can be
-// filled, failed and repaired while a database uses it. The errors that the database
-// sees come from the kernel's own block layer and file system.
+// Package volume gives a lab node ext4 file systems on loop devices: a system disk, and a
+// volume that can be filled, failed and repaired while a database uses it. Both lose their
+// unsynced writes in a power loss. The errors and losses that a database sees come from the
+// kernel's own block layer and file system.
 package volume
 
 import (
@@ -43,6 +44,8 @@ type Volume struct {
 	Image string
 	// Directory is where pods find the volume on the node.
 	Directory string
+	// Node is the node's address.
+	Node string
 	// PID is the host process ID of the node's init process.
 	PID int
 	// Toolbox has mke2fs and nsenter.
@@ -121,22 +124,22 @@ func (v Volume) Repair(ctx context.Context, processes []int) error {
 		return nil
 	}
 	// ext4 reuses freed blocks only after a journal commit.
-	return v.run(ctx, "sync", "--file-system", v.onNode(mountPoint))
+	return run(ctx, v.Toolbox, "sync", "--file-system", v.onNode(mountPoint))
 }
 
 // mountScript mounts the device $1 at $2 and its data directory at $3. It mounts on top of
 // a failed volume: after an unmount, a restarting container could find an empty directory.
 const mountScript = `mkdir -p "$2" "$3"
-mount -t ext4 -o errors=remount-ro,noinit_itable "$1" "$2"
+mount -t ext4 -o ` + machine.DiskOptions + ` "$1" "$2"
 mkdir -p "$2/data"
 mount --bind "$2/data" "$3"
 mount --make-private "$3"`
 
 func (v Volume) mount(ctx context.Context) error {
-	if err := v.format(ctx); err != nil {
+	if err := format(ctx, v.Toolbox, v.Image, size); err != nil {
 		return err
 	}
-	device, err := Attach(v.Image, "")
+	device, err := Attach(v.Image, DeviceName("volume", v.Node))
 	if err != nil {
 		return err
 	}
@@ -146,20 +149,6 @@ func (v Volume) mount(ctx context.Context) error {
 		return fmt.Errorf("mount the volume at %s: %w: %s", v.Directory, err, out)
 	}
 	return nil
-}
-
-func (v Volume) format(ctx context.Context) error {
-	if _, err := os.Stat(v.Image); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	fresh := v.Image + ".new"
-	if err := errors.Join(os.WriteFile(fresh, nil, 0o600), os.Truncate(fresh, size)); err != nil {
-		return fmt.Errorf("create volume image: %w", err)
-	}
-	if err := v.run(ctx, "mke2fs", "-t", "ext4", "-q", "-m", "0", "-E", "lazy_itable_init=1,lazy_journal_init=1", fresh); err != nil {
-		return err
-	}
-	return os.Rename(fresh, v.Image)
 }
 
 func (v Volume) replaceDevice(ctx context.Context, processes []int) error {
@@ -217,13 +206,4 @@ func mountTable(pid int) (string, error) {
 func mountNamespace(pid int) string {
 	name, _ := os.Readlink(fmt.Sprintf("/proc/%d/ns/mnt", pid))
 	return name
-}
-
-func (v Volume) run(ctx context.Context, program string, arguments ...string) error {
-	command := v.Toolbox.Command(ctx, program, arguments...)
-	command.Env = append(os.Environ(), "MKE2FS_CONFIG="+v.Toolbox.Path("etc/mke2fs.conf"))
-	if out, err := command.CombinedOutput(); err != nil {
-		return fmt.Errorf("run %s: %w: %s", program, err, out)
-	}
-	return nil
 }
