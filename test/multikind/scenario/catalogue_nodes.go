@@ -12,5 +12,11 @@ func nodeFailures() []Scenario {
 		{ID: "S92", Disaster: "The primary's files are damaged during commits, and later repaired",
 			Passes: passes,
 			Proofs: []Proof{sometimes("TestS92APrimaryThatCouldNotStartRejoinsWithoutApproval")}},
+		{ID: "S170", Disaster: "All centers lose power at once, right after a switchover",
+			Passes: "No acknowledged transfer, hub object or guard state is lost, and writes resume without an operator.",
+			Proofs: []Proof{sometimes("TestS170AllCentersLosePower")}},
+		{ID: "S171", Disaster: "All centers lose power, and PostgreSQL, the guard or the hub was built without its fsync",
+			Passes: "The checks of S170 find the lost writes.",
+			Proofs: []Proof{sometimes("TestS171AMissingFsyncInTheGuardOrHubIsFound"), sometimes("TestS171PostgreSQLWithoutFsyncIsFound")}},
 	}
 }
