@@ -13,7 +13,6 @@ stringData:
     ledger = host=ledger-db.pay.svc.cluster.local port=5432
     [pgbouncer]
     pool_mode = transaction
-    default_pool_size = 10
     ; A database that was away is asked again soon.
     server_login_retry = 1
     server_tls_sslmode = require

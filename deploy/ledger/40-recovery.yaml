@@ -99,4 +99,4 @@ spec:
   datasets: [ledger-db]
   services: [ledger{{if .Gateways}}, ledger-api{{end}}]
   objectives: {rtoSeconds: 8, rpoSeconds: 0}
-  failover: {withinRegion: Automatic, acrossRegions: Approval, holdSeconds: {{.HoldSeconds}}}
+  failover: {withinRegion: Automatic, acrossRegions: Approval{{with .HoldSeconds}}, holdSeconds: {{.}}{{end}}}

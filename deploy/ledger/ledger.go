@@ -47,7 +47,7 @@ type Params struct {
 	// HostPathRoot is the folder on every node that holds the database's volume.
 	HostPathRoot string
 	// HoldSeconds is how long a center that lost the primary role is no
-	// automatic target.
+	// automatic target. Zero leaves the default, which is ten minutes.
 	HoldSeconds int
 	// Gateways runs the API in every cluster and routes APIHost to it. The clusters need the manifests of deploy/traefik.
 	Gateways bool
@@ -97,9 +97,6 @@ func Render(p Params) ([]byte, error) {
 	}
 	if p.HostPathRoot == "" {
 		p.HostPathRoot = "/var/lib/ledger-db"
-	}
-	if p.HoldSeconds == 0 {
-		p.HoldSeconds = 15
 	}
 	names, err := fs.Glob(manifests, "*.yaml")
 	if err != nil {

@@ -147,7 +147,7 @@ spec:
   - cluster: {{.Name}}
     link: {{if lt $i 2}}Synchronous{{else}}Asynchronous{{end}}
     address: {{.Address}}:{{$.Port}}
-    parameters: {statefulSet: ledger-db, credentialsSecret: ledger-db-credentials, innodb_buffer_pool_size: 64M}
+    parameters: {statefulSet: ledger-db, credentialsSecret: ledger-db-credentials}
 {{- end}}
 ---
 apiVersion: tripod.dev/v1alpha1
@@ -176,4 +176,4 @@ spec:
   datasets: [ledger-db]
   services: [ledger]
   objectives: {rtoSeconds: 8, rpoSeconds: 0}
-  failover: {withinRegion: Automatic, acrossRegions: Approval, holdSeconds: 15}
+  failover: {withinRegion: Automatic, acrossRegions: Approval}

@@ -166,8 +166,7 @@ func (l *Lab) join(ctx context.Context, plan center.Plan) error {
 	if _, err := os.Stat(record); err == nil {
 		return nil
 	}
-	manifest, err := l.tripodctl(ctx, "agent-manifest", plan.Name, "--region", plan.Region, "--center", plan.Name,
-		"--rejoin", "--image", programImages["tripod-agent"], "--agent-address", fmt.Sprintf("%s:%d", plan.Address, center.AgentPort))
+	manifest, err := l.tripodctl(ctx, agentManifestArguments(plan)...)
 	if err != nil {
 		return fmt.Errorf("join %s: %w", plan.Name, err)
 	}
@@ -176,6 +175,11 @@ func (l *Lab) join(ctx context.Context, plan center.Plan) error {
 	}
 	l.report(plan.Name + ": agent is installed")
 	return replaceFile(record, nil, 0o644)
+}
+
+func agentManifestArguments(plan center.Plan) []string {
+	return []string{"agent-manifest", plan.Name, "--region", plan.Region, "--center", plan.Name,
+		"--rejoin", "--image", programImages["tripod-agent"], "--agent-address", fmt.Sprintf("%s:%d", plan.Address, center.AgentPort)}
 }
 
 func (l *Lab) tripodctl(ctx context.Context, arguments ...string) ([]byte, error) {

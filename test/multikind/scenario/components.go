@@ -13,10 +13,6 @@ import (
 // ledgerVolume is the ledger's hostPath directory.
 const ledgerVolume = "/var/lib/ledger-db"
 
-// repeatedFailureWindow is how long after a primary's failure the engine assumes that a fault
-// of the new primary has the same cause, and does not fail over again.
-const repeatedFailureWindow = time.Minute
-
 // withWorkers returns config for a lab in which the nodes and volumes of the primary and
 // of its synchronous standby can fail. Both databases run on a worker.
 func withWorkers(config lab.Config) lab.Config {
@@ -111,11 +107,6 @@ func (x failure) awaitRoles(ctx context.Context, f *Fleet) (roles, error) {
 	d, err := f.Dataset(ctx)
 	if err != nil {
 		return roles{}, err
-	}
-	if last := d.Status.LastFailure; x.ofPrimary && !x.wholeCluster && last != nil && last.Epoch == d.Status.Epoch {
-		if err := f.outlive(ctx, time.Until(last.At.Add(repeatedFailureWindow))); err != nil {
-			return roles{}, err
-		}
 	}
 	if err := f.AwaitQuorum(ctx); err != nil {
 		return roles{}, err

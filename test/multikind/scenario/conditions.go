@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,9 +41,12 @@ func (f *Fleet) AwaitClusters(ctx context.Context) error {
 
 // AwaitApplication waits until the ledger is available, protected as its policy asks, and
 // Ready: its next loss would be answered by itself. After the loss of another center that
-// takes the breaker's minute, which limit must allow for.
+// takes the breaker's minute, which limit must allow for. What would take ten minutes is skipped.
 func (f *Fleet) AwaitApplication(ctx context.Context, limit time.Duration) error {
 	return f.await(ctx, limit, "the application pay/ledger is Available, Protected and Ready", func(ctx context.Context) (string, error) {
+		if err := errors.Join(f.skipHolds(ctx, "pay"), f.forgetLastFailure(ctx)); err != nil {
+			return "", err
+		}
 		api, err := f.API()
 		if err != nil {
 			return "", err
@@ -93,7 +97,7 @@ func (f *Fleet) Dataset(ctx context.Context, avoid ...string) (*v1alpha1.Dataset
 }
 
 // AwaitProtected waits until the committed sync set holds the centers and none of
-// them is held after a change: the next loss would be survived without a person.
+// them is held after a change: the next loss would be survived without a person. It skips default holds.
 func (f *Fleet) AwaitProtected(ctx context.Context, limit time.Duration, centers ...string) error {
 	return f.await(ctx, limit, fmt.Sprintf("the sync set is %v, none of it held", centers), func(ctx context.Context) (string, error) {
 		d, err := f.Dataset(ctx)
@@ -107,7 +111,7 @@ func (f *Fleet) AwaitProtected(ctx context.Context, limit time.Duration, centers
 		}
 		for _, m := range d.Status.Members {
 			if m.HeldSince != nil && slices.Contains(centers, m.Cluster) {
-				return m.Cluster + " is held after a change until it has been stable for a while", nil
+				return m.Cluster + " is held after a change until it has been stable for a while", f.skipHolds(ctx, d.Namespace)
 			}
 		}
 		return "", nil

@@ -152,7 +152,7 @@ func (f *Fleet) verifyEvidence(ctx context.Context, run string) (bool, error) {
 }
 
 // Restore powers the lost center on and waits until it is a replica again, in the
-// committed sync set, and stable for the hold time.
+// committed sync set, and no longer on hold.
 func (b *Business) Restore(ctx context.Context, result Result) error {
 	f := b.fleet
 	if err := f.Repair(ctx); err != nil {
@@ -161,7 +161,7 @@ func (b *Business) Restore(ctx context.Context, result Result) error {
 	if err := f.AwaitProtected(ctx, 3*time.Minute, result.Lost, result.Promoted); err != nil {
 		return err
 	}
-	f.tell(fmt.Sprintf("%s is a replica of %s, in the sync set again and stable", result.Lost, result.Promoted))
+	f.tell(fmt.Sprintf("%s is a replica of %s, and in the sync set again", result.Lost, result.Promoted))
 	return nil
 }
 

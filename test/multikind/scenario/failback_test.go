@@ -79,7 +79,7 @@ func (f *Fleet) goHome(t *testing.T) string {
 	return d.Home()
 }
 
-// holdFor sets the application's hold time; it is the manifest's again after the test.
+// holdFor sets the application's hold time; it is the default again after the test.
 func (f *Fleet) holdFor(t *testing.T, seconds int) {
 	t.Helper()
 	patch := func(ctx context.Context, seconds int) error {
@@ -88,7 +88,7 @@ func (f *Fleet) holdFor(t *testing.T, seconds int) {
 		return err
 	}
 	t.Cleanup(func() {
-		if err := patch(context.WithoutCancel(t.Context()), 15); err != nil {
+		if err := patch(context.WithoutCancel(t.Context()), defaultHoldSeconds); err != nil {
 			t.Error(err)
 		}
 	})

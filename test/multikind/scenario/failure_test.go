@@ -98,15 +98,9 @@ func (b *Business) primaryFails(t *testing.T, reason v1alpha1.FaultReason, proof
 	return primary, standby
 }
 
-// forgetFailure stands for the time after which a new fault no longer counts as the last one's sequel.
-func (f *Fleet) forgetFailure(t *testing.T) {
-	must(t)(f.atHub(t, "-n", ledger.Namespace, "patch", "dset", "ledger-db", "--subresource", "status", "--type", "merge",
-		"-p", `{"status":{"lastFailure":null}}`))
-}
-
 func (b *Business) rejoins(t *testing.T, from, to string) {
 	noError(t, b.fleet.awaitStandInGone(t.Context(), from, to))
-	b.fleet.forgetFailure(t)
+	noError(t, b.fleet.forgetLastFailure(t.Context()))
 	audit(t, b)
 }
 

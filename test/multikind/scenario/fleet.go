@@ -128,7 +128,7 @@ func (f *Fleet) Inject(ctx context.Context, what fault.Fault) (fault.Effect, err
 	return effect, nil
 }
 
-// Repair brings everything up again after faults.
+// Repair brings everything up again after faults, and skips the holds of the clusters that have returned.
 func (f *Fleet) Repair(ctx context.Context) error {
 	l, err := lab.Up(ctx, f.config, f.tell)
 	if err != nil {
@@ -136,7 +136,10 @@ func (f *Fleet) Repair(ctx context.Context) error {
 	}
 	f.Lab = l
 	f.forget()
-	return nil
+	if f.config.Hub != nil && !*f.config.Hub {
+		return nil
+	}
+	return f.skipAllHolds(ctx)
 }
 
 // Tripodctl runs the operator's command line and returns what it printed. Exit

@@ -77,6 +77,7 @@ func TestS83AFleetWithoutConfiguredAddressesSurvivesTheHub(t *testing.T) {
 	f.awaitHubOutageCondition(t, "PledgersReachable")
 
 	// A switchover clears status.failsafe, so only the probes can enable pledges for the new primary.
+	f.pair(t) // a restart of the agents may have put the standby on hold
 	b := business(t, f)
 	says(t, must(t)(f.Tripodctl(ctx, "switchover", application, "--to", standby)), "Completed")
 	before := awaitPledges(t, f)

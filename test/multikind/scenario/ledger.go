@@ -146,10 +146,16 @@ func (b *Business) AwaitTransfers(ctx context.Context, n int64, limit time.Durat
 	})
 }
 
+// patientRecords returns the journals of the clients that measure outages.
+func (b *Business) patientRecords() ([]traffic.Record, error) {
+	records, err := traffic.ReadJournals(b.ledger.Config().Dir)
+	return slices.DeleteFunc(records, traffic.Record.Impatient), err
+}
+
 // Outage returns the time from a fault, given as its CLOCK_MONOTONIC in
 // nanoseconds, until a transfer that was sent after it was acknowledged.
 func (b *Business) Outage(fault time.Duration) (time.Duration, error) {
-	records, err := traffic.ReadJournals(b.ledger.Config().Dir)
+	records, err := b.patientRecords()
 	if err != nil {
 		return 0, err
 	}
@@ -180,7 +186,7 @@ func (b *Business) longestPause(since int64) (time.Duration, error) {
 
 // pauses are the times between acknowledgements since a moment, the longest first.
 func (b *Business) pauses(since int64) ([]time.Duration, error) {
-	records, err := traffic.ReadJournals(b.ledger.Config().Dir)
+	records, err := b.patientRecords()
 	if err != nil {
 		return nil, err
 	}

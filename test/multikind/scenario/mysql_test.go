@@ -69,6 +69,7 @@ func TestS140MySQLLosesPower(t *testing.T) {
 	f.rejoinsMySQL(t, primary, standby)
 	f.settled(t, primary, standby)
 
+	f.holdFor(t, 1) // by default, a failback requires ten minutes under one hub leader
 	resume := f.stallMySQLReplay(t, primary)
 	failback := f.order(t, "failback", application)
 	f.comesTo(t, failback, v1alpha1.RunPreflight, "has to replay")

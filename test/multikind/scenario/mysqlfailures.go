@@ -55,7 +55,7 @@ type MySQLFailure struct {
 	failure
 }
 
-// MySQLFailures returns the single failures. Those of the standby fill the repeatedFailureWindow.
+// MySQLFailures returns the single failures.
 func MySQLFailures() []MySQLFailure {
 	ofMySQL := func(kind fault.Kind) func(string, string, roles) fault.Fault {
 		return func(center, _ string, _ roles) fault.Fault {

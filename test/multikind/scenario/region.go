@@ -125,10 +125,14 @@ func (o *Operators) Approve(ctx context.Context) (stop func()) {
 	return func() { cancel(); running.Wait() }
 }
 
-// Return brings the north back into service.
+// Return brings the north back into service, and then skips its holds.
 func (o *Operators) Return(ctx context.Context) (string, error) {
 	defer o.Approve(ctx)()
-	return o.fleet.Tripodctl(ctx, "region", "return", "north", "--timeout", "10m")
+	out, err := o.fleet.Tripodctl(ctx, "region", "return", "north", "--timeout", "10m")
+	if err != nil {
+		return out, err
+	}
+	return out, o.fleet.skipAllHolds(ctx)
 }
 
 // PowerNorth switches both northern centers off at once, or on in turn, and returns the time at which it happened.

@@ -166,6 +166,7 @@ func (r regionTest) followsTheWayBack() {
 	r.Helper()
 	defer r.operators.Approve(r.Context())()
 	r.fleet.follows(r.T, "region", "Bring the region back")
+	noError(r.T, r.fleet.skipAllHolds(r.Context()))
 }
 
 func TestS151TheNorthIsLostAndReturns(t *testing.T) {

@@ -3,6 +3,7 @@ package traffic
 import (
 	"context"
 	"math/rand/v2"
+	"strings"
 	"time"
 )
 
@@ -26,6 +27,12 @@ var habits = []struct {
 	{"dropping", func(r *rand.Rand) habit { return dropping{random: r} }},
 	{"limited", func(*rand.Rand) habit { return limited{} }},
 	{"slow", func(r *rand.Rand) habit { return slow{random: r} }},
+}
+
+// Impatient reports whether the record's client abandons a commit within a second. Such clients
+// provoke faults for the audit, and would make an outage look shorter than users see it.
+func (r Record) Impatient() bool {
+	return strings.Contains(r.ID, "-leaving-") || strings.Contains(r.ID, "-dropping-")
 }
 
 // patient waits for the answer as long as an attempt may take.

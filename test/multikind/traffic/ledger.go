@@ -39,13 +39,16 @@ type Config struct {
 	Seed uint64
 	// Pause between two transfers of one client.
 	Pause time.Duration
-	// Attempt bounds one transfer or login, and Connect one TCP handshake.
-	Attempt, Connect time.Duration
+	// Attempt bounds one transfer or login, as JDBC's socketTimeout does.
+	Attempt time.Duration
+	// Connect bounds one TCP handshake, and TCPTimeout is how long the server may leave packets
+	// unacknowledged. They are libpq's connect_timeout and tcp_user_timeout.
+	Connect, TCPTimeout time.Duration
 	// Dir holds the journals; Run names them, so that several runs share a folder.
 	Dir, Run string
 }
 
-// Defaults fills what is zero.
+// Defaults fills what is zero. The TCP timeouts are those that docs/services.md tells users to set.
 func (c Config) Defaults() Config {
 	set := func(d *time.Duration, v time.Duration) {
 		if *d == 0 {
@@ -65,8 +68,9 @@ func (c Config) Defaults() Config {
 		c.Seed = 1 + rand.Uint64N(1_000_000)
 	}
 	set(&c.Pause, 20*time.Millisecond)
-	set(&c.Attempt, 1500*time.Millisecond)
-	set(&c.Connect, 400*time.Millisecond)
+	set(&c.Attempt, 5*time.Second)
+	set(&c.Connect, 2*time.Second)
+	set(&c.TCPTimeout, 3*time.Second)
 	return c
 }
 
@@ -87,7 +91,7 @@ func New(config Config) *Ledger {
 	return &Ledger{
 		config:   config,
 		roles:    cast(config),
-		resolver: &Resolver{Servers: config.Resolvers, Timeout: 250 * time.Millisecond},
+		resolver: &Resolver{Servers: config.Resolvers, Timeout: dnsTimeout},
 	}
 }
 

@@ -28,7 +28,7 @@ func DialMariaDB(ctx context.Context, endpoint string, c Config) (*MariaDB, erro
 	cfg.Net, cfg.Addr, cfg.User, cfg.Passwd, cfg.DBName = "tcp", endpoint, c.User, c.Password, c.Database
 	cfg.TLS, cfg.InterpolateParams, cfg.Logger = &tls.Config{InsecureSkipVerify: true}, true, &mysql.NopLogger{}
 	cfg.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
-		socket, err := (&net.Dialer{Timeout: c.Connect}).DialContext(ctx, network, address)
+		socket, err := c.dialer().DialContext(ctx, network, address)
 		if m.socket == nil {
 			m.socket = socket
 		}

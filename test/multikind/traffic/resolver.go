@@ -5,16 +5,24 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/miekg/dns"
 )
 
-// Resolver asks the hub members' DNS servers as the stub resolver of any host
-// does with several nameservers and "options rotate": each question starts at
-// the next server, and a server that does not answer is passed over. Rotating
-// matters when one member is cut off and still tells what it knew.
+const (
+	// dnsTimeout is how long CoreDNS waits for a hub member that is lost (docs/routes-and-dns.md).
+	dnsTimeout = 2 * time.Second
+	// downTime is how long a server that did not answer is avoided.
+	downTime = 15 * time.Second
+)
+
+// Resolver asks the hub members' DNS servers as a forwarding resolver does: each
+// query starts at the next server, and a server that did not answer is avoided for a
+// while. Rotating matters when one member is cut off and still tells what it knew.
 type Resolver struct {
 	// Servers are HOST:PORT.
 	Servers []string
@@ -22,6 +30,8 @@ type Resolver struct {
 	Timeout time.Duration
 
 	asked atomic.Uint32
+	// failedAt has the time of each server's last query that timed out.
+	failedAt sync.Map
 }
 
 // ErrNoAddress means that a server answered and the name leads nowhere now.
@@ -30,15 +40,30 @@ var ErrNoAddress = errors.New("the name has no address now")
 // Resolve returns the first address of host.
 func (r *Resolver) Resolve(ctx context.Context, host string) (string, error) {
 	var last error
-	start := int(r.asked.Add(1))
-	for i := range r.Servers {
-		address, err := r.ask(ctx, r.Servers[(start+i)%len(r.Servers)], host)
+	for _, server := range r.candidates() {
+		address, err := r.ask(ctx, server, host)
 		if err == nil {
 			return address, nil
 		}
 		last = err
+		if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() && ctx.Err() == nil {
+			r.failedAt.Store(server, time.Now())
+		}
 	}
 	return "", fmt.Errorf("resolve %s: %w", host, last)
+}
+
+// candidates returns the servers that are not avoided, or all if there are none.
+func (r *Resolver) candidates() []string {
+	servers := slices.DeleteFunc(slices.Clone(r.Servers), func(server string) bool {
+		at, failed := r.failedAt.Load(server)
+		return failed && time.Since(at.(time.Time)) < downTime
+	})
+	if len(servers) == 0 {
+		servers = r.Servers
+	}
+	start := int(r.asked.Add(1)) % max(1, len(servers))
+	return slices.Concat(servers[start:], servers[:start])
 }
 
 func (r *Resolver) ask(ctx context.Context, server, host string) (string, error) {

@@ -69,7 +69,7 @@ func (l *Ledger) connect(ctx context.Context, pooled bool) (connection, string, 
 		conn, err := DialMariaDB(ctx, endpoint, l.config)
 		return mariadb{conn}, endpoint, err
 	}
-	conn, err := dial(ctx, endpoint, l.config.User, l.config.Password, l.config.Database, l.config.Connect, mode)
+	conn, err := dial(ctx, endpoint, l.config.User, l.config.Password, l.config.Database, l.config.dialer(), mode)
 	return postgres{conn}, endpoint, err
 }
 
@@ -84,7 +84,7 @@ func (l *Ledger) endpoint(ctx context.Context, port string) (string, error) {
 // target_session_attrs=read-write.
 func (l *Ledger) connectWritable(ctx context.Context) (connection, string, error) {
 	endpoint := l.config.Copies[rand.IntN(len(l.config.Copies))]
-	conn, err := dial(ctx, endpoint, l.config.User, l.config.Password, l.config.Database, l.config.Connect, pgx.QueryExecModeCacheStatement)
+	conn, err := dial(ctx, endpoint, l.config.User, l.config.Password, l.config.Database, l.config.dialer(), pgx.QueryExecModeCacheStatement)
 	if err != nil {
 		return nil, "", err
 	}
@@ -100,11 +100,11 @@ func (l *Ledger) connectWritable(ctx context.Context) (connection, string, error
 func Dial(ctx context.Context, endpoint, user, password, database string, timeout time.Duration) (*pgx.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return dial(ctx, endpoint, user, password, database, timeout, pgx.QueryExecModeCacheStatement)
+	return dial(ctx, endpoint, user, password, database, &net.Dialer{}, pgx.QueryExecModeCacheStatement)
 }
 
-// dial bounds the TCP handshake by timeout, and the login by ctx.
-func dial(ctx context.Context, endpoint, user, password, database string, timeout time.Duration, mode pgx.QueryExecMode) (*pgx.Conn, error) {
+// dial bounds the login by ctx.
+func dial(ctx context.Context, endpoint, user, password, database string, dialer *net.Dialer, mode pgx.QueryExecMode) (*pgx.Conn, error) {
 	host, port, err := net.SplitHostPort(endpoint)
 	if err != nil {
 		return nil, fmt.Errorf("split the endpoint %q: %w", endpoint, err)
@@ -118,7 +118,6 @@ func dial(ctx context.Context, endpoint, user, password, database string, timeou
 		return nil, fmt.Errorf("compose the connection to %s: %w", endpoint, err)
 	}
 	settings.DefaultQueryExecMode = mode
-	dialer := &net.Dialer{Timeout: timeout}
 	settings.DialFunc = dialer.DialContext
 	conn, err := pgx.ConnectConfig(ctx, settings)
 	if err != nil {
