@@ -201,5 +201,4 @@ spec:
         datasets: ["${cell}-db"]
         services: ["${cell}-db", "${cell}-api"]
         objectives: {rtoSeconds: 15, rpoSeconds: 0}
-        # The short hold lets a demo reuse a center soon after it has returned. The default is ten minutes.
-        failover: {withinRegion: Automatic, holdSeconds: 2}
+        failover: {withinRegion: Automatic}
