@@ -30,8 +30,9 @@ func (p *place) adminTool(program string, args ...string) process.Spec {
 }
 
 // load runs the statements that a tool prints, and keeps them out of the binlog. In binary mode the
-// client obeys none of its own commands in them.
+// client obeys none of its own commands in them. Without --comments, the client would strip the comments
+// of routines, and would fail on a trigger or an event that has one.
 func (p *place) load(ctx context.Context, from process.Spec) error {
-	return p.Processes.Pipe(ctx, from, p.adminTool("bin/mariadb", "--binary-mode", "--max-allowed-packet=1G", "--database=mysql",
+	return p.Processes.Pipe(ctx, from, p.adminTool("bin/mariadb", "--binary-mode", "--comments", "--max-allowed-packet=1G", "--database=mysql",
 		"--init-command=SET sql_log_bin = 0"))
 }
