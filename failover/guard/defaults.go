@@ -24,6 +24,9 @@ func (p Parts) withDefaults() Parts {
 	if p.Dialect == nil {
 		p.Dialect = absent{}
 	}
+	if p.CrashCheck == nil {
+		p.CrashCheck = func() *agentv1.CrashCheck { return nil }
+	}
 	return p
 }
 

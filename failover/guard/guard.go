@@ -42,6 +42,8 @@ type Parts struct {
 	Cell Cell
 	// SemisyncQuorum is true if Engine implements quorum commit with semi-synchronous replication.
 	SemisyncQuorum bool
+	// CrashCheck returns the state of the comparison that follows a crash, or nil. It must not block.
+	CrashCheck func() *agentv1.CrashCheck
 }
 
 // Guard runs one database. Its methods other than Run are called by the
@@ -286,7 +288,7 @@ func (g *Guard) changes() <-chan struct{} {
 // Status is what the guard tells an agent.
 func (g *Guard) Status() *agentv1.GuardStatus {
 	_, reason := g.parts.Waits.Enforced()
-	awaits, settings := g.parts.Gate.Awaits(), g.parts.Tuner.SettingFacts()
+	awaits, settings, crashCheck := g.parts.Gate.Awaits(), g.parts.Tuner.SettingFacts(), g.parts.CrashCheck()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	m := g.core.Memory()
@@ -300,9 +302,9 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 		Position: g.position, Timeline: g.branch, Standby: m.Standby, Closed: m.Closed != 0, Lineage: m.Lineage,
 		Commits:      m.Commits.facts(reason),
 		ClientsAwait: awaits, Progress: g.progress, Settings: settings, VolumeBytes: g.size, FreeBytes: g.free,
-		CopyId: m.CopyID, CanVerify: g.parts.Verifier != nil, Verifying: g.cancelVerify != nil,
+		CopyId: m.CopyID, CanVerify: g.parts.Verifier != nil, Verifying: g.cancelVerify != nil || crashCheck != nil && !crashCheck.GetReplayStopped(),
 		Health: g.health.report(g.cfg.Clock(), g.cfg.Tick), SupportsQuorum: true, CanOwnSlots: g.parts.Cell != nil,
-		SupportsSemisyncQuorum: g.parts.SemisyncQuorum,
+		SupportsSemisyncQuorum: g.parts.SemisyncQuorum, CrashCheck: crashCheck,
 	}
 	if len(m.Alternates) > 0 {
 		status.WaitsFor, status.Quorum = nil, slices.Concat(m.WaitsFor, m.Alternates)

@@ -107,7 +107,8 @@ func TestMariaDBHasItsCollationTimeZonesAndEventsOnEveryPrimary(t *testing.T) {
 			t.Errorf("%s answers %q to %s, want %q", query[0], got, query[1], want)
 		}
 	}
-	for _, check := range []string{"Settings", "Guard", "Room", "Credentials", "Connections", "Version", "TimeZones", "Engines", "DefaultCollation", "Events"} {
+	for _, check := range []string{"Settings", "Guard", "Room", "Credentials", "Connections", "Version", "TimeZones", "Engines", "DefaultCollation", "Events",
+		"CrashRecovery"} {
 		f.awaitCheck("north-2", check, "")
 	}
 }

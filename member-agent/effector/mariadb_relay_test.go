@@ -227,20 +227,27 @@ func TestMariaDBIsObservedWhileAnAccountStatementWaits(t *testing.T) {
 	must(t, <-answer)
 }
 
-// crashInsideASchemaChange kills the primary when InnoDB has committed a new index that the binlog
-// lacks. Two waiting groups of commits keep the statement out of the binlog.
+// crashInsideASchemaChange kills the primary when InnoDB has committed a new index that the binlog lacks.
 func (f *mariadbs) crashInsideASchemaChange() {
 	f.t.Helper()
+	must(f.t, f.client("north-1").Exec(f.t.Context(), "CREATE TABLE ledger.altered (id int PRIMARY KEY, n int)"))
+	f.crashBeforeTheBinlogHas("ALTER TABLE ledger.altered ADD INDEX late (n)")
+}
+
+// crashBeforeTheBinlogHas powers off the standby, and then the primary when a statement has taken effect.
+// Two waiting groups of commits keep the statement out of the binlog.
+func (f *mariadbs) crashBeforeTheBinlogHas(statement string) {
+	f.t.Helper()
 	c := f.client("north-1")
-	must(f.t, c.Exec(f.t.Context(), "CREATE TABLE ledger.altered (id int PRIMARY KEY, n int)"))
+	f.transfers("north-1", 1)
 	f.agree("north-1", "north-2")
 	f.powerOff("north-2")
 	before := f.value("north-1", "SELECT substring_index(@@gtid_binlog_pos, '-', -1) + 2")
 	first, second := f.stuck("north-1", ""), f.stuck("north-1", "")
 	f.awaitValue("north-1", "SELECT substring_index(@@gtid_binlog_pos, '-', -1)", before)
 	third := make(chan error, 1)
-	go func() { third <- c.Exec(f.t.Context(), "ALTER TABLE ledger.altered ADD INDEX late (n)") }()
-	f.awaitValue("north-1", "SELECT count(*) FROM information_schema.PROCESSLIST WHERE info LIKE 'ALTER%' AND time_ms > 3000", "1")
+	go func() { third <- c.Exec(f.t.Context(), statement) }()
+	f.awaitValue("north-1", "SELECT count(*) FROM information_schema.PROCESSLIST WHERE info = '"+statement+"' AND time_ms > 3000", "1")
 	f.powerOff("north-1")
 	if <-first == nil || <-second == nil || <-third == nil {
 		f.t.Fatal("a commit was answered without its standby")

@@ -219,7 +219,14 @@ func TestMariaDBTakesNoOtherReplicasWordForItsStandbys(t *testing.T) {
 	f.awaits("south-1")
 	f.powerOff("south-1")
 	answer = f.stuck("north-1", "")
-	f.waitState("north-2", "Streaming")
+	// The crash check of north-2 cannot finish while that commit waits, and must not keep it from standing in.
+	wait(t, time.Minute, "north-2 has the transfer, and is the only standby that reports", func() bool {
+		return f.value("north-2", "@@gtid_binlog_pos") == f.value("north-1", "@@gtid_binlog_pos") &&
+			slices.Equal(f.observed("north-1").GetStreaming(), []string{"north-2"})
+	})
+	if len(answer) > 0 {
+		t.Fatalf("the commit has ended: %v", <-answer)
+	}
 	// A second group of commits holds the log's lock meanwhile.
 	for range 5 {
 		c := f.client("north-1")
@@ -229,6 +236,7 @@ func TestMariaDBTakesNoOtherReplicasWordForItsStandbys(t *testing.T) {
 	must(t, <-answer)
 	clients.Wait()
 	f.agree("north-1", "north-2")
+	f.awaitChecked("north-2")
 	if early := f.observed("north-1").GetAnswers().GetEarly(); early != 0 {
 		t.Errorf("%d commits that a smaller sync set has let go count as early", early)
 	}

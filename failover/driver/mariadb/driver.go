@@ -32,7 +32,7 @@ func Entry() catalog.Entry {
 var flavor = &semisync.Flavor{
 	Name: server.Name, Version: "10.11", Product: "MariaDB",
 	Options: server.Options, CheckOption: server.CheckOption,
-	ReadState: readState, Transactions: transactions, SourcePrefix: "Rpl_semi_sync_master_",
+	ReadState: readState, Transactions: transactions, SourcePrefix: "Rpl_semi_sync_master_", ChecksCrashes: true,
 	VersionCheck: versionCheck, TimeZoneTool: "mariadb-tzinfo-to-sql",
 	ReplicaDisabledEvents: "SELECT concat(db, '.', name) AS name FROM mysql.event WHERE ? AND status = 'SLAVESIDE_DISABLED'",
 	WithLockTimeout:       func(query string) string { return "SET STATEMENT lock_wait_timeout = 2 FOR " + query },

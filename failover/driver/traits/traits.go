@@ -36,6 +36,10 @@ type Set struct {
 // the primary, a rollout does not switch over automatically.
 const GuardCheck = "Guard"
 
+// CrashRecoveryCheck names a driver's preflight check of a replica that must be compared with its primary
+// after a crash. While the check fails, the hub does not promote the replica.
+const CrashRecoveryCheck = "CrashRecovery"
+
 // NodeCheck names the agent's preflight check that reports a replica on an isolated node. The hub switches a primary
 // away from such a node.
 const NodeCheck = "Node"

@@ -43,6 +43,7 @@ func (c copies) Copy(ctx context.Context, source *agentv1.SourceFacts, epoch int
 	if err != nil {
 		return err
 	}
+	defer c.publishCrashCheck(nil)
 	return c.Swap(old)
 }
 

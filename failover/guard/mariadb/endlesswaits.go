@@ -44,11 +44,13 @@ type cloneWatch struct {
 // restartIfBlocked cannot tell a lock by the session's state, which does not show every kind. But a
 // dump that runs is seen writing to the network, because its reader is slower. A session that opens
 // a view is listed under the view's definer, so the user alone does not identify the clone's sessions.
+// Another replica's crash check has the same user, and may be silent while it reads a large table.
 func (w *cloneWatch) restartIfBlocked(ctx context.Context, d *daemon) error {
 	silent, err := d.Row(ctx, `SELECT cluster, query_id, info FROM information_schema.PROCESSLIST,
 		(SELECT cluster, IS_USED_LOCK(concat(?, md5(CONVERT(cluster USING utf8mb4)))) AS guard FROM tripod.awaited) AS cloning
 		WHERE guard AND (user = ? OR id = guard OR info LIKE 'SHOW %') AND command NOT IN ('Sleep', 'Binlog Dump')
-		AND NOT state <=> 'Writing to net' ORDER BY query_id LIMIT 1`, mysqlfamily.CloningLock, server.ReplicationUser)
+		AND NOT state <=> 'Writing to net' AND NOT LOCATE(?, info) <=> 1 ORDER BY query_id LIMIT 1`,
+		mysqlfamily.CloningLock, server.ReplicationUser, crashCheckComment)
 	switch {
 	case silent == nil || silent["query_id"] != w.query:
 		w.query, w.since = silent["query_id"], time.Now()

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"tripod.dev/tripod/failover/driver/mariadb/gtid"
 	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -48,7 +49,12 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err := errors.Join(err, e.checkTrusted()); err != nil {
 		return err
 	}
-	applied, received, err := e.stageRelayLog(ctx)
+	primary := mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY
+	own, err := e.checkLastStop(ctx, !primary && s.GetPrimaryAddress() == "")
+	if err != nil {
+		return err
+	}
+	applied, received, err := e.stageRelayLog(ctx, own)
 	if err != nil {
 		return err
 	}
@@ -56,7 +62,6 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err != nil {
 		return err
 	}
-	primary := mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY
 	d, err := e.launchAndRecover(ctx, args, primary)
 	if err != nil {
 		return err
@@ -73,15 +78,23 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err := e.prepareSystemTables(ctx, d, upgrade); err != nil {
 		return err
 	}
+	if err := e.recordCrash(ctx, l.Client, primary); err != nil {
+		return fmt.Errorf("cannot record the state of the database after its crash: %w", err)
+	}
 	if !e.Apart {
 		l.Go(&e.goroutines, (&passwordKeeper{place: e.place, db: l.Client}).run)
 	}
 	if primary {
 		return e.startPrimary(ctx, l, s.GetWaitFor())
 	}
-	err = openMemoryTables(ctx, l.Client)
+	return e.startReplica(ctx, l, s.GetPrimaryAddress(), applied, received)
+}
+
+// startReplica applies the staged relay log, and then follows the primary at address, if there is one.
+func (e *engine) startReplica(ctx context.Context, l *life, address string, applied, received gtid.ID) error {
+	err := openMemoryTables(ctx, l.Client)
 	if err == nil && received != applied {
-		err = e.applyRelayLog(ctx, d, received, s.GetPrimaryAddress() == "")
+		err = e.applyRelayLog(ctx, l.daemon, received, address == "")
 	}
 	if err == nil {
 		err = os.RemoveAll(e.Data(mysqlfamily.ApplyFailureFile))
@@ -89,7 +102,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err != nil {
 		return err
 	}
-	e.follow(l, s.GetPrimaryAddress())
+	e.follow(l, address)
 	return l.Exec(ctx, letClientsIn)
 }
 
@@ -170,7 +183,7 @@ func (e *engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error
 	l := e.current.Load()
 	l.unfollow()
 	defer e.Replay.Preempt()()
-	if err := errors.Join(detach(ctx, l.Client), e.checkTrusted()); err != nil {
+	if err := errors.Join(detach(ctx, l.Client), e.checkTrusted(), e.checkPromotable()); err != nil {
 		return err
 	}
 	if err := e.waitFor(ctx, l, s.GetWaitFor(), 0); err != nil {
@@ -181,6 +194,9 @@ func (e *engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error
 
 // acceptWrites makes the copy writable, and starts the work that only a primary has.
 func (e *engine) acceptWrites(ctx context.Context, l *life) error {
+	if err := e.markWritable(); err != nil {
+		return err
+	}
 	if err := l.Exec(ctx, "SET GLOBAL read_only = OFF"); err != nil || e.Apart {
 		return err
 	}

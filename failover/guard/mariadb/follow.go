@@ -17,7 +17,9 @@ import (
 func (e *engine) follow(l *life, address string) {
 	if l.unfollow(); address != "" {
 		f := &mysqlfamily.Follower{Place: e.Place, Replica: follower{e.place, l.Client}, Address: address, StandbyAccount: server.StandbyPrefix + e.Cluster}
-		l.unfollow = l.Go(&e.goroutines, f.Run)
+		checker := &crashChecker{place: e.place, replica: l.Client, address: address}
+		stopFollower, stopChecker := l.Go(&e.goroutines, f.Run), l.Go(&e.goroutines, checker.run)
+		l.unfollow = func() { stopChecker(); stopFollower() }
 	}
 }
 
@@ -27,7 +29,7 @@ type follower struct {
 	replica *server.Client
 }
 
-func (f follower) OnDisk(ctx context.Context, _ *server.Client) (transactions int64, receiving bool, err error) {
+func (f follower) OnDisk(ctx context.Context, primary *server.Client) (transactions int64, receiving bool, err error) {
 	r, err := f.replica.Replication(ctx)
 	if r.OutOfOrder { // the history would hide the transaction that is missing
 		return 0, false, f.distrust(errors.New(r.Error), nil)
@@ -38,9 +40,24 @@ func (f follower) OnDisk(ctx context.Context, _ *server.Client) (transactions in
 	if err != nil || !r.Receives {
 		return 0, false, err
 	}
+	if may, err := f.mayReport(ctx, primary); err != nil || !may {
+		return 0, false, err
+	}
 	state, err := f.replica.State(ctx)
 	// A transaction that somebody has made on the replica does not count as one of the primary's.
 	return min(r.OnDisk(state.History).End().Sequence, r.Received.Sequence), true, err
+}
+
+// mayReport keeps a crashed replica from becoming the synchronous standby before its crash check has passed,
+// because the hub chooses among the replicas that report. The exception is a primary that waits for this
+// replica already, or for a standby that is gone. The check cannot finish while that primary's commits wait.
+func (f follower) mayReport(ctx context.Context, primary *server.Client) (bool, error) {
+	if !f.crashCheck.Load().GetCrashed() {
+		return true, nil
+	}
+	needed, err := primary.Row(ctx, `SELECT 1 FROM tripod.awaited a WHERE a.cluster = ?
+		OR NOT EXISTS (SELECT 1 FROM tripod.standbys s WHERE s.cluster = a.cluster AND s.at > UTC_TIMESTAMP(6) - INTERVAL 3 SECOND)`, f.Cluster)
+	return needed != nil, err
 }
 
 // Connect changes the account, the offer of confirmations and the flushing of the relay log together,

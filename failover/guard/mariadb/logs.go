@@ -19,6 +19,8 @@ const (
 type ownLog struct {
 	history gtid.History
 	unclean bool
+	// lastDDL is the sequence number of the last DDL statement that may have been running when the server stopped, or 0.
+	lastDDL int64
 }
 
 // readLog reads the last file that has a beginning.
@@ -43,6 +45,9 @@ func (p *place) readLog(ctx context.Context) (own ownLog, err error) {
 		own.history, own.unclean = log.Before, own.unclean || log.InUse
 		for _, id := range written.With(last) {
 			own.history = own.history.With(id)
+		}
+		if own.lastDDL = log.LastDDL.Sequence; last == (gtid.ID{}) {
+			own.lastDDL = own.history.End().Sequence // a statement rotates the binlog before it commits
 		}
 		if log.Begun && len(own.history) > 0 {
 			return own, own.history.Validate()

@@ -8,6 +8,7 @@ import (
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/process"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 // place is one copy's volume and what is around it.
@@ -15,6 +16,10 @@ type place struct {
 	*mysqlfamily.Place
 	// installed is the version of the binaries; nil until it was asked for.
 	installed atomic.Pointer[server.Version]
+	// crashCheck is for the guard's status. It is nil while no comparison is outstanding.
+	crashCheck atomic.Pointer[agentv1.CrashCheck]
+	// recloneLock is the primary's session that holds recloneLockName, or nil.
+	recloneLock atomic.Pointer[server.Client]
 }
 
 func newPlace(at guard.Place) (*place, error) {

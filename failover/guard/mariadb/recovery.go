@@ -89,7 +89,7 @@ func (p *place) recoverAsReplica(ctx context.Context) error {
 	if _, err := p.needsUpgrade(ctx); err != nil {
 		return err
 	}
-	own, err := p.readLog(ctx)
+	own, err := p.checkLastStop(ctx, false)
 	if err != nil {
 		return err
 	}

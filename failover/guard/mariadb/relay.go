@@ -70,11 +70,7 @@ func (p *place) readUnapplied(ctx context.Context, applied gtid.History, show fu
 // stageRelayLog leaves the stopped copy with a relay log of exactly its unapplied transactions, or
 // with none. It returns the last transaction of the binlog and that of the relay log, which are
 // equal if nothing is unapplied. A crash at any step loses nothing.
-func (p *place) stageRelayLog(ctx context.Context) (applied, received gtid.ID, err error) {
-	own, err := p.readLog(ctx)
-	if err != nil {
-		return applied, received, err
-	}
+func (p *place) stageRelayLog(ctx context.Context, own ownLog) (applied, received gtid.ID, err error) {
 	applied = own.history.End()
 	if received, err = p.salvage(ctx, own.history); err != nil {
 		return applied, received, fmt.Errorf("cannot recover the transactions in the relay log: %w", err)

@@ -61,16 +61,28 @@ func (v verifier) Export(ctx context.Context, database string) (guard.Snapshot, 
 	if err != nil {
 		return nil, nil, err
 	}
-	var row server.Row
-	if err = s.begin(ctx); err == nil {
-		row, err = s.Admin.Row(ctx, "SELECT BINLOG_GTID_POS(?, ?) AS gtid", s.position.File, s.position.Offset)
-	}
-	if s.position.GTID = row["gtid"]; err != nil || s.position.GTID == "" {
+	if err := s.export(ctx); err != nil {
 		s.Close()
-		return nil, nil, errors.Join(errors.New("MariaDB did not report the GTID position of the snapshot"), err)
+		return nil, nil, err
 	}
 	position, _ := json.Marshal(s.position) // strings and a number
 	return s, position, nil
+}
+
+// export takes a snapshot, and completes its position with the GTID.
+func (s *snapshot) export(ctx context.Context) error {
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	return s.position.findGTID(ctx, s.Admin)
+}
+
+func (p *binlogPosition) findGTID(ctx context.Context, c *server.Client) error {
+	row, err := c.Row(ctx, "SELECT BINLOG_GTID_POS(?, ?) AS gtid", p.File, p.Offset)
+	if p.GTID = row["gtid"]; err != nil || p.GTID == "" {
+		return errors.Join(errors.New("MariaDB did not report the GTID position of the snapshot"), err)
+	}
+	return nil
 }
 
 func (s *snapshot) begin(ctx context.Context) error {
@@ -97,7 +109,7 @@ func (v verifier) Prepare(ctx context.Context, database string, release func()) 
 	}
 	if err := s.pause(ctx, &v.Replay, release); err != nil {
 		s.Close()
-		return nil, err
+		return nil, fmt.Errorf("%w. Run tripodctl verify again later", err)
 	}
 	return s, nil
 }
@@ -105,7 +117,7 @@ func (v verifier) Prepare(ctx context.Context, database string, release func()) 
 func (s *snapshot) pause(ctx context.Context, lock *mysqlfamily.ReplayLock, release func()) error {
 	unlock := lock.Try(release)
 	if unlock == nil {
-		return errors.New("tripod-guard is reconfiguring replication. Run tripodctl verify again later")
+		return errors.New("tripod-guard is reconfiguring replication, or is running another comparison")
 	}
 	if r, err := s.Admin.Replication(ctx); err != nil || !r.Receives || !r.Applies {
 		unlock()
@@ -126,6 +138,17 @@ func (s *snapshot) Import(ctx context.Context, position []byte) error {
 	if err := json.Unmarshal(position, &wanted); err != nil {
 		return fmt.Errorf("cannot read the primary's snapshot: %w", err)
 	}
+	if err := s.stopAt(ctx, wanted); err != nil {
+		return fmt.Errorf("%w. Run tripodctl verify again", err)
+	}
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	return s.resume()
+}
+
+// stopAt lets the paused SQL thread apply exactly the transactions up to a position of the primary.
+func (s *snapshot) stopAt(ctx context.Context, wanted binlogPosition) error {
 	if err := s.replayUntil(ctx, wanted); err != nil {
 		return fmt.Errorf("the replica did not catch up to the primary's GTID %s: %w", wanted.GTID, err)
 	}
@@ -134,12 +157,9 @@ func (s *snapshot) Import(ctx context.Context, position []byte) error {
 		return err
 	}
 	if reached, err := s.isAt(ctx, wanted); err != nil || !reached {
-		return errors.Join(errors.New("the replica has already applied transactions beyond the primary's snapshot. Run tripodctl verify again"), err)
+		return errors.Join(errors.New("the replica has already applied transactions beyond the primary's snapshot"), err)
 	}
-	if err := s.begin(ctx); err != nil {
-		return err
-	}
-	return s.resume()
+	return nil
 }
 
 // isAt is true when the last transaction that the replica has committed is the position's.

@@ -640,8 +640,8 @@ type GuardStatus struct {
 	CopyId string `protobuf:"bytes,40,opt,name=copy_id,json=copyId,proto3" json:"copy_id,omitempty"`
 	// can_verify is true when the guard answers verify commands.
 	CanVerify bool `protobuf:"varint,41,opt,name=can_verify,json=canVerify,proto3" json:"can_verify,omitempty"`
-	// verifying is true while the guard holds a snapshot for a verification. A replica may then
-	// pause its replay briefly.
+	// verifying is true while the guard holds a snapshot for a verification, and during a crash check.
+	// A replica may then pause its replay briefly.
 	Verifying bool `protobuf:"varint,42,opt,name=verifying,proto3" json:"verifying,omitempty"`
 	// can_own_slots is true when the guard answers cell commands.
 	CanOwnSlots bool `protobuf:"varint,46,opt,name=can_own_slots,json=canOwnSlots,proto3" json:"can_own_slots,omitempty"`
@@ -656,8 +656,11 @@ type GuardStatus struct {
 	// supports_semisync_quorum replaces supports_quorum for MariaDB and MySQL, whose guards may set
 	// that field and yet ignore alternates.
 	SupportsSemisyncQuorum bool `protobuf:"varint,47,opt,name=supports_semisync_quorum,json=supportsSemisyncQuorum,proto3" json:"supports_semisync_quorum,omitempty"`
-	unknownFields          protoimpl.UnknownFields
-	sizeCache              protoimpl.SizeCache
+	// crash_check is present until a MariaDB replica has been compared with its primary after a
+	// crash of either server.
+	CrashCheck    *CrashCheck `protobuf:"bytes,48,opt,name=crash_check,json=crashCheck,proto3" json:"crash_check,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GuardStatus) Reset() {
@@ -935,6 +938,96 @@ func (x *GuardStatus) GetSupportsSemisyncQuorum() bool {
 	return false
 }
 
+func (x *GuardStatus) GetCrashCheck() *CrashCheck {
+	if x != nil {
+		return x.CrashCheck
+	}
+	return nil
+}
+
+// CrashCheck is the state of the comparison that follows a crash. A crash can leave the changes
+// that are not atomic with the binlog on only some of the servers.
+type CrashCheck struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// crashed is true if this replica crashed, and false if another server did.
+	Crashed bool `protobuf:"varint,1,opt,name=crashed,proto3" json:"crashed,omitempty"`
+	// promotion_refusal says why the guard does not promote the replica. It is empty if the guard does.
+	PromotionRefusal string `protobuf:"bytes,2,opt,name=promotion_refusal,json=promotionRefusal,proto3" json:"promotion_refusal,omitempty"`
+	// difference names objects that differ from the primary's. If it is set, the replica needs a re-clone.
+	Difference string `protobuf:"bytes,3,opt,name=difference,proto3" json:"difference,omitempty"`
+	// error says why the last attempt did not finish the comparison.
+	Error string `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
+	// replay_stopped is true if the SQL thread has stopped, and the comparison has not paused it.
+	ReplayStopped bool `protobuf:"varint,5,opt,name=replay_stopped,json=replayStopped,proto3" json:"replay_stopped,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CrashCheck) Reset() {
+	*x = CrashCheck{}
+	mi := &file_agent_v1_guard_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CrashCheck) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CrashCheck) ProtoMessage() {}
+
+func (x *CrashCheck) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_guard_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CrashCheck.ProtoReflect.Descriptor instead.
+func (*CrashCheck) Descriptor() ([]byte, []int) {
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *CrashCheck) GetCrashed() bool {
+	if x != nil {
+		return x.Crashed
+	}
+	return false
+}
+
+func (x *CrashCheck) GetPromotionRefusal() string {
+	if x != nil {
+		return x.PromotionRefusal
+	}
+	return ""
+}
+
+func (x *CrashCheck) GetDifference() string {
+	if x != nil {
+		return x.Difference
+	}
+	return ""
+}
+
+func (x *CrashCheck) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *CrashCheck) GetReplayStopped() bool {
+	if x != nil {
+		return x.ReplayStopped
+	}
+	return false
+}
+
 // DatabaseHealth holds what only the guard can see of a database's faults.
 type DatabaseHealth struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -959,7 +1052,7 @@ type DatabaseHealth struct {
 
 func (x *DatabaseHealth) Reset() {
 	*x = DatabaseHealth{}
-	mi := &file_agent_v1_guard_proto_msgTypes[7]
+	mi := &file_agent_v1_guard_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -971,7 +1064,7 @@ func (x *DatabaseHealth) String() string {
 func (*DatabaseHealth) ProtoMessage() {}
 
 func (x *DatabaseHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[7]
+	mi := &file_agent_v1_guard_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -984,7 +1077,7 @@ func (x *DatabaseHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatabaseHealth.ProtoReflect.Descriptor instead.
 func (*DatabaseHealth) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{7}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DatabaseHealth) GetFailedStarts() int32 {
@@ -1047,7 +1140,7 @@ type WorkProgress struct {
 
 func (x *WorkProgress) Reset() {
 	*x = WorkProgress{}
-	mi := &file_agent_v1_guard_proto_msgTypes[8]
+	mi := &file_agent_v1_guard_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1059,7 +1152,7 @@ func (x *WorkProgress) String() string {
 func (*WorkProgress) ProtoMessage() {}
 
 func (x *WorkProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[8]
+	mi := &file_agent_v1_guard_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1072,7 +1165,7 @@ func (x *WorkProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkProgress.ProtoReflect.Descriptor instead.
 func (*WorkProgress) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{8}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *WorkProgress) GetDoneBytes() int64 {
@@ -1106,7 +1199,7 @@ type SettingFacts struct {
 
 func (x *SettingFacts) Reset() {
 	*x = SettingFacts{}
-	mi := &file_agent_v1_guard_proto_msgTypes[9]
+	mi := &file_agent_v1_guard_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1118,7 +1211,7 @@ func (x *SettingFacts) String() string {
 func (*SettingFacts) ProtoMessage() {}
 
 func (x *SettingFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[9]
+	mi := &file_agent_v1_guard_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1131,7 +1224,7 @@ func (x *SettingFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingFacts.ProtoReflect.Descriptor instead.
 func (*SettingFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{9}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SettingFacts) GetOptions() map[string]string {
@@ -1184,7 +1277,7 @@ type CommitFacts struct {
 
 func (x *CommitFacts) Reset() {
 	*x = CommitFacts{}
-	mi := &file_agent_v1_guard_proto_msgTypes[10]
+	mi := &file_agent_v1_guard_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1196,7 +1289,7 @@ func (x *CommitFacts) String() string {
 func (*CommitFacts) ProtoMessage() {}
 
 func (x *CommitFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[10]
+	mi := &file_agent_v1_guard_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1209,7 +1302,7 @@ func (x *CommitFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitFacts.ProtoReflect.Descriptor instead.
 func (*CommitFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{10}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CommitFacts) GetEpoch() int64 {
@@ -1260,7 +1353,7 @@ type KnownSyncSet struct {
 
 func (x *KnownSyncSet) Reset() {
 	*x = KnownSyncSet{}
-	mi := &file_agent_v1_guard_proto_msgTypes[11]
+	mi := &file_agent_v1_guard_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1272,7 +1365,7 @@ func (x *KnownSyncSet) String() string {
 func (*KnownSyncSet) ProtoMessage() {}
 
 func (x *KnownSyncSet) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[11]
+	mi := &file_agent_v1_guard_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1285,7 +1378,7 @@ func (x *KnownSyncSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownSyncSet.ProtoReflect.Descriptor instead.
 func (*KnownSyncSet) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{11}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *KnownSyncSet) GetEpoch() int64 {
@@ -1353,7 +1446,7 @@ type GuardCommand struct {
 
 func (x *GuardCommand) Reset() {
 	*x = GuardCommand{}
-	mi := &file_agent_v1_guard_proto_msgTypes[12]
+	mi := &file_agent_v1_guard_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1365,7 +1458,7 @@ func (x *GuardCommand) String() string {
 func (*GuardCommand) ProtoMessage() {}
 
 func (x *GuardCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[12]
+	mi := &file_agent_v1_guard_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1378,7 +1471,7 @@ func (x *GuardCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GuardCommand.ProtoReflect.Descriptor instead.
 func (*GuardCommand) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{12}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GuardCommand) GetId() string {
@@ -1636,7 +1729,7 @@ type StartPrimary struct {
 
 func (x *StartPrimary) Reset() {
 	*x = StartPrimary{}
-	mi := &file_agent_v1_guard_proto_msgTypes[13]
+	mi := &file_agent_v1_guard_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1648,7 +1741,7 @@ func (x *StartPrimary) String() string {
 func (*StartPrimary) ProtoMessage() {}
 
 func (x *StartPrimary) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[13]
+	mi := &file_agent_v1_guard_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1661,7 +1754,7 @@ func (x *StartPrimary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartPrimary.ProtoReflect.Descriptor instead.
 func (*StartPrimary) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{13}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *StartPrimary) GetForm() bool {
@@ -1691,7 +1784,7 @@ type StartReplica struct {
 
 func (x *StartReplica) Reset() {
 	*x = StartReplica{}
-	mi := &file_agent_v1_guard_proto_msgTypes[14]
+	mi := &file_agent_v1_guard_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1703,7 +1796,7 @@ func (x *StartReplica) String() string {
 func (*StartReplica) ProtoMessage() {}
 
 func (x *StartReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[14]
+	mi := &file_agent_v1_guard_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1716,7 +1809,7 @@ func (x *StartReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartReplica.ProtoReflect.Descriptor instead.
 func (*StartReplica) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{14}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *StartReplica) GetSettings() *DatabaseSettings {
@@ -1750,7 +1843,7 @@ type PromoteReplica struct {
 
 func (x *PromoteReplica) Reset() {
 	*x = PromoteReplica{}
-	mi := &file_agent_v1_guard_proto_msgTypes[15]
+	mi := &file_agent_v1_guard_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1762,7 +1855,7 @@ func (x *PromoteReplica) String() string {
 func (*PromoteReplica) ProtoMessage() {}
 
 func (x *PromoteReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[15]
+	mi := &file_agent_v1_guard_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1775,7 +1868,7 @@ func (x *PromoteReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteReplica.ProtoReflect.Descriptor instead.
 func (*PromoteReplica) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{15}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PromoteReplica) GetSettings() *DatabaseSettings {
@@ -1795,7 +1888,7 @@ type FenceDatabase struct {
 
 func (x *FenceDatabase) Reset() {
 	*x = FenceDatabase{}
-	mi := &file_agent_v1_guard_proto_msgTypes[16]
+	mi := &file_agent_v1_guard_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1807,7 +1900,7 @@ func (x *FenceDatabase) String() string {
 func (*FenceDatabase) ProtoMessage() {}
 
 func (x *FenceDatabase) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[16]
+	mi := &file_agent_v1_guard_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1820,7 +1913,7 @@ func (x *FenceDatabase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceDatabase.ProtoReflect.Descriptor instead.
 func (*FenceDatabase) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{16}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{17}
 }
 
 // StopDatabase stops in order: what was acknowledged has reached the standbys
@@ -1833,7 +1926,7 @@ type StopDatabase struct {
 
 func (x *StopDatabase) Reset() {
 	*x = StopDatabase{}
-	mi := &file_agent_v1_guard_proto_msgTypes[17]
+	mi := &file_agent_v1_guard_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1845,7 +1938,7 @@ func (x *StopDatabase) String() string {
 func (*StopDatabase) ProtoMessage() {}
 
 func (x *StopDatabase) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[17]
+	mi := &file_agent_v1_guard_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1858,7 +1951,7 @@ func (x *StopDatabase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopDatabase.ProtoReflect.Descriptor instead.
 func (*StopDatabase) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{17}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{18}
 }
 
 // CloseDatabase stops the primary of the command's epoch in order and remembers
@@ -1873,7 +1966,7 @@ type CloseDatabase struct {
 
 func (x *CloseDatabase) Reset() {
 	*x = CloseDatabase{}
-	mi := &file_agent_v1_guard_proto_msgTypes[18]
+	mi := &file_agent_v1_guard_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1885,7 +1978,7 @@ func (x *CloseDatabase) String() string {
 func (*CloseDatabase) ProtoMessage() {}
 
 func (x *CloseDatabase) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[18]
+	mi := &file_agent_v1_guard_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1898,7 +1991,7 @@ func (x *CloseDatabase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseDatabase.ProtoReflect.Descriptor instead.
 func (*CloseDatabase) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{18}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{19}
 }
 
 // MeasureDivergence compares the stopped copy with a source. It changes nothing.
@@ -1911,7 +2004,7 @@ type MeasureDivergence struct {
 
 func (x *MeasureDivergence) Reset() {
 	*x = MeasureDivergence{}
-	mi := &file_agent_v1_guard_proto_msgTypes[19]
+	mi := &file_agent_v1_guard_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1923,7 +2016,7 @@ func (x *MeasureDivergence) String() string {
 func (*MeasureDivergence) ProtoMessage() {}
 
 func (x *MeasureDivergence) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[19]
+	mi := &file_agent_v1_guard_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1936,7 +2029,7 @@ func (x *MeasureDivergence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasureDivergence.ProtoReflect.Descriptor instead.
 func (*MeasureDivergence) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{19}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *MeasureDivergence) GetSource() *SourceFacts {
@@ -1957,7 +2050,7 @@ type RewindCopy struct {
 
 func (x *RewindCopy) Reset() {
 	*x = RewindCopy{}
-	mi := &file_agent_v1_guard_proto_msgTypes[20]
+	mi := &file_agent_v1_guard_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1969,7 +2062,7 @@ func (x *RewindCopy) String() string {
 func (*RewindCopy) ProtoMessage() {}
 
 func (x *RewindCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[20]
+	mi := &file_agent_v1_guard_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1982,7 +2075,7 @@ func (x *RewindCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewindCopy.ProtoReflect.Descriptor instead.
 func (*RewindCopy) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{20}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RewindCopy) GetSource() *SourceFacts {
@@ -2004,7 +2097,7 @@ type FreshCopy struct {
 
 func (x *FreshCopy) Reset() {
 	*x = FreshCopy{}
-	mi := &file_agent_v1_guard_proto_msgTypes[21]
+	mi := &file_agent_v1_guard_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2016,7 +2109,7 @@ func (x *FreshCopy) String() string {
 func (*FreshCopy) ProtoMessage() {}
 
 func (x *FreshCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[21]
+	mi := &file_agent_v1_guard_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2029,7 +2122,7 @@ func (x *FreshCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreshCopy.ProtoReflect.Descriptor instead.
 func (*FreshCopy) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{21}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *FreshCopy) GetSource() *SourceFacts {
@@ -2067,7 +2160,7 @@ type WaitFor struct {
 
 func (x *WaitFor) Reset() {
 	*x = WaitFor{}
-	mi := &file_agent_v1_guard_proto_msgTypes[22]
+	mi := &file_agent_v1_guard_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2079,7 +2172,7 @@ func (x *WaitFor) String() string {
 func (*WaitFor) ProtoMessage() {}
 
 func (x *WaitFor) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[22]
+	mi := &file_agent_v1_guard_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2092,7 +2185,7 @@ func (x *WaitFor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitFor.ProtoReflect.Descriptor instead.
 func (*WaitFor) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{22}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *WaitFor) GetStandbys() []string {
@@ -2133,7 +2226,7 @@ type SetOptions struct {
 
 func (x *SetOptions) Reset() {
 	*x = SetOptions{}
-	mi := &file_agent_v1_guard_proto_msgTypes[23]
+	mi := &file_agent_v1_guard_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2145,7 +2238,7 @@ func (x *SetOptions) String() string {
 func (*SetOptions) ProtoMessage() {}
 
 func (x *SetOptions) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[23]
+	mi := &file_agent_v1_guard_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2158,7 +2251,7 @@ func (x *SetOptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetOptions.ProtoReflect.Descriptor instead.
 func (*SetOptions) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{23}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SetOptions) GetOptions() map[string]string {
@@ -2195,7 +2288,7 @@ type SourceFacts struct {
 
 func (x *SourceFacts) Reset() {
 	*x = SourceFacts{}
-	mi := &file_agent_v1_guard_proto_msgTypes[24]
+	mi := &file_agent_v1_guard_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2207,7 +2300,7 @@ func (x *SourceFacts) String() string {
 func (*SourceFacts) ProtoMessage() {}
 
 func (x *SourceFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[24]
+	mi := &file_agent_v1_guard_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2220,7 +2313,7 @@ func (x *SourceFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceFacts.ProtoReflect.Descriptor instead.
 func (*SourceFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{24}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SourceFacts) GetAddress() string {
@@ -2304,7 +2397,7 @@ type TimelineEnd struct {
 
 func (x *TimelineEnd) Reset() {
 	*x = TimelineEnd{}
-	mi := &file_agent_v1_guard_proto_msgTypes[25]
+	mi := &file_agent_v1_guard_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2316,7 +2409,7 @@ func (x *TimelineEnd) String() string {
 func (*TimelineEnd) ProtoMessage() {}
 
 func (x *TimelineEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[25]
+	mi := &file_agent_v1_guard_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2329,7 +2422,7 @@ func (x *TimelineEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TimelineEnd.ProtoReflect.Descriptor instead.
 func (*TimelineEnd) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{25}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *TimelineEnd) GetTimeline() int64 {
@@ -2364,7 +2457,7 @@ type DatabaseSettings struct {
 
 func (x *DatabaseSettings) Reset() {
 	*x = DatabaseSettings{}
-	mi := &file_agent_v1_guard_proto_msgTypes[26]
+	mi := &file_agent_v1_guard_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2376,7 +2469,7 @@ func (x *DatabaseSettings) String() string {
 func (*DatabaseSettings) ProtoMessage() {}
 
 func (x *DatabaseSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[26]
+	mi := &file_agent_v1_guard_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2389,7 +2482,7 @@ func (x *DatabaseSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatabaseSettings.ProtoReflect.Descriptor instead.
 func (*DatabaseSettings) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{26}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DatabaseSettings) GetCluster() string {
@@ -2443,7 +2536,7 @@ type GuardResult struct {
 
 func (x *GuardResult) Reset() {
 	*x = GuardResult{}
-	mi := &file_agent_v1_guard_proto_msgTypes[27]
+	mi := &file_agent_v1_guard_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2455,7 +2548,7 @@ func (x *GuardResult) String() string {
 func (*GuardResult) ProtoMessage() {}
 
 func (x *GuardResult) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[27]
+	mi := &file_agent_v1_guard_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2468,7 +2561,7 @@ func (x *GuardResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GuardResult.ProtoReflect.Descriptor instead.
 func (*GuardResult) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{27}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GuardResult) GetId() string {
@@ -2552,7 +2645,7 @@ type Divergence struct {
 
 func (x *Divergence) Reset() {
 	*x = Divergence{}
-	mi := &file_agent_v1_guard_proto_msgTypes[28]
+	mi := &file_agent_v1_guard_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2564,7 +2657,7 @@ func (x *Divergence) String() string {
 func (*Divergence) ProtoMessage() {}
 
 func (x *Divergence) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[28]
+	mi := &file_agent_v1_guard_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2577,7 +2670,7 @@ func (x *Divergence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Divergence.ProtoReflect.Descriptor instead.
 func (*Divergence) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{28}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Divergence) GetMeasured() bool {
@@ -2709,7 +2802,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12.\n" +
 	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\x12)\n" +
-	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\x8a\n" +
+	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\xc8\n" +
 	"\n" +
 	"\vGuardStatus\x121\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x1d.tripod.agent.v1.DatabaseModeR\x04mode\x12\x16\n" +
@@ -2750,10 +2843,21 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x06health\x18+ \x01(\v2\x1f.tripod.agent.v1.DatabaseHealthR\x06health\x12\x16\n" +
 	"\x06quorum\x18, \x03(\tR\x06quorum\x12'\n" +
 	"\x0fsupports_quorum\x18- \x01(\bR\x0esupportsQuorum\x128\n" +
-	"\x18supports_semisync_quorum\x18/ \x01(\bR\x16supportsSemisyncQuorum\x1a:\n" +
+	"\x18supports_semisync_quorum\x18/ \x01(\bR\x16supportsSemisyncQuorum\x12<\n" +
+	"\vcrash_check\x180 \x01(\v2\x1b.tripod.agent.v1.CrashCheckR\n" +
+	"crashCheck\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf0\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb0\x01\n" +
+	"\n" +
+	"CrashCheck\x12\x18\n" +
+	"\acrashed\x18\x01 \x01(\bR\acrashed\x12+\n" +
+	"\x11promotion_refusal\x18\x02 \x01(\tR\x10promotionRefusal\x12\x1e\n" +
+	"\n" +
+	"difference\x18\x03 \x01(\tR\n" +
+	"difference\x12\x14\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\x12%\n" +
+	"\x0ereplay_stopped\x18\x05 \x01(\bR\rreplayStopped\"\xf0\x01\n" +
 	"\x0eDatabaseHealth\x12#\n" +
 	"\rfailed_starts\x18\x01 \x01(\x05R\ffailedStarts\x12\x1f\n" +
 	"\vstart_error\x18\x02 \x01(\tR\n" +
@@ -2925,7 +3029,7 @@ func file_agent_v1_guard_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_v1_guard_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_agent_v1_guard_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_agent_v1_guard_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_agent_v1_guard_proto_goTypes = []any{
 	(DatabaseMode)(0),         // 0: tripod.agent.v1.DatabaseMode
 	(*GuardMessage)(nil),      // 1: tripod.agent.v1.GuardMessage
@@ -2935,95 +3039,97 @@ var file_agent_v1_guard_proto_goTypes = []any{
 	(*ProofRequest)(nil),      // 5: tripod.agent.v1.ProofRequest
 	(*Proof)(nil),             // 6: tripod.agent.v1.Proof
 	(*GuardStatus)(nil),       // 7: tripod.agent.v1.GuardStatus
-	(*DatabaseHealth)(nil),    // 8: tripod.agent.v1.DatabaseHealth
-	(*WorkProgress)(nil),      // 9: tripod.agent.v1.WorkProgress
-	(*SettingFacts)(nil),      // 10: tripod.agent.v1.SettingFacts
-	(*CommitFacts)(nil),       // 11: tripod.agent.v1.CommitFacts
-	(*KnownSyncSet)(nil),      // 12: tripod.agent.v1.KnownSyncSet
-	(*GuardCommand)(nil),      // 13: tripod.agent.v1.GuardCommand
-	(*StartPrimary)(nil),      // 14: tripod.agent.v1.StartPrimary
-	(*StartReplica)(nil),      // 15: tripod.agent.v1.StartReplica
-	(*PromoteReplica)(nil),    // 16: tripod.agent.v1.PromoteReplica
-	(*FenceDatabase)(nil),     // 17: tripod.agent.v1.FenceDatabase
-	(*StopDatabase)(nil),      // 18: tripod.agent.v1.StopDatabase
-	(*CloseDatabase)(nil),     // 19: tripod.agent.v1.CloseDatabase
-	(*MeasureDivergence)(nil), // 20: tripod.agent.v1.MeasureDivergence
-	(*RewindCopy)(nil),        // 21: tripod.agent.v1.RewindCopy
-	(*FreshCopy)(nil),         // 22: tripod.agent.v1.FreshCopy
-	(*WaitFor)(nil),           // 23: tripod.agent.v1.WaitFor
-	(*SetOptions)(nil),        // 24: tripod.agent.v1.SetOptions
-	(*SourceFacts)(nil),       // 25: tripod.agent.v1.SourceFacts
-	(*TimelineEnd)(nil),       // 26: tripod.agent.v1.TimelineEnd
-	(*DatabaseSettings)(nil),  // 27: tripod.agent.v1.DatabaseSettings
-	(*GuardResult)(nil),       // 28: tripod.agent.v1.GuardResult
-	(*Divergence)(nil),        // 29: tripod.agent.v1.Divergence
-	nil,                       // 30: tripod.agent.v1.GuardStatus.OriginsEntry
-	nil,                       // 31: tripod.agent.v1.SettingFacts.OptionsEntry
-	nil,                       // 32: tripod.agent.v1.StartReplica.OriginsEntry
-	nil,                       // 33: tripod.agent.v1.SetOptions.OptionsEntry
-	nil,                       // 34: tripod.agent.v1.SourceFacts.OriginsEntry
-	nil,                       // 35: tripod.agent.v1.DatabaseSettings.OptionsEntry
-	(*RoleGrant)(nil),         // 36: tripod.agent.v1.RoleGrant
-	(*Pace)(nil),              // 37: tripod.agent.v1.Pace
-	(Protection)(0),           // 38: tripod.agent.v1.Protection
-	(*VerifyRequest)(nil),     // 39: tripod.agent.v1.VerifyRequest
-	(Outcome)(0),              // 40: tripod.agent.v1.Outcome
-	(*VerifyResponse)(nil),    // 41: tripod.agent.v1.VerifyResponse
+	(*CrashCheck)(nil),        // 8: tripod.agent.v1.CrashCheck
+	(*DatabaseHealth)(nil),    // 9: tripod.agent.v1.DatabaseHealth
+	(*WorkProgress)(nil),      // 10: tripod.agent.v1.WorkProgress
+	(*SettingFacts)(nil),      // 11: tripod.agent.v1.SettingFacts
+	(*CommitFacts)(nil),       // 12: tripod.agent.v1.CommitFacts
+	(*KnownSyncSet)(nil),      // 13: tripod.agent.v1.KnownSyncSet
+	(*GuardCommand)(nil),      // 14: tripod.agent.v1.GuardCommand
+	(*StartPrimary)(nil),      // 15: tripod.agent.v1.StartPrimary
+	(*StartReplica)(nil),      // 16: tripod.agent.v1.StartReplica
+	(*PromoteReplica)(nil),    // 17: tripod.agent.v1.PromoteReplica
+	(*FenceDatabase)(nil),     // 18: tripod.agent.v1.FenceDatabase
+	(*StopDatabase)(nil),      // 19: tripod.agent.v1.StopDatabase
+	(*CloseDatabase)(nil),     // 20: tripod.agent.v1.CloseDatabase
+	(*MeasureDivergence)(nil), // 21: tripod.agent.v1.MeasureDivergence
+	(*RewindCopy)(nil),        // 22: tripod.agent.v1.RewindCopy
+	(*FreshCopy)(nil),         // 23: tripod.agent.v1.FreshCopy
+	(*WaitFor)(nil),           // 24: tripod.agent.v1.WaitFor
+	(*SetOptions)(nil),        // 25: tripod.agent.v1.SetOptions
+	(*SourceFacts)(nil),       // 26: tripod.agent.v1.SourceFacts
+	(*TimelineEnd)(nil),       // 27: tripod.agent.v1.TimelineEnd
+	(*DatabaseSettings)(nil),  // 28: tripod.agent.v1.DatabaseSettings
+	(*GuardResult)(nil),       // 29: tripod.agent.v1.GuardResult
+	(*Divergence)(nil),        // 30: tripod.agent.v1.Divergence
+	nil,                       // 31: tripod.agent.v1.GuardStatus.OriginsEntry
+	nil,                       // 32: tripod.agent.v1.SettingFacts.OptionsEntry
+	nil,                       // 33: tripod.agent.v1.StartReplica.OriginsEntry
+	nil,                       // 34: tripod.agent.v1.SetOptions.OptionsEntry
+	nil,                       // 35: tripod.agent.v1.SourceFacts.OriginsEntry
+	nil,                       // 36: tripod.agent.v1.DatabaseSettings.OptionsEntry
+	(*RoleGrant)(nil),         // 37: tripod.agent.v1.RoleGrant
+	(*Pace)(nil),              // 38: tripod.agent.v1.Pace
+	(Protection)(0),           // 39: tripod.agent.v1.Protection
+	(*VerifyRequest)(nil),     // 40: tripod.agent.v1.VerifyRequest
+	(Outcome)(0),              // 41: tripod.agent.v1.Outcome
+	(*VerifyResponse)(nil),    // 42: tripod.agent.v1.VerifyResponse
 }
 var file_agent_v1_guard_proto_depIdxs = []int32{
 	3,  // 0: tripod.agent.v1.GuardMessage.hello:type_name -> tripod.agent.v1.GuardHello
 	5,  // 1: tripod.agent.v1.GuardMessage.ask:type_name -> tripod.agent.v1.ProofRequest
 	7,  // 2: tripod.agent.v1.GuardMessage.status:type_name -> tripod.agent.v1.GuardStatus
-	28, // 3: tripod.agent.v1.GuardMessage.result:type_name -> tripod.agent.v1.GuardResult
+	29, // 3: tripod.agent.v1.GuardMessage.result:type_name -> tripod.agent.v1.GuardResult
 	4,  // 4: tripod.agent.v1.GuardOrder.welcome:type_name -> tripod.agent.v1.GuardWelcome
 	6,  // 5: tripod.agent.v1.GuardOrder.proof:type_name -> tripod.agent.v1.Proof
-	13, // 6: tripod.agent.v1.GuardOrder.command:type_name -> tripod.agent.v1.GuardCommand
+	14, // 6: tripod.agent.v1.GuardOrder.command:type_name -> tripod.agent.v1.GuardCommand
 	7,  // 7: tripod.agent.v1.GuardHello.status:type_name -> tripod.agent.v1.GuardStatus
-	36, // 8: tripod.agent.v1.Proof.role:type_name -> tripod.agent.v1.RoleGrant
-	37, // 9: tripod.agent.v1.Proof.pace:type_name -> tripod.agent.v1.Pace
+	37, // 8: tripod.agent.v1.Proof.role:type_name -> tripod.agent.v1.RoleGrant
+	38, // 9: tripod.agent.v1.Proof.pace:type_name -> tripod.agent.v1.Pace
 	0,  // 10: tripod.agent.v1.GuardStatus.mode:type_name -> tripod.agent.v1.DatabaseMode
-	12, // 11: tripod.agent.v1.GuardStatus.known:type_name -> tripod.agent.v1.KnownSyncSet
-	30, // 12: tripod.agent.v1.GuardStatus.origins:type_name -> tripod.agent.v1.GuardStatus.OriginsEntry
-	11, // 13: tripod.agent.v1.GuardStatus.commits:type_name -> tripod.agent.v1.CommitFacts
-	9,  // 14: tripod.agent.v1.GuardStatus.progress:type_name -> tripod.agent.v1.WorkProgress
-	10, // 15: tripod.agent.v1.GuardStatus.settings:type_name -> tripod.agent.v1.SettingFacts
-	8,  // 16: tripod.agent.v1.GuardStatus.health:type_name -> tripod.agent.v1.DatabaseHealth
-	31, // 17: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
-	38, // 18: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
-	14, // 19: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
-	15, // 20: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
-	16, // 21: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
-	17, // 22: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
-	18, // 23: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
-	20, // 24: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
-	21, // 25: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
-	22, // 26: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
-	23, // 27: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
-	19, // 28: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
-	24, // 29: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
-	39, // 30: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
-	27, // 31: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	27, // 32: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	32, // 33: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
-	27, // 34: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	25, // 35: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
-	25, // 36: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	25, // 37: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	33, // 38: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
-	26, // 39: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
-	34, // 40: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
-	35, // 41: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
-	40, // 42: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
-	7,  // 43: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
-	29, // 44: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
-	41, // 45: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
-	1,  // 46: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
-	2,  // 47: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
-	47, // [47:48] is the sub-list for method output_type
-	46, // [46:47] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	13, // 11: tripod.agent.v1.GuardStatus.known:type_name -> tripod.agent.v1.KnownSyncSet
+	31, // 12: tripod.agent.v1.GuardStatus.origins:type_name -> tripod.agent.v1.GuardStatus.OriginsEntry
+	12, // 13: tripod.agent.v1.GuardStatus.commits:type_name -> tripod.agent.v1.CommitFacts
+	10, // 14: tripod.agent.v1.GuardStatus.progress:type_name -> tripod.agent.v1.WorkProgress
+	11, // 15: tripod.agent.v1.GuardStatus.settings:type_name -> tripod.agent.v1.SettingFacts
+	9,  // 16: tripod.agent.v1.GuardStatus.health:type_name -> tripod.agent.v1.DatabaseHealth
+	8,  // 17: tripod.agent.v1.GuardStatus.crash_check:type_name -> tripod.agent.v1.CrashCheck
+	32, // 18: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
+	39, // 19: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
+	15, // 20: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
+	16, // 21: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
+	17, // 22: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
+	18, // 23: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
+	19, // 24: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
+	21, // 25: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
+	22, // 26: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
+	23, // 27: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
+	24, // 28: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
+	20, // 29: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
+	25, // 30: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
+	40, // 31: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
+	28, // 32: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	28, // 33: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	33, // 34: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
+	28, // 35: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	26, // 36: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
+	26, // 37: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	26, // 38: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	34, // 39: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
+	27, // 40: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
+	35, // 41: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
+	36, // 42: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
+	41, // 43: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
+	7,  // 44: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
+	30, // 45: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
+	42, // 46: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	1,  // 47: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
+	2,  // 48: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
+	48, // [48:49] is the sub-list for method output_type
+	47, // [47:48] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_guard_proto_init() }
@@ -3044,7 +3150,7 @@ func file_agent_v1_guard_proto_init() {
 		(*GuardOrder_Proof)(nil),
 		(*GuardOrder_Command)(nil),
 	}
-	file_agent_v1_guard_proto_msgTypes[12].OneofWrappers = []any{
+	file_agent_v1_guard_proto_msgTypes[13].OneofWrappers = []any{
 		(*GuardCommand_StartPrimary)(nil),
 		(*GuardCommand_StartReplica)(nil),
 		(*GuardCommand_Promote)(nil),
@@ -3065,7 +3171,7 @@ func file_agent_v1_guard_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_v1_guard_proto_rawDesc), len(file_agent_v1_guard_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   35,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -52,7 +52,11 @@ func (d *Driver) checks(set driver.Dataset, status *agentv1.GuardStatus) []drive
 			d.flavor.Product, facts.GetRefusal(), set.Namespace, set.Name)
 	}
 	room := guardclient.RoomCheck(status.GetVolumeBytes(), status.GetFreeBytes(), found.bytes)
-	return slices.Concat([]driver.Check{settings, guardCheck, room}, found.server, found.schema)
+	checks := []driver.Check{settings, guardCheck, room}
+	if d.flavor.ChecksCrashes {
+		checks = append(checks, crashRecoveryCheck(status.GetCrashCheck()))
+	}
+	return slices.Concat(checks, found.server, found.schema)
 }
 
 // inspect renews the checks that need SQL. Only the replication user can see the whole schema.

@@ -26,6 +26,8 @@ type Flavor struct {
 	Transactions func(position string) int64
 	// SourcePrefix begins the names of the primary's semi-synchronous variables.
 	SourcePrefix string
+	// ChecksCrashes is true if the guard compares a replica with its primary after a crash of either.
+	ChecksCrashes bool
 
 	// VersionCheck is the preflight check of @@version.
 	VersionCheck func(version string) driver.Check

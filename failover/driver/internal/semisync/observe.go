@@ -88,6 +88,7 @@ func (d *Driver) observe(ctx context.Context, c *server.Client, set driver.Datas
 	if o.State = driver.StateStreaming; !r.Receives || !r.Applies && !paused {
 		o.State, o.Message = driver.StateDetached, cmp.Or(r.Error, "the replica is not receiving the binlog")
 	}
+	observeCrashCheck(status.GetCrashCheck(), o)
 	return nil
 }
 
@@ -140,6 +141,6 @@ func (d *Driver) explain(set driver.Dataset, o *driver.Observation) {
 	case o.State == driver.StateStreaming:
 		o.Message = f.account
 	case o.State != driver.StateRunning:
-		o.Waits = f.failure
+		o.Waits = cmp.Or(f.failure, o.Waits)
 	}
 }

@@ -37,7 +37,10 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (drive
 }
 
 func (d *Driver) streams(ctx context.Context, set driver.Dataset) bool {
-	return within(ctx, attachGrace, func() bool { return d.Observe(ctx, set).State == driver.StateStreaming })
+	return within(ctx, attachGrace, func() bool {
+		state := d.Observe(ctx, set).State
+		return state == driver.StateStreaming || state == driver.StateCatchingUp
+	})
 }
 
 // resync is one call of Resync.

@@ -153,7 +153,7 @@ func (p *Place) ConnectToSource(ctx context.Context, address string) (*server.Cl
 		return nil, "", fmt.Errorf("cannot log in to the database at %s: %w", address, err)
 	}
 	if password != string(last) {
-		_ = durable.WriteFile(file, []byte(password), 0o600) // the Secret's password works without the file
+		_ = durable.WriteConcurrently(file, []byte(password)) // the Secret's password works without the file
 	}
 	return source, password, nil
 }

@@ -35,13 +35,22 @@ type Reader struct {
 
 // NewReader connects, and begins no transaction yet. checkNoDDL must return ErrSchemaChanged if DDL may have changed a table after Begin.
 func (v Scanner) NewReader(ctx context.Context, database string, checkNoDDL func(ctx context.Context, table string) error) (*Reader, error) {
-	client := server.Open(v.Local())
+	s, err := v.NewReaderAt(ctx, v.Local())
+	if err == nil {
+		s.database, s.checkNoDDL = database, checkNoDDL
+	}
+	return s, err
+}
+
+// NewReaderAt connects to any server. The reader runs queries, but cannot scan a table in chunks.
+func (v Scanner) NewReaderAt(ctx context.Context, login server.Login) (*Reader, error) {
+	client := server.Open(login)
 	conn, err := client.Session(ctx)
 	if err != nil {
 		client.Close()
 		return nil, err
 	}
-	s := &Reader{Admin: client, scanner: v, conn: conn, database: database, checkNoDDL: checkNoDDL}
+	s := &Reader{Admin: client, scanner: v, conn: conn}
 	if err := s.exec(ctx, v.Settings, "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY"); err != nil {
 		s.Close()
 		return nil, err
@@ -53,6 +62,11 @@ func (v Scanner) NewReader(ctx context.Context, database string, checkNoDDL func
 func (s *Reader) Begin(ctx context.Context) error {
 	// Rolling back to the savepoint releases the metadata locks, and keeps the snapshot.
 	return s.exec(ctx, "START TRANSACTION WITH CONSISTENT SNAPSHOT", "SAVEPOINT chunk")
+}
+
+// ReleaseLocks releases the metadata locks that were taken since Begin, and keeps the snapshot.
+func (s *Reader) ReleaseLocks(ctx context.Context) error {
+	return s.exec(ctx, "ROLLBACK TO SAVEPOINT chunk")
 }
 
 // Close ends the transaction and the connections.

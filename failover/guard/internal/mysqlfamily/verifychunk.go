@@ -44,7 +44,7 @@ func (s *Reader) Read(ctx context.Context, r *agentv1.VerifyRequest) (*agentv1.V
 		_ = s.scan.rows.Close() // reads the end of the result, so that the connection survives endScan
 		s.endScan()
 	}
-	return chunk, s.exec(ctx, "ROLLBACK TO SAVEPOINT chunk")
+	return chunk, s.ReleaseLocks(ctx)
 }
 
 // stateOf translates the errors that are a property of the table.

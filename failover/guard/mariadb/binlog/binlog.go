@@ -49,9 +49,12 @@ type Log struct {
 	InUse bool
 	// Format is the event that describes the first file.
 	Format []byte
+	// LastDDL is the last complete transaction that is more than row changes. Statements on accounts count as DDL.
+	LastDDL gtid.ID
 
 	open       gtid.ID // the transaction under way, or zero
 	standalone bool
+	ddl        bool
 	events     []byte
 }
 
@@ -110,7 +113,7 @@ func next(in *bufio.Reader, event *bytes.Buffer, limit int64) error {
 }
 
 func (l *Log) take(event []byte) error {
-	const inUse, standalone = 1, 1
+	const inUse, standalone, ddl = 1, 1, 32
 	kind, body := event[4], event[headerSize:len(event)-checksumSize]
 	switch {
 	case kind == formatDescription:
@@ -125,7 +128,7 @@ func (l *Log) take(event []byte) error {
 	case kind == gtidEvent && len(body) > 12:
 		l.open = gtid.ID{Sequence: int64(binary.LittleEndian.Uint64(body)), Domain: binary.LittleEndian.Uint32(body[8:]),
 			Server: binary.LittleEndian.Uint32(event[5:])}
-		l.standalone, l.events = body[12]&standalone != 0, l.events[:0]
+		l.standalone, l.ddl, l.events = body[12]&standalone != 0, body[12]&(standalone|ddl) != 0, l.events[:0]
 	case l.open == gtid.ID{}, kind == rotate, kind == stop, kind == checkpoint, kind == gtidList:
 		return nil // a relay log may have these in the middle of a transaction
 	}
@@ -136,6 +139,9 @@ func (l *Log) take(event []byte) error {
 		return nil
 	}
 	id := l.open
+	if l.ddl {
+		l.LastDDL = id
+	}
 	if l.open = (gtid.ID{}); l.Whole == nil {
 		return nil
 	}

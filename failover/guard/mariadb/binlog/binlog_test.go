@@ -23,6 +23,31 @@ func begin(sequence, flags byte) []byte {
 	return event(gtidEvent, string([]byte{sequence, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, flags}))
 }
 
+func TestLastDDLIgnoresRowChanges(t *testing.T) {
+	const rows, standalone, transactional, ddl = 23, 1, 4, 32
+	insert := func(sequence byte) []byte {
+		return slices.Concat(begin(sequence, transactional), event(rows, "a"), event(xid, "x"))
+	}
+	for name, c := range map[string]struct {
+		transactions []byte
+		want         int64
+	}{
+		"only row changes":   {insert(1), 0},
+		"an account change":  {slices.Concat(begin(1, standalone), event(query, "\x00DROP USER u"), insert(2)), 1},
+		"a table with rows":  {slices.Concat(insert(1), begin(2, ddl), event(query, "db\x00CREATE TABLE t"), event(rows, "a"), event(xid, "x")), 2},
+		"a torn transaction": {slices.Concat(insert(1), begin(2, standalone)), 0},
+	} {
+		path := filepath.Join(t.TempDir(), "binlog.000001")
+		if err := os.WriteFile(path, slices.Concat([]byte(Magic), event(formatDescription, "format"), c.transactions), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var log Log
+		if err := log.Read(t.Context(), path); err != nil || log.LastDDL.Sequence != c.want {
+			t.Errorf("%s: the last DDL is %v (%v), want transaction %d", name, log.LastDDL, err, c.want)
+		}
+	}
+}
+
 // The tests of member-agent/effector read the logs of real servers. These are the ends that a
 // power loss leaves: cut anywhere, with or without zeros after the cut.
 func TestOnlyWholeTransactionsCount(t *testing.T) {
