@@ -134,17 +134,9 @@ func (r *workloadRig) round(fault string) {
 	r.eventually("the clients' last operations end", r.run.Ended)
 	must(r.t, r.run.Wait())
 	r.awaitReplication()
-	r.poll("interrupted statements are repeated", r.repeatNonAtomic)
 	r.compare()
+	r.awaitReplication() // a restarted primary's replicas may have been re-cloned since
 	r.t.Logf("%s: %d operations were acknowledged, and all servers agree after %v", fault, r.run.Acknowledged(), time.Since(started).Round(time.Second))
-}
-
-func (r *workloadRig) repeatNonAtomic() error {
-	db := r.family.client(r.primary)
-	defer db.Close()
-	ctx, cancel := context.WithTimeout(r.t.Context(), *workloadTimeout)
-	defer cancel()
-	return r.load.RepeatNonAtomic(ctx, db)
 }
 
 // writeMore returns when n more operations were acknowledged, or when no client is left.
@@ -153,7 +145,7 @@ func (r *workloadRig) writeMore(n int) {
 	r.eventually("the clients make progress", func() bool { return r.run.Acknowledged() >= target || r.run.Ended() })
 }
 
-// awaitReplication returns when both replicas stream and the primary waits for the standby.
+// awaitReplication returns when both replicas stream, neither has a crash check outstanding, and the primary waits for the standby.
 func (r *workloadRig) awaitReplication() {
 	for _, name := range []string{r.standby, asynchronousReplica} {
 		r.eventually(name+" streams from "+r.primary, func() bool {
@@ -162,7 +154,8 @@ func (r *workloadRig) awaitReplication() {
 				r.t.Logf("approving the re-clone of %s: %s", name, o.GetMessage())
 				r.direct(name, agentv1.Verb_VERB_DISCARD, *workloadTimeout, nil)
 			}
-			return o.GetState() == "Streaming" && o.GetEpoch() == r.epoch && slices.Contains(r.observed(r.primary).GetStreaming(), name)
+			return o.GetState() == "Streaming" && o.GetEpoch() == r.epoch && slices.Contains(r.observed(r.primary).GetStreaming(), name) &&
+				crashRecoveryCheck(o).GetProblem() == ""
 		})
 	}
 	set := []string{r.primary, r.standby}

@@ -28,9 +28,6 @@ type Dialect struct {
 	dropTrigger   string
 	// objects are the kinds of objects that are created, changed and dropped.
 	objects []objectKind
-	// nonAtomicKinds are the kinds of objects whose changes do not commit atomically with the
-	// replication log; see [Workload.RepeatNonAtomic].
-	nonAtomicKinds []string
 	// storageEngines are the non-transactional ones.
 	storageEngines []string
 }

@@ -84,7 +84,5 @@ var MariaDB = &Dialect{
 		alter:  []string{"ALTER USER {name} IDENTIFIED BY 'secret {n}' WITH MAX_QUERIES_PER_HOUR {n}"},
 		drop:   []string{"DROP USER IF EXISTS {name}"},
 	}},
-	// The statements of these kinds say IF [NOT] EXISTS, so that repeating one does not stop a replica that has it.
-	nonAtomicKinds: []string{"account", "grant", "routine", "event", "table as select", "truncation"},
 	storageEngines: []string{"MEMORY", "MyISAM", "Aria"},
 }

@@ -19,7 +19,7 @@ func mysqlDialect() *Dialect {
 	d.series = "JSON_TABLE(concat('[0', repeat(',0', {n} - 1), ']'), '$[*]' COLUMNS (seq FOR ORDINALITY)) AS series"
 	d.createTickets = "CREATE TABLE {name} (id bigint PRIMARY KEY, v bigint NOT NULL, serial_number bigint AUTO_INCREMENT UNIQUE)"
 	d.objects = slices.DeleteFunc(slices.Clone(d.objects), func(o objectKind) bool { return o.kind == "sequence" })
-	d.noSequences, d.nonAtomicKinds, d.storageEngines = true, nil, nil
+	d.noSequences, d.storageEngines = true, nil
 	d.interrupted = func(err error) bool {
 		const offlineMode = 3032
 		return MariaDB.interrupted(err) || errors.Is(err, &mysql.MySQLError{Number: offlineMode})

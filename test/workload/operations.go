@@ -15,16 +15,6 @@ type operation struct {
 	apply      func(*model)
 	// mayFail marks a write to a non-transactional table, which a crash may leave corrupt.
 	mayFail bool
-	// kind is that of the changed object, for the kinds that a dialect may list as non-atomic.
-	kind string
-}
-
-// ofKind sets the kind of an operation, which may be nil.
-func (op *operation) ofKind(kind string) *operation {
-	if op != nil {
-		op.kind = kind
-	}
-	return op
 }
 
 // generator chooses one client's operations from a seed and from the client's model.
@@ -52,11 +42,10 @@ func (g *generator) cycle() []func() *operation {
 	all := []func() *operation{
 		g.insert, g.insert, g.update, g.delete, g.savepoint, g.rollback, g.largeTransaction, g.temporaryTable, g.drawTicket,
 		g.createTable, g.createTableAsSelect, g.renameTable, g.truncateTable, g.dropTable, g.dropTable,
-		g.callProcedure, g.toggleTrigger, g.insertOrder,
-		func() *operation { return g.grant().ofKind("grant") },
+		g.callProcedure, g.toggleTrigger, g.insertOrder, g.grant,
 	}
 	for _, kind := range g.dialect.objects {
-		all = append(all, func() *operation { return g.changeObject(kind).ofKind(kind.kind) })
+		all = append(all, func() *operation { return g.changeObject(kind) })
 	}
 	for _, engine := range g.engines {
 		all = append(all, func() *operation { return g.writeNonTransactional(engine) })
@@ -202,8 +191,7 @@ func (g *generator) createTable() *operation {
 
 func (g *generator) createTableAsSelect() *operation {
 	name, source := g.newName("scratch"), g.anyTable()
-	return g.operation(name, func(m *model) { m.addTable(name, m.rows[source]) }, "CREATE TABLE {name} AS SELECT id, v FROM "+source).
-		ofKind("table as select")
+	return g.operation(name, func(m *model) { m.addTable(name, m.rows[source]) }, "CREATE TABLE {name} AS SELECT id, v FROM "+source)
 }
 
 // onScratchTable returns nil while the client has fewer than least scratch tables.
@@ -225,7 +213,7 @@ func (g *generator) renameTable() *operation {
 }
 
 func (g *generator) truncateTable() *operation {
-	return g.onScratchTable(1, "TRUNCATE TABLE {name}", func(m *model, table string) { clear(m.rows[table]) }).ofKind("truncation")
+	return g.onScratchTable(1, "TRUNCATE TABLE {name}", func(m *model, table string) { clear(m.rows[table]) })
 }
 
 func (g *generator) dropTable() *operation {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -145,29 +144,6 @@ func (r *Run) Stop() { r.stopping.Store(true) }
 func (r *Run) Wait() error {
 	r.clients.Wait()
 	return errors.Join(r.errs...)
-}
-
-// RepeatNonAtomic repeats each interrupted statement on an account, a routine or an event, and
-// each interrupted CREATE TABLE ... SELECT or TRUNCATE, on MariaDB. After a crash, only some servers may have such a
-// statement, and docs/mariadb.md tells users to repeat it.
-// The server rejects a statement that has taken effect, which is no error.
-func (w *Workload) RepeatNonAtomic(ctx context.Context, db *sql.DB) error {
-	for _, c := range w.clients {
-		if op := c.unanswered; op != nil && slices.Contains(c.dialect.nonAtomicKinds, op.kind) {
-			conn, err := db.Conn(ctx)
-			if err != nil {
-				return err
-			}
-			if _, err := conn.ExecContext(ctx, "SELECT 1"); err != nil { // a primary may refuse sessions for a while
-				return errors.Join(err, conn.Close())
-			}
-			err = op.execute(ctx, conn)
-			if conn.Close(); err != nil && c.dialect.interrupted(err) {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // Verify fails unless the primary's contents are the result of every acknowledged operation, with
