@@ -74,6 +74,7 @@ const (
 	MarkFenced               = snapshot.MarkFenced
 	MarkPromoted             = snapshot.MarkPromoted
 	MarkRouted               = snapshot.MarkRouted
+	MarkServed               = snapshot.MarkServed
 	NoteApproval             = snapshot.NoteApproval
 	NoteCommand              = snapshot.NoteCommand
 	NoteDecision             = snapshot.NoteDecision

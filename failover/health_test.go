@@ -80,6 +80,9 @@ func TestAnApplicationInOneCenterIsUnprotectedAndLostWithIt(t *testing.T) {
 	d.wantHealth("Degraded NotProtected")
 	d.wantNotReady("NoTargetReady", "only in cluster north-1")
 	d.blackout("north-1")
+	d.wantHealth("Unknown ClustersLost")
+	d.name().Status.Silent = []string{d.name().Spec.Endpoints[0].Target()}
+	d.play(time.Second)
 	d.wantHealth("Unavailable NoEndpoint")
 }
 

@@ -138,7 +138,8 @@ func (r reports) Reports() []controller.Report {
 		if list == nil {
 			list = make([]controller.Report, 0, of)
 		}
-		list = append(list, controller.Report{Cluster: key.Cluster, Age: o.Age, Held: o.Held, Runs: o.Runs, Dataset: o.DatasetObservation})
+		list = append(list, controller.Report{Cluster: key.Cluster, Age: o.Age, Held: o.Held, Runs: o.Runs, SinceReceived: o.SinceReceived,
+			Dataset: o.DatasetObservation})
 	})
 	return list
 }

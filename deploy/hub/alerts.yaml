@@ -10,6 +10,17 @@ groups:
     annotations:
       summary: Application {{ $labels.namespace }}/{{ $labels.application }} is unavailable to clients.
       runbook: tripodctl apps
+  - alert: TripodApplicationAvailabilityUnknown
+    expr: >-
+      group by (namespace, application) (tripod_application_condition{condition="Ready"})
+      unless on (namespace, application) tripod_application_condition{condition="Available"}
+      and on () tripod_failover_cluster_class{class=~"Silent|Lost"} == 1
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: Application {{ $labels.namespace }}/{{ $labels.application }} may be unavailable to clients.
+      description: A cluster is disconnected from the hub, and nothing shows whether the application still serves clients.
+      runbook: tripodctl apps
   - alert: TripodApplicationDegraded
     expr: max by (namespace, application) (tripod_application_health{state=~"Degraded|Unknown"}) == 1
     for: 10m

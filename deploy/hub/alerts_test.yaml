@@ -419,6 +419,17 @@ tests:
     exp_samples: [{labels: '{namespace="pay",application="ledger"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_application_condition{namespace="pay",application="ledger",condition="Ready"}', values: '0+0x15'}
+  - {series: 'tripod_application_condition{namespace="pay",application="commits",condition="Ready"}', values: '0+0x15'}
+  - {series: 'tripod_application_condition{namespace="pay",application="commits",condition="Available"}', values: '1+0x15'}
+  - {series: 'tripod_failover_cluster_class{cluster="north-1",class="Silent"}', values: '0+0x9 1+0x5'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodApplicationAvailabilityUnknown"}', exp_samples: []}
+  - eval_time: 11m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodApplicationAvailabilityUnknown", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger"}', value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'tripod_application_health{namespace="pay",application="ledger",state="Degraded",reason="CheckFailed"}', values: '_x10 1+0x10'}
   promql_expr_test:
   - {eval_time: 9m, expr: 'ALERTS{alertname="TripodApplicationDegraded"}', exp_samples: []}

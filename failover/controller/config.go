@@ -71,6 +71,8 @@ type Report struct {
 	// Held is the time since the last instant up to which the replica certainly has every acknowledged
 	// write, on this member's clock. It is nil if unknown.
 	Held *time.Duration
+	// SinceReceived is an upper bound of the time since the replica last received new writes, or 0 if it is unknown.
+	SinceReceived time.Duration
 	// Runs is how long every report before this one showed the replica running. It is 0 if the replica is
 	// not running.
 	Runs    time.Duration

@@ -39,17 +39,31 @@ func (r *readiness) announceMissed(ctx context.Context, name types.NamespacedNam
 	}
 }
 
-// announceHealth records an Event when an application becomes unavailable, recovers, or misses a drill.
+// availabilityOf differs from the condition Available in that the short pause of a planned move counts as available.
+func availabilityOf(app *v1alpha1.Application) metav1.ConditionStatus {
+	switch health := app.CurrentHealth(); {
+	case health.State == v1alpha1.HealthUnavailable:
+		return metav1.ConditionFalse
+	case len(health.Problems) > 0 && meta.IsStatusConditionPresentAndEqual(app.Status.Conditions, v1alpha1.ConditionAvailable, metav1.ConditionUnknown):
+		return metav1.ConditionUnknown
+	}
+	return metav1.ConditionTrue
+}
+
+// announceHealth records an Event when an application's availability changes, or when it misses a drill.
 func (r *readiness) announceHealth(ctx context.Context, name types.NamespacedName, was, is *v1alpha1.Application) {
 	if was == nil {
 		return
 	}
-	before, now := was.CurrentHealth(), is.CurrentHealth()
-	switch {
-	case now.State == v1alpha1.HealthUnavailable && before.State != now.State:
+	switch before, now := was.CurrentHealth(), is.CurrentHealth(); availabilityOf(is) {
+	case availabilityOf(was):
+	case metav1.ConditionFalse:
 		r.announce(ctx, "Application", name, corev1.EventTypeWarning, "Unavailable", now.Problems[0].Message)
-	case before.State == v1alpha1.HealthUnavailable && before.State != now.State:
-		r.announce(ctx, "Application", name, corev1.EventTypeNormal, "Available", "the application's health changed from Unavailable to "+string(now.State))
+	case metav1.ConditionUnknown:
+		r.announce(ctx, "Application", name, corev1.EventTypeWarning, "AvailabilityUnknown", now.Problems[0].Message)
+	default:
+		r.announce(ctx, "Application", name, corev1.EventTypeNormal, "Available",
+			"the application's health changed from "+string(before.State)+" to "+string(now.State))
 	}
 	const drills = v1alpha1.ConditionDrillOnSchedule
 	if meta.IsStatusConditionFalse(is.Status.Conditions, drills) && !meta.IsStatusConditionFalse(was.Status.Conditions, drills) {

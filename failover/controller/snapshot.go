@@ -124,11 +124,20 @@ func (c *Controller) fleet(clusters []*v1alpha1.Cluster, now time.Time) failover
 			AgentAddress: c.agentAddress(cl, sight), HasAgentAddress: len(cl.AgentAddresses()) > 0, GivesPledges: c.givesPledges(sight),
 			SupportsQuorum: sight.Quorums && c.cfg.HubQuorums != nil && c.cfg.HubQuorums(), Hold: hold(cl.Spec.Hold, now)})
 		f.Sightings[cl.Name] = failover.Sighting{LeaseOver: over, Silent: silent, Lapsed: c.cfg.Leases.Lapsed(cl.Name),
-			HeardBy: sight.HeardBy, Unobservable: sight.Unobservable, Stable: sight.Stable}
+			HeardBy: sight.HeardBy, Unobservable: sight.Unobservable, Stable: sight.Stable, StoredHeartbeat: storedHeartbeat(cl)}
 	}
 	c.next = min(c.next, c.nextExpiry)
 	f.AfterOutage = c.outage(youngest)
 	return f
+}
+
+func storedHeartbeat(cl *v1alpha1.Cluster) (last time.Time) {
+	for _, v := range cl.Status.Vantages {
+		if v.LastHeard.After(last) {
+			last = v.LastHeard.Time
+		}
+	}
+	return last
 }
 
 // agentAddress returns the address at which an agent answers other agents, once every hub member and agent
@@ -188,7 +197,7 @@ func (c *Controller) observed() map[failover.Copy]failover.Observed {
 	for _, r := range reports {
 		name := types.NamespacedName{Namespace: r.Dataset.GetDataset().GetNamespace(), Name: r.Dataset.GetDataset().GetName()}
 		o := fromWire(r.Dataset, r.Age)
-		o.Held, o.Runs = r.Held, r.Runs
+		o.Held, o.Runs, o.SinceReceived = r.Held, r.Runs, r.SinceReceived
 		out[failover.Copy{Dataset: name, Cluster: r.Cluster}] = o
 	}
 	return out

@@ -28,6 +28,7 @@ type Record struct {
 	// At is wall time, for people.
 	At time.Time `json:"at"`
 	// SinceHeardMicros is, in a record with a mark, the time since writes were last possible.
+	// With the mark Served, it is how much later the outage began than the earlier marks assumed.
 	// In others it is the age of the lost side's last renewal at the hub member By.
 	SinceHeardMicros int64  `json:"sinceHeardMicros,omitempty"`
 	By               string `json:"by"`

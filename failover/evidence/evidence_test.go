@@ -150,3 +150,17 @@ func edited(i int) []Record {
 	c[i].Text = "never"
 	return c
 }
+
+func TestCommitsAfterTheDecisionShortenTheEarliestPhases(t *testing.T) {
+	got, err := Measure([]Record{
+		{Mark: "Detected", SinceHeardMicros: 5_000_000},
+		{Mark: "Served", SinceHeardMicros: 3_000_000},
+		{Mark: "Fenced", SinceHeardMicros: 4_000_000},
+		{Mark: "Served", SinceHeardMicros: 3_000_000},
+		{Mark: "Promoted", SinceHeardMicros: 3_000_000},
+		{Mark: "Routed", SinceHeardMicros: 3_500_000},
+	})
+	if err != nil || got.Detect != 0 || got.Fence != time.Second || got.Promote != 2*time.Second || got.RTO != 3500*time.Millisecond {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}

@@ -23,9 +23,13 @@ func Measure(chain []Record) (Measured, error) {
 	var pause time.Duration
 	for _, r := range chain {
 		pause = max(pause, releasedPause(r))
-		if r.Mark != "" {
-			// Of several datasets the last one to pass a mark counts.
-			at[failover.Mark(r.Mark)] = max(at[failover.Mark(r.Mark)], time.Duration(r.SinceHeardMicros)*time.Microsecond)
+		switch mark, since := failover.Mark(r.Mark), time.Duration(r.SinceHeardMicros)*time.Microsecond; {
+		case mark == failover.MarkServed:
+			for earlier := range at {
+				at[earlier] = max(0, at[earlier]-since)
+			}
+		case mark != "":
+			at[mark] = max(at[mark], since) // Of several datasets the last one to pass a mark counts.
 		}
 		if r.Kind == string(failover.NoteApproval) {
 			m.Approvers = append(m.Approvers, r.Subject)

@@ -109,6 +109,10 @@ const (
 	// LingererForgotten: a third copy is taken, and nobody asks whether the old primary
 	// lives on the pledge of the target that never was promoted.
 	LingererForgotten
+	// CommitsIgnored: the engine does not learn from the standbys that a silent primary commits.
+	CommitsIgnored
+	// CommitsAssumed: every standby seems to have received a commit a moment ago.
+	CommitsAssumed
 	lastOfPledges
 )
 
@@ -168,7 +172,7 @@ func (b Bug) String() string {
 	if b > firstOfPledges {
 		return [...]string{"NobodyAsked", "PledgeFromAnswer", "MissingPledgerTolerated", "PromotionDuringPledge", "PledgeForOlderEpoch",
 			"StartNotCounted", "PledgesIgnored", "WaitsForgotten", "EpochForgotten", "AloneIsAskedByNobody", "OfferedBeforeCommit", "LossForgotten", "LossNotKept",
-			"LingererForgotten"}[b-firstOfPledges-1]
+			"LingererForgotten", "CommitsIgnored", "CommitsAssumed"}[b-firstOfPledges-1]
 	}
 	return [...]string{"None", "LeaseNotWaitedFor", "CoverageIgnored", "ShrinkBeforeCommit", "GrowWithoutConfirmation", "EffectorIgnoresEpoch",
 		"BreakerDisabled", "BreakerForgets", "StepHasItsEffectTwice", "DeadlineFromAnswer", "NoConcurrencyControl",

@@ -77,6 +77,7 @@ func (c *checker) ack(w write) {
 	}
 	c.replicated(w)
 	c.stored(w)
+	c.reportedAvailability(w)
 	if c.lastAck > 0 {
 		c.result.Pause = max(c.result.Pause, c.w.now-c.lastAck)
 	}
@@ -237,6 +238,7 @@ func (c *checker) committed(old, obj metav1.Object) {
 	case *v1alpha1.RecoveryRun:
 		o, _ := old.(*v1alpha1.RecoveryRun)
 		c.run(o, x)
+		c.reportedRTO(o, x)
 	}
 }
 

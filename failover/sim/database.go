@@ -8,7 +8,7 @@ import (
 )
 
 // modelTraits are those of the modelled database.
-var modelTraits = map[string]traits.Set{"model": {QuickAttach: true}}
+var modelTraits = map[string]traits.Set{"model": {QuickAttach: true, StreamsLog: true}}
 
 // write is one transaction.
 type write struct {

@@ -52,6 +52,7 @@ type leading struct {
 	issuers   *lease.Issuers
 	observed  map[failover.Copy]seen
 	trails    [maxLanes]*trail.Book
+	progress  [maxLanes]trail.Progress
 	detection failover.Detection
 	busy      bool
 	careful   time.Duration // no turn before is a whole one
@@ -217,6 +218,7 @@ func (m *member) trace(lane int, name string, o failover.Observed) {
 	if m.trails[lane] == nil {
 		m.trails[lane] = trail.NewBook()
 	}
+	m.progress[lane].Record(name, trail.Report{Position: o.PositionBytes, Streaming: o.State == v1alpha1.StateStreaming, At: m.now()})
 	mark := trail.Mark{Epoch: o.Epoch, Position: o.PositionBytes}
 	switch {
 	case o.Role == v1alpha1.RolePrimary && o.State == v1alpha1.StateRunning:
@@ -251,11 +253,15 @@ func (m *member) snapshot() *failover.Snapshot {
 				o.o.Held = &since
 			}
 		}
+		if at, known := m.progress[laneOf(c.Dataset.Name)].ReceivedAfter(c.Cluster); known {
+			o.o.SinceReceived = m.now() - at
+		}
 		s.Observed[c] = o.o
 	}
 	s.Fleet, s.Traits = m.fleet(), modelTraits
 	m.w.opt.Bug.blind(s)
 	m.w.opt.Bug.blindToPledges(s)
+	m.w.opt.Bug.blindToCommits(s)
 	m.w.opt.Bug.blindToPlans(s)
 	m.w.opt.Bug.blindToPeople(s)
 	m.w.opt.Bug.blindToFailures(s)

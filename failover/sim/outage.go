@@ -35,6 +35,8 @@ func (w *world) scheduleOutage() {
 		case 2: // pledges come late
 			w.after(from, func() { w.slow = true })
 			w.after(from+15*time.Second, func() { w.slow = false })
+		case 3:
+			w.onlyDeaf = true
 		}
 	case 4, 5: // a city that is silent, or half of it, and an order to leave it
 		w.after(from, func() { w.deafen(primary, w.between(15*time.Second, 30*time.Second)) })

@@ -7,11 +7,15 @@ import (
 
 func TestTheInvariantsHoldWhileTheHubIsGone(t *testing.T) {
 	n := *seeds / 4
-	var outages, promotions, runs int
+	var outages, promotions, runs, late int
 	failed := judge(t, n, Options{Pledges: true}, func(r Result) {
 		outages, promotions, runs = outages+r.Outages, promotions+r.Promotions, runs+r.Runs
+		late += r.LateOutages
 	})
-	t.Logf("%d schedules: %d healthy primaries without a hub, %d promotions, %d runs", n, outages, promotions, runs)
+	t.Logf("%d schedules: %d healthy primaries without a hub, %d promotions, %d runs, %d late outages", n, outages, promotions, runs, late)
+	if failed == 0 && late < int(n)/20 {
+		t.Errorf("in only %d of %d schedules an outage began after the primary's last heartbeat", late, n)
+	}
 	if failed == 0 && (outages < int(n)/20 || promotions < int(n)*5/4 || runs < int(n)/3) {
 		t.Errorf("the schedules do not bite: %d healthy primaries without a hub, %d promotions, %d runs in %d schedules", outages, promotions, runs, n)
 	}

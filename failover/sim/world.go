@@ -90,6 +90,8 @@ type Result struct {
 	Answers map[string]int
 	// Outages of the whole hub in which a primary was healthy throughout.
 	Outages int
+	// LateOutages counts the failovers whose outage began after the old primary's last heartbeat.
+	LateOutages int
 	// Rolled: every copy has restarted for a planned change.
 	Rolled bool
 	// Survived: writes had to resume after a single failure. StoodIn: a stand-in joined a sync set.
@@ -154,8 +156,12 @@ type world struct {
 	cut   [centers][centers]bool // from, to
 	deaf  [centers]bool          // the cluster does not reach the hub, nor the hub it
 	slow  bool                   // the network delays by seconds
-	loss  float64
-	heard [centers]time.Duration // when a leader last had a heartbeat of the cluster
+	// onlyDeaf is true in a schedule whose only fault is that the primary's cluster does not reach the hub.
+	onlyDeaf bool
+	// longestDelay is the longest delay of a message on the slow network so far.
+	longestDelay time.Duration
+	loss         float64
+	heard        [centers]time.Duration // when a leader last had a heartbeat of the cluster
 
 	members [centers]*member
 	lanes   []*lane
@@ -235,6 +241,7 @@ func (w *world) send(from, to int, do func()) {
 		delay = w.between(100*time.Microsecond, 2*time.Millisecond)
 	} else if w.slow && w.chance(0.3) {
 		delay = w.between(100*time.Millisecond, 4*time.Second)
+		w.longestDelay = max(w.longestDelay, delay)
 	}
 	w.after(delay, func() {
 		if w.linked(from, to) {

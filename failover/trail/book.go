@@ -1,5 +1,6 @@
-// Package trail is the arithmetic of one question and nothing else: up to which
-// instant does a copy of a dataset surely hold everything that was acknowledged?
+// Package trail derives times from the reported positions of a dataset's replicas. Progress finds
+// until when a primary was writing. Book finds up to which instant a replica certainly holds
+// everything that was acknowledged.
 //
 // A primary that says where its log ends has acknowledged nothing before that which is
 // not in front of that position. So a copy of the same lineage that has reached the

@@ -31,6 +31,8 @@ type Observation struct {
 	// Held is the time since the newest instant up to which the copy surely holds
 	// everything that was acknowledged, nil if none is known.
 	Held *time.Duration
+	// SinceReceived is an upper bound of the time since the replica last received new writes, or 0 if it is unknown.
+	SinceReceived time.Duration
 }
 
 // Observations holds what active replicas report in their heartbeats. It is safe
@@ -44,6 +46,7 @@ type Observations struct {
 	mu       sync.Mutex
 	copies   map[CopyKey]noted
 	trails   map[types.NamespacedName]*trail.Book
+	progress map[types.NamespacedName]*trail.Progress
 	agents   replicas
 	contacts map[string]contact
 }
@@ -62,7 +65,7 @@ func (n noted) runs() bool { return v1alpha1.MemberState(n.observation.GetState(
 // NewObservations knows none yet.
 func NewObservations(late time.Duration, clock Clock) *Observations {
 	return &Observations{clock: clock, late: late, copies: map[CopyKey]noted{}, trails: map[types.NamespacedName]*trail.Book{}, agents: replicas{},
-		contacts: map[string]contact{}}
+		contacts: map[string]contact{}, progress: map[types.NamespacedName]*trail.Progress{}}
 }
 
 // Hear takes the observations of a heartbeat that this member hears itself, and Note
@@ -98,6 +101,9 @@ func (o *Observations) note(cluster string, heartbeat *agentv1.Heartbeat, own bo
 		}
 		o.copies[key] = next
 		o.follow(key, next)
+		if !ok || now-old.came >= burstInterval {
+			o.recordProgressLocked(key, next)
+		}
 	}
 }
 
@@ -124,6 +130,25 @@ func (o *Observations) follow(key CopyKey, n noted) {
 	}
 }
 
+const (
+	// maxStreamingLagBytes is the lag up to which a standby that reports no lag in seconds counts as current.
+	maxStreamingLagBytes = 1 << 20
+	// burstInterval separates regular heartbeats from queued ones, which arrive together after a stall and would make
+	// old progress look recent.
+	burstInterval = 100 * time.Millisecond
+)
+
+func (o *Observations) recordProgressLocked(key CopyKey, n noted) {
+	d := n.observation
+	if o.progress[key.Dataset] == nil {
+		o.progress[key.Dataset] = &trail.Progress{}
+	}
+	lagKnown := d.LagSeconds != nil || d.LagBytes != nil && d.GetLagBytes() <= maxStreamingLagBytes
+	streams := d.GetRole() == agentv1.Role_ROLE_REPLICA && v1alpha1.MemberState(d.GetState()) == v1alpha1.StateStreaming
+	o.progress[key.Dataset].Record(key.Cluster, trail.Report{Timeline: d.GetTimeline(), Position: d.GetPositionBytes(), At: n.seen,
+		Streaming: streams && lagKnown && d.GetPositionBytes() > 0, Lag: time.Duration(min(max(d.GetLagSeconds(), 0), math.MaxInt32)) * time.Second})
+}
+
 // observation of a copy at now. The caller holds mu.
 func (o *Observations) observationLocked(key CopyKey, n noted, now time.Duration) Observation {
 	out := Observation{DatasetObservation: n.observation, Age: now - n.seen}
@@ -134,6 +159,11 @@ func (o *Observations) observationLocked(key CopyKey, n noted, now time.Duration
 		if at, known := book.Held(key.Cluster); known {
 			since := now - at
 			out.Held = &since
+		}
+	}
+	if progress := o.progress[key.Dataset]; progress != nil {
+		if at, known := progress.ReceivedAfter(key.Cluster); known {
+			out.SinceReceived = now - at
 		}
 	}
 	return out

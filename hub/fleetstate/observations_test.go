@@ -91,3 +91,32 @@ func TestObservationsTellUpToWhenACopyIsWhole(t *testing.T) {
 		t.Errorf("held everything %v ago, want 9.5 s", got)
 	}
 }
+
+func TestOnlyAStreamingStandbyWithAKnownLagProvesWrites(t *testing.T) {
+	for name, c := range map[string]struct {
+		state                string
+		lagSeconds, lagBytes *int64
+		interval             time.Duration
+		want                 time.Duration
+	}{
+		"no lag":               {"Streaming", new(int64(0)), nil, time.Second, 2 * time.Second},
+		"a lag in seconds":     {"Streaming", new(int64(30)), nil, time.Second, 32 * time.Second},
+		"a small lag in bytes": {"Streaming", nil, new(int64(100)), time.Second, 2 * time.Second},
+		"a large lag in bytes": {"Streaming", nil, new(int64(1 << 30)), time.Second, 0},
+		"an unknown lag":       {"Streaming", nil, nil, time.Second, 0},
+		"catching up":          {"CatchingUp", new(int64(0)), nil, time.Second, 0},
+		"queued heartbeats":    {"Streaming", new(int64(0)), nil, time.Millisecond, 0},
+	} {
+		now := time.Duration(0)
+		o := NewObservations(3*time.Second, func() time.Duration { return now })
+		for seq := range uint64(5) {
+			now += c.interval
+			o.Note("north-2", &agentv1.Heartbeat{Seq: seq + 1, Replica: "r1", Active: true, Datasets: []*agentv1.DatasetObservation{{
+				Dataset: &agentv1.DatasetKey{Namespace: "pay", Name: "ledger"}, Role: agentv1.Role_ROLE_REPLICA, State: c.state,
+				PositionBytes: int64(now), LagSeconds: c.lagSeconds, LagBytes: c.lagBytes}}})
+		}
+		if got, _ := o.Get(CopyKey{types.NamespacedName{Namespace: "pay", Name: "ledger"}, "north-2"}); got.SinceReceived != c.want {
+			t.Errorf("%s: got %v, want %v", name, got.SinceReceived, c.want)
+		}
+	}
+}

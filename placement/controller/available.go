@@ -15,7 +15,7 @@ import (
 )
 
 // describeAvailability sets the condition Available: each workload that wants pods has a ready one
-// in a cluster that is not lost.
+// in a cluster that is not lost. Pods in a lost cluster may still run, so they make the condition Unknown.
 func (n *namespace) describeAvailability(b *placementState, p *v1alpha1.Placement) {
 	var lost []string
 	suspects := sets.New[delta.ID]()
@@ -28,10 +28,15 @@ func (n *namespace) describeAvailability(b *placementState, p *v1alpha1.Placemen
 	if len(lost) > 0 { // the last report of a lost cluster shows no trouble
 		suspects = sets.KeySet(b.placed.entries)
 	}
-	var down []string
+	var down, unobserved []string
 	for id := range suspects {
-		if mirror.IsWorkload(id.Group, id.Kind) && n.lacksPods(b, p, id, lost) {
+		if !mirror.IsWorkload(id.Group, id.Kind) {
+			continue
+		}
+		if inConnected, inLost := n.lacksPods(b, p, id, lost); inConnected {
 			down = append(down, id.Kind+" "+id.Name)
+		} else if inLost {
+			unobserved = append(unobserved, id.Kind+" "+id.Name)
 		}
 	}
 	switch slices.Sort(down); {
@@ -39,30 +44,32 @@ func (n *namespace) describeAvailability(b *placementState, p *v1alpha1.Placemen
 		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "NothingPlaced",
 			"the Placement has not deployed objects to any cluster. The condition \"Scheduled\" gives the reason")
 	case len(lost) == len(p.Status.Decisions):
-		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "ClustersLost", "the hub has lost contact with all of the "+
+		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionUnknown, v1alpha1.ReasonClustersLost, "the hub has lost contact with all of the "+
 			"placement's clusters: "+strings.Join(lost, ", "))
 	case len(down) > 0:
 		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "NoReadyPod",
 			fmt.Sprintf("no reachable cluster has a ready pod of %s", strings.Join(down[:min(len(down), maxFailures)], ", ")))
+	case len(unobserved) > 0:
+		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionUnknown, v1alpha1.ReasonClustersLost,
+			fmt.Sprintf("the hub has lost contact with all clusters that run %s: %s", slices.Min(unobserved), strings.Join(lost, ", ")))
 	default:
 		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionTrue, "Available", "every workload that the clusters have reported on has a ready pod")
 	}
 }
 
-// lacksPods reports whether a workload wants pods and certainly has no ready one. A cluster that has
-// reported no status may have one.
-func (n *namespace) lacksPods(b *placementState, p *v1alpha1.Placement, id delta.ID, lost []string) bool {
-	wanted := false
+// lacksPods reports where a workload should have pods: in a connected cluster, and in a lost one. Both are false if a
+// connected cluster has a ready pod, or has reported no status and so may have one.
+func (n *namespace) lacksPods(b *placementState, p *v1alpha1.Placement, id delta.ID, lost []string) (inConnected, inLost bool) {
 	for _, share := range p.Status.Decisions {
 		switch c := b.counters[share.Cluster].counted[id]; {
 		case slices.Contains(lost, share.Cluster):
 			// A new leader has no report from a lost cluster, so the share says whether it had pods.
-			wanted = wanted || c.desiredPods > 0 || share.Replicas != nil && *share.Replicas > 0 || share.Templates[id.Kind+"/"+id.Name] > 0
+			inLost = inLost || c.desiredPods > 0 || share.Replicas != nil && *share.Replicas > 0 || share.Templates[id.Kind+"/"+id.Name] > 0
 		case c.readyPods > 0, c.podsKnown == 0:
-			return false
+			return false, false
 		default:
-			wanted = wanted || c.desiredPods > 0
+			inConnected = inConnected || c.desiredPods > 0
 		}
 	}
-	return wanted
+	return inConnected, inLost
 }

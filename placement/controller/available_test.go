@@ -38,23 +38,23 @@ func TestAvailabilityAndTheTemplateFollowTheReadyPods(t *testing.T) {
 			if err := h.client.Get(t.Context(), client.ObjectKeyFromObject(api(4)), &template); err != nil || c == nil {
 				return false, err
 			}
-			got := fmt.Sprintf("%s, %d ready, current %t", c.Reason, template.Status.ReadyReplicas, template.Status.ObservedGeneration == template.Generation)
+			got := fmt.Sprintf("%s %s, %d ready, current %t", c.Status, c.Reason, template.Status.ReadyReplicas, template.Status.ObservedGeneration == template.Generation)
 			return got == want, got
 		})
 	}
 	report("n1", 2, true)
 	report("n2", 2, true)
-	want("Available, 4 ready, current true")
+	want("True Available, 4 ready, current true")
 	report("n1", 0, true)
-	want("Available, 2 ready, current true")
+	want("True Available, 2 ready, current true")
 	report("n2", 0, true)
-	want("NoReadyPod, 0 ready, current true")
+	want("False NoReadyPod, 0 ready, current true")
 	report("n1", 2, true)
 	report("n2", 2, true)
-	want("Available, 4 ready, current true")
+	want("True Available, 4 ready, current true")
 	report("n2", 1, false) // the pods of an older version
-	want("Available, 3 ready, current false")
+	want("True Available, 3 ready, current false")
 	h.lease("n1", metav1.ConditionFalse)
 	h.lease("n2", metav1.ConditionFalse)
-	want("ClustersLost, 0 ready, current false")
+	want("Unknown ClustersLost, 0 ready, current false")
 }

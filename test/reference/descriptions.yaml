@@ -107,7 +107,7 @@ reasons:
   ApprovalRejected: A user rejected a stage, which aborts the ReleaseOrder.
   ApprovalRequired: A stage of the ReleaseOrder waits for approvals.
   AsDeclared: The datasets or backups are as their specs declare.
-  AvailabilityUnknown: A custom resource of the standby application owns no workload and reports no ready replicas.
+  AvailabilityUnknown: The hub cannot tell whether an application serves clients. In the condition Running, a custom resource owns no workload and reports no ready replicas.
   Available: No workload of the placement is known to be without a ready pod.
   AwaitingImages: A release waits until its images have the signatures and scans that an ImagePolicy requires.
   AwaitingRelease: A staged Placement has a new revision that waits for `tripodctl release start`.
@@ -130,7 +130,6 @@ reasons:
   CertificateMissing: The Secret with a gateway's certificate does not exist.
   CheckFailed: A preflight check of the application fails.
   ClusterLost: A cluster in which the application is placed is lost.
-  ClustersLost: All clusters of the placement are lost.
   CopyWaits: A replica is not up to date yet. The message says what it waits for.
   DatasetMissing: A Dataset that the application names does not exist.
   DependencyCycle: The hub no longer reports this reason.

@@ -30,6 +30,9 @@ type Set struct {
 	// SavesDiscarded is true if a re-clone keeps the old data on the volume. The return of a lost region then re-clones
 	// diverged replicas without a separate approval.
 	SavesDiscarded bool
+	// StreamsLog is true if a streaming replica's position increases only when it receives data from a running primary.
+	// The standbys then show whether a primary commits while its cluster is disconnected from the hub.
+	StreamsLog bool
 }
 
 // GuardCheck names a driver's preflight check of the guard's version. While it reports a problem for

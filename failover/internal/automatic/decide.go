@@ -144,7 +144,7 @@ func WhyNotRecovered(s *snapshot.Snapshot, det detection.Detection, name types.N
 	for _, d := range s.DatasetsOf(app) {
 		switch {
 		case d.Status.Phase == v1alpha1.DatasetSteady && replicas.PrimaryDown(s, det, d):
-			return fmt.Sprintf("is down after the loss of cluster %s", d.Status.Primary)
+			return fmt.Sprintf("has not failed over from cluster %s yet", d.Status.Primary)
 		case snapshot.RoleInTransit(d):
 			return fmt.Sprintf("is being moved by run %s", d.Status.Run)
 		}

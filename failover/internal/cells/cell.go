@@ -6,6 +6,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
+	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -70,7 +71,9 @@ func (c *cell) findPrimary() (problem string) {
 		return fmt.Sprintf("Dataset %s has no primary yet", snapshot.Key(d))
 	case d.Status.Phase != v1alpha1.DatasetSteady:
 		return fmt.Sprintf("run %s is moving the primary of Dataset %s", d.Status.Run, snapshot.Key(d))
-	case replicas.PrimaryDown(c.Snapshot, c.detection, d):
+	case c.detection.Classes[d.Status.Primary] == detection.Lost:
+		return fmt.Sprintf("the hub cannot reach the primary of Dataset %s, because cluster %s is lost", snapshot.Key(d), d.Status.Primary)
+	case replicas.PrimaryFailed(c.Snapshot, c.detection, d):
 		return fmt.Sprintf("the primary of Dataset %s in cluster %s is down", snapshot.Key(d), d.Status.Primary)
 	}
 	c.dataset = d

@@ -163,6 +163,9 @@ type Sighting struct {
 	Unobservable string
 	// Stable is how long this leader has received heartbeats without a gap.
 	Stable time.Duration
+	// StoredHeartbeat is the wall time of the last heartbeat in the Cluster's status, or zero. It survives an outage
+	// of the hub, but is updated only once a minute. No decision may depend on it.
+	StoredHeartbeat time.Time
 }
 
 // Fleet is the liveness of all accepted clusters.

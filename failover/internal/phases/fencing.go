@@ -101,6 +101,7 @@ func (x fencing) fence(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 
 // proven commits the proof and the permission to promote in one write.
 func (x fencing) proven(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset, proof v1alpha1.FenceProof, text string) {
+	x.RecordLastCommit()
 	since := x.SinceDown(rd)
 	next := x.Next.Dataset(d.Name)
 	if proof != v1alpha1.FenceAttested { // after a false attestation, the old primary has acknowledged more

@@ -129,6 +129,7 @@ func (x promoting) recordPromotion(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset,
 	rd.Promoted = true
 	text := proofOfService(result)
 	x.Finish(snapshot.StepPromote, rd.Target, d.Name, text)
+	x.RecordLastCommit()
 	x.Milestone(snapshot.MarkPromoted, snapshot.NoteResult, rd.Target, text, x.SinceDown(rd))
 }
 
@@ -151,9 +152,9 @@ func (x promoting) commitProven() {
 // promoted records the promotion and, after its hooks, writes the routes.
 func (x promoting) promoted() {
 	st := x.Status()
-	rd := st.Datasets[0]
-	since := x.SinceDown(&rd)
 	if st.Timeline.PromotedAt == nil {
+		x.RecordLastCommit() // The leader that recorded the promotion in the dataset may have failed to record it in the run.
+		since := x.SinceDown(&st.Datasets[0])
 		st.Timeline.PromotedAt = x.Timestamp()
 		st.Measured.PromoteSeconds = snapshot.FormatSeconds(since - snapshot.SumSeconds(st.Measured.DetectSeconds, st.Measured.FenceSeconds))
 	}

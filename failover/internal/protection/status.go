@@ -75,7 +75,7 @@ func OnlyObservationsDiffer(now, was *v1alpha1.DatasetStatus) bool {
 		return false
 	}
 	same := now.DeepCopy()
-	same.Conditions, same.ObservedGeneration = was.Conditions, was.ObservedGeneration
+	same.Conditions, same.ObservedGeneration, same.LastServedAt = was.Conditions, was.ObservedGeneration, was.LastServedAt
 	for i := range same.Members {
 		ms, old := &same.Members[i], &was.Members[i]
 		ms.State, ms.Epoch, ms.Timeline, ms.Message, ms.ObservedAt = old.State, old.Epoch, old.Timeline, old.Message, old.ObservedAt
@@ -101,8 +101,11 @@ func (p *reconciler) roleOf(cluster string) v1alpha1.Role {
 }
 
 func (p *reconciler) conditions() {
-	available, reason, message := p.available()
-	p.condition(v1alpha1.ConditionAvailable, available, reason, message)
+	if !silenceUnnoticed(p) {
+		available, reason, message := p.available()
+		updateLastServed(p, snapshot.ConditionStatus(available, reason))
+		p.condition(v1alpha1.ConditionAvailable, available, reason, message)
+	}
 	p.reportWritesWait()
 	protected, reason, message := p.protected()
 	p.condition(v1alpha1.ConditionProtected, protected, reason, message)
@@ -134,6 +137,13 @@ func (p *reconciler) conditionAs(kind string, status metav1.ConditionStatus, rea
 
 func (p *reconciler) available() (bool, string, string) {
 	st := p.next.Status
+	switch primary, silent := findSilentPrimary(p); {
+	case silent && st.Phase == v1alpha1.DatasetSteady:
+		return primary.available()
+	case silent && primary.mayServeDuringFailover():
+		return false, snapshot.ReasonPrimarySilent, fmt.Sprintf("a failover is moving the primary to cluster %s, "+
+			"and the old primary in the disconnected cluster %s may still accept writes. See tripodctl run %s", st.Primary, primary.cluster, st.Run)
+	}
 	if st.Phase != v1alpha1.DatasetSteady {
 		phase := string(st.Phase)
 		if phase == "" {
@@ -152,12 +162,6 @@ func (p *reconciler) available() (bool, string, string) {
 			return false, phase, "writes are blocked until the new primary is ready: " + waitReporter{p}.describe(st.Primary)
 		}
 		return false, phase, fmt.Sprintf("the dataset is unavailable until its primary has started in cluster %q (phase %s)", st.Primary, phase)
-	}
-	if class := p.detection.Classes[st.Primary]; class == "" {
-		return false, "PrimaryLost", fmt.Sprintf("the primary's cluster %s is no longer one of the hub's accepted clusters. "+
-			"Join the cluster to the hub again, or move the primary with tripodctl failover", st.Primary)
-	} else if class == detection.Lost || class == detection.Silent {
-		return false, "Primary" + string(class), fmt.Sprintf("the primary's cluster %s is %s. See tripodctl clusters", st.Primary, snapshot.DescribeClass(class))
 	}
 	if f, _ := replicas.CurrentFault(p.Snapshot, p.committed, st.Primary); st.Epoch == p.committed.Status.Epoch &&
 		replicas.PrimaryFailed(p.Snapshot, p.detection, p.committed) {

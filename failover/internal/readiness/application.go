@@ -32,7 +32,7 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 	health := &healthCheck{Snapshot: s, detection: det, app: app}
 	health.checkServing(services)
 	available, reason, message := combineConditions(s, app, v1alpha1.ConditionAvailable, datasets, "every dataset has a primary that is serving")
-	if p := health.outage(); p != nil && (available || reason == snapshot.ReasonPrimaryUnobservable) {
+	if p := health.outage(); p != nil && (available || snapshot.AvailabilityUnknown(reason) && p.State == v1alpha1.HealthUnavailable) {
 		available, reason, message = false, p.Reason, p.Message
 	}
 	setCondition(s, app, v1alpha1.ConditionAvailable, available, reason, message)
@@ -52,6 +52,9 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 	st.Preflight = slices.Concat(st.Preflight, deciding, lacking, targetchecks.Routes(services), restoreChecks(s, datasets))
 	standbyImages, otherImages := targetchecks.Images(targetchecks.PlacementsOf(s, app), datasets)
 	st.Preflight = append(st.Preflight, standbyImages...)
+	if i := slices.IndexFunc(datasets, commitsWhileSilent); i >= 0 && blocked != "" {
+		blocked = fmt.Sprintf("dataset %s still commits writes, and a failover would interrupt its clients; %s", datasets[i].Name, blocked)
+	}
 	ready, reason, message := readyCondition(st.Preflight, run, blocked, len(datasets))
 	if reason == "FenceCoverage" && s.TraitsOf(datasets[0]).NeverGuarded {
 		reason, message = restoreReadiness(st.Preflight, datasets[0])
@@ -105,29 +108,28 @@ func activeClusters(datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalSer
 	return slices.Compact(out)
 }
 
-// combineConditions is true when a condition is true on every dataset.
+// combineConditions is true when a condition is true on every dataset. A False condition takes precedence over an Unknown one.
 func combineConditions(s *snapshot.Snapshot, app *v1alpha1.Application, kind string, datasets []*v1alpha1.Dataset,
 	good string) (is bool, reason, message string) {
 	reason = "AsDeclared"
 	if len(datasets) == 0 {
 		good = "the application has no dataset"
 	}
+	is, message = true, good
 	for _, d := range datasets {
-		c := meta.FindStatusCondition(d.Status.Conditions, kind)
-		if c == nil {
+		switch c := meta.FindStatusCondition(d.Status.Conditions, kind); {
+		case c == nil:
 			return false, "NotReported", fmt.Sprintf("the hub has not evaluated the state of dataset %s yet", d.Name)
-		}
-		if c.Status != metav1.ConditionTrue {
+		case c.Status == metav1.ConditionFalse:
 			return false, c.Reason, "dataset " + d.Name + ": " + c.Message
-		}
-		if c.Reason == v1alpha1.ReasonStandIn {
-			reason, good = c.Reason, "dataset "+d.Name+": "+c.Message
+		case is && (c.Status == metav1.ConditionUnknown || c.Reason == v1alpha1.ReasonStandIn || c.Reason == snapshot.ReasonPrimaryCommits):
+			is, reason, message = c.Status == metav1.ConditionTrue, c.Reason, "dataset "+d.Name+": "+c.Message
 		}
 	}
 	if missing := missingDatasets(s, app); missing != "" {
 		return false, "DatasetMissing", missing
 	}
-	return true, reason, good
+	return is, reason, message
 }
 
 func missingDatasets(s *snapshot.Snapshot, app *v1alpha1.Application) string {

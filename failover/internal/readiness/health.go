@@ -78,7 +78,13 @@ func (h *healthCheck) checkPlacement(p *v1alpha1.Placement) {
 	add := func(state v1alpha1.HealthState, reason, message string) {
 		h.add(state, reason, "Placement", p.Name, fmt.Sprintf("placement %s: %s. See tripodctl explain placement %s", p.Name, message, snapshot.Key(p)))
 	}
-	if c := snapshot.FalseCondition(p.Status.Conditions, v1alpha1.ConditionAvailable); c != nil {
+	switch c := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionAvailable); {
+	case c != nil && c.Reason == v1alpha1.ReasonClustersLost:
+		if !h.probeSucceeds() {
+			add(v1alpha1.HealthUnknown, c.Reason, c.Message)
+			return
+		}
+	case c != nil && c.Status == metav1.ConditionFalse:
 		add(v1alpha1.HealthUnavailable, c.Reason, c.Message)
 		return
 	}
@@ -114,15 +120,20 @@ func (h *healthCheck) checkService(g *v1alpha1.GlobalService) {
 	ready, answering := snapshot.FalseCondition(g.Status.Conditions, v1alpha1.ConditionReady),
 		snapshot.FalseCondition(g.Status.Conditions, v1alpha1.ConditionAnswering)
 	endpoints := g.EndpointsIn(g.Status.Active)
+	mayAnswer := func(e v1alpha1.ServiceEndpoint) bool { return !slices.Contains(g.Status.Silent, e.Target()) }
 	usable := func(e v1alpha1.ServiceEndpoint) bool {
-		return h.detection.Classes[e.Cluster] != detection.Lost && !slices.Contains(g.Status.Silent, e.Target())
+		return mayAnswer(e) && (h.detection.Classes[e.Cluster] != detection.Lost || h.probeSucceeds() || h.commitsIn(e.Cluster))
 	}
 	switch {
 	case ready != nil && len(g.Status.Answers) == 0:
 		add(v1alpha1.HealthUnavailable, "NoEndpoint", ready.Message)
-	case len(endpoints) > 0 && !slices.ContainsFunc(endpoints, usable):
+	case len(endpoints) > 0 && !slices.ContainsFunc(endpoints, mayAnswer):
 		add(v1alpha1.HealthUnavailable, "NoEndpoint", fmt.Sprintf(
 			"clients cannot connect, because every endpoint in the active clusters (%s) is down or refuses connections",
+			strings.Join(g.Status.Active, ", ")))
+	case len(endpoints) > 0 && !slices.ContainsFunc(endpoints, usable):
+		add(v1alpha1.HealthUnknown, v1alpha1.ReasonClustersLost, fmt.Sprintf(
+			"it is unknown whether clients can connect, because every endpoint in the active clusters (%s) is in a lost cluster or refuses connections",
 			strings.Join(g.Status.Active, ", ")))
 	case ready != nil:
 		add(v1alpha1.HealthDegraded, "RouteNotApplied", ready.Message)
@@ -131,12 +142,37 @@ func (h *healthCheck) checkService(g *v1alpha1.GlobalService) {
 	}
 }
 
-// outage returns the first problem that keeps clients out, or nil.
+func (h *healthCheck) probeSucceeds() bool {
+	return meta.IsStatusConditionTrue(h.app.Status.Conditions, v1alpha1.ConditionReachable)
+}
+
+// commitsIn is true if the standbys show that a primary of the application commits writes in a disconnected cluster.
+func (h *healthCheck) commitsIn(cluster string) bool {
+	return slices.ContainsFunc(h.DatasetsOf(h.app), func(d *v1alpha1.Dataset) bool { return d.Status.Primary == cluster && commitsWhileSilent(d) })
+}
+
+func commitsWhileSilent(d *v1alpha1.Dataset) bool {
+	c := meta.FindStatusCondition(d.Status.Conditions, v1alpha1.ConditionAvailable)
+	return c != nil && c.Reason == snapshot.ReasonPrimaryCommits
+}
+
+// outage returns the first problem that keeps clients out, or else the first that may keep them out, or nil.
 func (h *healthCheck) outage() *v1alpha1.HealthProblem {
-	if i := slices.IndexFunc(h.problems, func(p v1alpha1.HealthProblem) bool { return p.State == v1alpha1.HealthUnavailable }); i >= 0 {
-		return &h.problems[i]
+	if len(h.problems) == 0 {
+		return nil
+	}
+	if worst := slices.MinFunc(h.problems, compareProblems); worst.State == v1alpha1.HealthUnavailable || snapshot.AvailabilityUnknown(worst.Reason) {
+		return &worst
 	}
 	return nil
+}
+
+// compareProblems sorts the worst problem first. Unknown availability is worse than Degraded, which says that clients are served.
+func compareProblems(a, b v1alpha1.HealthProblem) int {
+	return cmp.Or(
+		snapshot.TrueFirst(a.State == v1alpha1.HealthUnavailable, b.State == v1alpha1.HealthUnavailable),
+		snapshot.TrueFirst(snapshot.AvailabilityUnknown(a.Reason), snapshot.AvailabilityUnknown(b.Reason)),
+		cmp.Compare(a.State.Rank(), b.State.Rank()))
 }
 
 // checkDatasets puts the datasets' outages first, because they usually cause the others.
@@ -218,7 +254,7 @@ func (h *healthCheck) conclude(datasets []*v1alpha1.Dataset, run *v1alpha1.Recov
 		h.add(v1alpha1.HealthUnknown, "Empty", "Application", h.app.Name,
 			"the application's health is unknown, because its spec lists no placement, dataset or service to check")
 	}
-	slices.SortStableFunc(h.problems, func(a, b v1alpha1.HealthProblem) int { return cmp.Compare(a.State.Rank(), b.State.Rank()) })
+	slices.SortStableFunc(h.problems, compareProblems)
 	health := &v1alpha1.ApplicationHealth{State: v1alpha1.HealthHealthy, Since: metav1.NewTime(h.Now), Recovery: recovery}
 	if len(h.problems) > 0 {
 		health.State, health.Problems = h.problems[0].State, h.problems[:min(len(h.problems), maxProblems)]

@@ -165,6 +165,9 @@ const (
 	MarkRouted   Mark = "Routed"
 )
 
+// MarkServed corrects the marks before it: the outage began later than they assumed, by this note's SinceHeard.
+const MarkServed Mark = "Served"
+
 // NoteKind is Observation, Decision, Approval, Command or Result.
 type NoteKind string
 

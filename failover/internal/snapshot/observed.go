@@ -186,4 +186,7 @@ type Observed struct {
 	// Held is the time since the replica last certainly had every acknowledged write (failover/trail),
 	// without a heartbeat's time in flight. It is nil if that is unknown.
 	Held *time.Duration
+	// SinceReceived is an upper bound of the time since the replica last received new writes from a primary
+	// (trail.Progress). It is 0 if that is unknown.
+	SinceReceived time.Duration
 }

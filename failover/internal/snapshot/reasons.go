@@ -96,12 +96,30 @@ const (
 // database. The condition Available is then Unknown, and the time does not count towards an RTO.
 const ReasonPrimaryUnobservable = "PrimaryUnobservable"
 
+// Reasons of the condition Available while the primary's cluster is disconnected from the hub.
+const (
+	// ReasonPrimaryCommits means that the primary's cluster is disconnected from the hub, but the standbys are receiving
+	// the primary's commits. The condition Available is then True.
+	ReasonPrimaryCommits = "PrimaryCommits"
+	// ReasonPrimarySilent means that the primary's cluster is disconnected from the hub, and the primary may still accept
+	// writes. The condition Available is then Unknown.
+	ReasonPrimarySilent = "PrimarySilent"
+	// ReasonPrimaryLost means that the primary's cluster is disconnected from the hub, and the primary has stopped or
+	// cannot commit. The condition Available is then False.
+	ReasonPrimaryLost = "PrimaryLost"
+)
+
+// AvailabilityUnknown is true for the reasons which mean that the hub cannot tell whether clients are served.
+func AvailabilityUnknown(reason string) bool {
+	return reason == ReasonPrimaryUnobservable || reason == ReasonPrimarySilent || reason == v1alpha1.ReasonClustersLost
+}
+
 // ConditionStatus is the status of a dataset's or an application's condition with that value and reason.
 func ConditionStatus(is bool, reason string) metav1.ConditionStatus {
 	switch {
 	case is:
 		return metav1.ConditionTrue
-	case reason == ReasonPrimaryUnobservable:
+	case AvailabilityUnknown(reason):
 		return metav1.ConditionUnknown
 	}
 	return metav1.ConditionFalse

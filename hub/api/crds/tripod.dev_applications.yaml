@@ -879,7 +879,7 @@ spec:
                   state:
                     description: |-
                       State is the worst state of Problems, or Healthy. The others are Unavailable, Degraded,
-                      Unknown, Progressing and Noncompliant.
+                      Unknown, Progressing and Noncompliant. While the condition Available is Unknown, Unknown ranks before Degraded.
                     type: string
                 required:
                 - since

@@ -372,6 +372,12 @@ spec:
                 - epoch
                 - reason
                 type: object
+              lastServedAt:
+                description: |-
+                  LastServedAt is set when the primary's cluster disconnects from the hub, and cleared when the outage has ended.
+                  The primary served at least until this time. It is updated only when the condition Available changes.
+                format: date-time
+                type: string
               lingers:
                 description: |-
                   Lingers names a former primary that may still be running in failsafe mode, on a pledge from the new primary's

@@ -740,6 +740,12 @@ spec:
                       description: Routed is true once the application's GlobalServices
                         route to the target.
                       type: boolean
+                    servedMillis:
+                      description: |-
+                        ServedMillis is how much later the outage began than that renewal and failedMillis suggest, because the standbys
+                        kept receiving the old primary's commits. The RTO excludes it.
+                      format: int64
+                      type: integer
                     target:
                       description: Target is the cluster that takes over as primary.
                       type: string
@@ -946,8 +952,9 @@ spec:
                 description: Measured says how long each phase took.
                 properties:
                   detectSeconds:
-                    description: DetectSeconds is the time from the start of the outage
-                      to the decision to fail over.
+                    description: |-
+                      DetectSeconds is the time from the start of the outage to the decision to fail over. It is 0 if the old primary
+                      still accepted writes at that decision.
                     type: string
                   estimatedRTOSeconds:
                     description: |-
@@ -1349,6 +1356,11 @@ spec:
                   openedAt:
                     description: OpenedAt is when writes resumed after a switchover,
                       on the target or on the source.
+                    format: date-time
+                    type: string
+                  outageStartedAt:
+                    description: OutageStartedAt is when the old primary of a failover
+                      was last known to accept writes. The RTO counts from it.
                     format: date-time
                     type: string
                   pausedAt:

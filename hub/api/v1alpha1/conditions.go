@@ -27,7 +27,7 @@ const (
 	ConditionLeftBehind = "LeftBehind"
 
 	// ConditionAvailable is True while clients can use a Dataset or an Application. A Placement is Available while each
-	// of its workloads has a ready pod.
+	// of its workloads has a ready pod. The condition is Unknown if it depends on a cluster that the hub cannot observe.
 	ConditionAvailable = "Available"
 	// ConditionProtected is True while the sync set or the replicas of a Dataset or an Application match the spec.
 	ConditionProtected = "Protected"

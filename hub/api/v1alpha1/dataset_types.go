@@ -223,6 +223,9 @@ type DatasetStatus struct {
 	StandbyWaiver *StandbyWaiver `json:"standbyWaiver,omitempty"`
 	// LastFailure is the last fault of a primary in a healthy cluster that led to a failover.
 	LastFailure *PrimaryFailure `json:"lastFailure,omitempty"`
+	// LastServedAt is set when the primary's cluster disconnects from the hub, and cleared when the outage has ended.
+	// The primary served at least until this time. It is updated only when the condition Available changes.
+	LastServedAt *metav1.MicroTime `json:"lastServedAt,omitempty"`
 	// Verification holds the results of comparing each replica's table contents with the primary.
 	Verification *VerificationStatus `json:"verification,omitempty"`
 	// Conditions are Available, Protected, WritesWait, UpToDate, Diverged and ReplicasEqual.

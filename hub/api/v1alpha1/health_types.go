@@ -49,7 +49,7 @@ const (
 // services, backups, probe and preflight checks. Clients display it and do not derive their own.
 type ApplicationHealth struct {
 	// State is the worst state of Problems, or Healthy. The others are Unavailable, Degraded,
-	// Unknown, Progressing and Noncompliant.
+	// Unknown, Progressing and Noncompliant. While the condition Available is Unknown, Unknown ranks before Degraded.
 	State HealthState `json:"state"`
 	// Since is when State last changed.
 	Since metav1.Time `json:"since"`
@@ -82,6 +82,10 @@ func (a *Application) CurrentHealth() ApplicationHealth {
 	}
 	return *a.Status.Health
 }
+
+// ReasonClustersLost means that a Placement's pods or a GlobalService's endpoints are only in clusters that the hub cannot
+// reach. They may still serve clients, so the condition Available is Unknown.
+const ReasonClustersLost = "ClustersLost"
 
 // ConditionReachable reports the result of an application's probe. It is absent without spec.probe.
 const ConditionReachable = "Reachable"

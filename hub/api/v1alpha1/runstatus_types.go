@@ -144,6 +144,9 @@ type RunDataset struct {
 	// FailedMillis is how long the dataset had been unavailable at the last lease renewal of the
 	// old primary's cluster. The RTO includes it.
 	FailedMillis int64 `json:"failedMillis,omitempty"`
+	// ServedMillis is how much later the outage began than that renewal and failedMillis suggest, because the standbys
+	// kept receiving the old primary's commits. The RTO excludes it.
+	ServedMillis int64 `json:"servedMillis,omitempty"`
 	// ResumedRefusals counts how often users have resumed the run after the target refused the promotion. A restore
 	// continues without refused objects only after such an approval.
 	ResumedRefusals int32 `json:"resumedRefusals,omitempty"`
@@ -263,6 +266,8 @@ type LossEstimate struct {
 type RunTimeline struct {
 	// LastHeard is when the lost cluster last renewed its lease.
 	LastHeard *metav1.MicroTime `json:"lastHeard,omitempty"`
+	// OutageStartedAt is when the old primary of a failover was last known to accept writes. The RTO counts from it.
+	OutageStartedAt *metav1.MicroTime `json:"outageStartedAt,omitempty"`
 	// DetectedAt is when the decision to start the run was made.
 	DetectedAt *metav1.MicroTime `json:"detectedAt,omitempty"`
 	// AwaitingSince is when the run began to wait for approvals.
@@ -287,7 +292,8 @@ type RunTimeline struct {
 
 // Measured holds durations as decimal strings, in seconds with millisecond precision.
 type Measured struct {
-	// DetectSeconds is the time from the start of the outage to the decision to fail over.
+	// DetectSeconds is the time from the start of the outage to the decision to fail over. It is 0 if the old primary
+	// still accepted writes at that decision.
 	DetectSeconds string `json:"detectSeconds,omitempty"`
 	// FenceSeconds is the time from that decision until the old primary was proven to have stopped. It includes waiting
 	// for approvals.

@@ -1638,6 +1638,10 @@ func (in *DatasetStatus) DeepCopyInto(out *DatasetStatus) {
 		*out = new(PrimaryFailure)
 		(*in).DeepCopyInto(*out)
 	}
+	if in.LastServedAt != nil {
+		in, out := &in.LastServedAt, &out.LastServedAt
+		*out = (*in).DeepCopy()
+	}
 	if in.Verification != nil {
 		in, out := &in.Verification, &out.Verification
 		*out = new(VerificationStatus)
@@ -5619,6 +5623,10 @@ func (in *RunTimeline) DeepCopyInto(out *RunTimeline) {
 	*out = *in
 	if in.LastHeard != nil {
 		in, out := &in.LastHeard, &out.LastHeard
+		*out = (*in).DeepCopy()
+	}
+	if in.OutageStartedAt != nil {
+		in, out := &in.OutageStartedAt, &out.OutageStartedAt
 		*out = (*in).DeepCopy()
 	}
 	if in.DetectedAt != nil {

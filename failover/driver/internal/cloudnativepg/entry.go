@@ -16,7 +16,7 @@ import (
 
 // Entry is the driver's line in failover/driver/builtin.
 func Entry() catalog.Entry {
-	return catalog.Entry{Name: cnpg.Driver, Check: check, Traits: traits.Set{NeverGuarded: true},
+	return catalog.Entry{Name: cnpg.Driver, Check: check, Traits: traits.Set{NeverGuarded: true, StreamsLog: true},
 		New: func(agent catalog.Agent) (driver.Driver, error) {
 			if len(agent.Settings) > 0 {
 				return nil, errors.New("driver cloudnativepg has no settings; remove them from --driver-settings")

@@ -35,7 +35,7 @@ var parameterNames = []string{parameterPrefix, parameterRole, parameterAdmins, p
 
 // Entry is the driver's line in failover/driver/builtin.
 func Entry() catalog.Entry {
-	return catalog.Entry{Name: Name, Check: check, Traits: traits.Set{NeverGuarded: true, CountsRevisions: true},
+	return catalog.Entry{Name: Name, Check: check, Traits: traits.Set{NeverGuarded: true, CountsRevisions: true, StreamsLog: true},
 		New: func(agent catalog.Agent) (driver.Driver, error) {
 			if len(agent.Settings) > 0 {
 				return nil, errors.New("driver etcd has no settings; remove them from --driver-settings")

@@ -87,6 +87,7 @@ const verdicts: [string, Partial<Facts>, string, RegExp][] = [
     /Center north-1 is lost/,
   ],
   ["a failed check", { applications: [app("a", "Degraded:CheckFailed")] }, "warn", /A check fails/],
+  ["a silent primary", { applications: [app("a", "Unknown:PrimarySilent")] }, "warn", /Availability unknown/],
   ["no ready pod", { applications: [app("a", "Unavailable:NoReadyPod")] }, "bad", /No ready pod/],
   ["a reason of a newer hub is named by its state", { applications: [app("a", "Unavailable:Novel")] }, "bad", /Unavailable/],
   ["an application that the hub cannot assess is not well", { applications: [app("a", "Unknown:NotProbed")] }, "unknown", /probe does not run/],

@@ -93,7 +93,8 @@ const stateTones: Record<string, Tone> = { Unavailable: "bad", Degraded: "warn",
 export function problemHealth({ state, reason, message }: HealthProblem): Health {
   const needsPerson = reason === "RunWaits" || reason === "ReplicaDiverged";
   const label = problemName(reason) === reason ? healthName(state) : problemName(reason);
-  return { tone: needsPerson ? "ask" : (stateTones[state] ?? "unknown"), label, message };
+  const mayBeDown = reason === "PrimarySilent" || reason === "ClustersLost";
+  return { tone: needsPerson ? "ask" : (stateTones[state] ?? (mayBeDown ? "warn" : "unknown")), label, message };
 }
 
 /** Displays the hub's assessment. The console derives none of its own. */
@@ -107,6 +108,8 @@ export function placementHealth(placement: Placement): Health {
   if (!condition(placement, "Scheduled")) return { tone: "unknown", label: t("Not scheduled yet", "尚未调度") };
   if (unscheduled) return { tone: "bad", label: t("Unschedulable", "无法调度"), message: unscheduled.message };
   if (down) return { tone: "bad", label: healthName("Unavailable"), message: down.message };
+  const available = condition(placement, "Available");
+  if (available?.status === "Unknown") return problemHealth({ ...available, state: "Unknown", kind: "Placement", name: placement.metadata.name });
   const stalled = condition(placement, "Stalled");
   if (stalled) return { tone: "warn", label: t("Changes not released", "变更未发布"), message: stalled.message };
   const tone = placement.status?.clusters?.some((cluster) => cluster.stuck) ? "warn" : "busy";

@@ -17,6 +17,7 @@ export function timelineOf(run: RecoveryRun, now: number): Entry[] {
   const proof = proofText(datasets[0]?.fenceProof);
 
   if (run.spec.action === "Failover" && !run.spec.requester) moment(line.lastHeard, t("Last heartbeat from the source", "源端最后一次心跳"), "bad");
+  if (datasets[0]?.servedMillis) moment(line.outageStartedAt, t("Last known commit on the source", "源端最后一次已知提交"), "bad");
   moment(line.detectedAt, run.spec.requester ? t("The request is accepted", "请求已受理") : t("The hub decides to act", "Hub 决定处置"));
   if (line.awaitingSince) {
     const state = line.approvedAt

@@ -190,6 +190,8 @@ export const healthName = dictionary({
 /** A problem whose reason is missing here is named by its state. */
 export const problemName = dictionary({
   WritesAwaitStandby: ["Writes are blocked", "写入阻塞"],
+  PrimarySilent: ["Availability unknown", "可用性未知"],
+  ClustersLost: ["Availability unknown", "可用性未知"],
   NoReadyPod: ["No ready pod", "没有就绪的 Pod"],
   ProbeFailed: ["The probe fails", "探测失败"],
   ProbePartlyFailed: ["The probe fails at some addresses", "部分地址探测失败"],
