@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"tripod.dev/tripod/failover/internal/fence"
+	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 func chain() []Record {
@@ -162,5 +165,22 @@ func TestCommitsAfterTheDecisionShortenTheEarliestPhases(t *testing.T) {
 	})
 	if err != nil || got.Detect != 0 || got.Fence != time.Second || got.Promote != 2*time.Second || got.RTO != 3500*time.Millisecond {
 		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+// The signed text is the only record of the RPO, so the engine must not reword it.
+func TestTheRPOThatTheEngineWritesCanBeReadBack(t *testing.T) {
+	for _, st := range []v1alpha1.RecoveryRunStatus{
+		{},
+		{Datasets: []v1alpha1.RunDataset{{Unenforced: "a setting skips the standby"}}},
+		{Datasets: []v1alpha1.RunDataset{{}}, Loss: &v1alpha1.LossEstimate{Possible: true, Seconds: 7}},
+		{Datasets: []v1alpha1.RunDataset{{}}, Loss: &v1alpha1.LossEstimate{Possible: true, Seconds: 7, Bytes: 100}},
+		{Datasets: []v1alpha1.RunDataset{{}}, Loss: &v1alpha1.LossEstimate{Possible: true, Seconds: v1alpha1.UnknownLossSeconds}},
+	} {
+		seconds, bounded := st.LossBound()
+		text := fence.DescribeRPO(&st)
+		if loss, ok := LossBound(text); ok != bounded || bounded && loss != time.Duration(seconds)*time.Second {
+			t.Errorf("%q is read as %v and %t, want %d s and %t", text, loss, ok, seconds, bounded)
+		}
 	}
 }

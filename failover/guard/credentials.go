@@ -139,6 +139,14 @@ func AgentOf(cert *x509.Certificate) (string, error) {
 	return cluster, nil
 }
 
+// Errors of a TLS handshake. gRPC passes on only their text, so callers behind it must search for that.
+var (
+	// ErrForeignPeer means that the hub's CA has not signed the peer's certificate.
+	ErrForeignPeer = errors.New("the peer is not of this hub")
+	// ErrUnexpectedPeer means that the peer has the certificate of another component.
+	ErrUnexpectedPeer = errors.New("an unexpected server answers at this address")
+)
+
 func verifyPeer(state tls.ConnectionState, pool *x509.CertPool, cluster string, hub bool) error {
 	if len(state.PeerCertificates) == 0 {
 		return errors.New("the other side of the TLS connection presented no certificate")
@@ -151,7 +159,7 @@ func verifyPeer(state tls.ConnectionState, pool *x509.CertPool, cluster string, 
 	if _, err := leaf.Verify(x509.VerifyOptions{
 		Roots: pool, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	}); err != nil {
-		return fmt.Errorf("the peer is not of this hub: %w", err)
+		return fmt.Errorf("%w: %w", ErrForeignPeer, err)
 	}
 	name, organization := leaf.Subject.CommonName, leaf.Subject.Organization
 	if hub && strings.HasPrefix(name, memberPrefix) && contains(organization, membersOrganization) {
@@ -160,5 +168,5 @@ func verifyPeer(state tls.ConnectionState, pool *x509.CertPool, cluster string, 
 	if !hub && name == agentPrefix+cluster && contains(organization, agentsOrganization) {
 		return nil
 	}
-	return fmt.Errorf("the server at this address has a certificate for %s and is not the agent of cluster %s", name, cluster)
+	return fmt.Errorf("%w: it has a certificate for %s and is not the agent of cluster %s", ErrUnexpectedPeer, name, cluster)
 }

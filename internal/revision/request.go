@@ -15,10 +15,6 @@ const AnnotationDeployUnreleased = "tripod.dev/deploy-unreleased"
 // ReasonReleaseBlocked means that an error in spec.resources prevents the release of new changes.
 const ReasonReleaseBlocked = "ReleaseBlocked"
 
-// MessageRollbacksBlocked starts the message of ReasonReleaseBlocked if the hub cannot release stored revisions either.
-// Older hubs always write it.
-const MessageRollbacksBlocked = "releases and rollbacks are blocked"
-
 // Request is the value of v1alpha1.AnnotationReleaseRequest.
 type Request struct {
 	// ID must differ from that of the previous request.

@@ -25,7 +25,7 @@ const maxState = 16 << 10
 func (p *placing) examine(ctx context.Context, live *unstructured.Unstructured) (waits bool) {
 	r := p.result
 	r.State = stateOf(live)
-	if r.Healthy, r.Message = health(live); r.Healthy || r.Message == unobserved {
+	if r.Healthy, r.Message = health(live); r.Healthy || awaitsController(live) {
 		return false
 	}
 	if live.GetKind() == "PersistentVolumeClaim" && p.waitsForItsPod(ctx, live) {

@@ -20,10 +20,9 @@ func health(obj *unstructured.Unstructured) (bool, string) {
 func ailment(obj *unstructured.Unstructured) string {
 	phase := text(obj, "status", "phase")
 	switch kind := obj.GetKind(); {
-	case slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController"}, kind):
-		if number(obj, 0, "status", "observedGeneration") < obj.GetGeneration() {
-			return unobserved
-		}
+	case awaitsController(obj):
+		return unobserved
+	case rollsOut(obj):
 		return rollout(obj)
 	case kind == "Job":
 		return condition(obj, "Failed", "True")
@@ -33,10 +32,23 @@ func ailment(obj *unstructured.Unstructured) string {
 		return ""
 	case kind == "Pod" && phase != "Running":
 		return "the pod is " + phase
-	case number(obj, obj.GetGeneration(), "status", "observedGeneration") < obj.GetGeneration():
-		return unobserved
 	}
 	return cmp.Or(condition(obj, "Ready", "False"), condition(obj, "Available", "False"), condition(obj, "Established", "False"))
+}
+
+func rollsOut(obj *unstructured.Unstructured) bool {
+	return slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController"}, obj.GetKind())
+}
+
+// awaitsController is true while an object's status describes an earlier generation, unless its phase or result decides its health.
+func awaitsController(obj *unstructured.Unstructured) bool {
+	switch kind, phase := obj.GetKind(), text(obj, "status", "phase"); {
+	case rollsOut(obj):
+		return number(obj, 0, "status", "observedGeneration") < obj.GetGeneration()
+	case kind == "Job", kind == "PersistentVolumeClaim" && phase != "Bound", kind == "Pod" && phase != "Running":
+		return false
+	}
+	return number(obj, obj.GetGeneration(), "status", "observedGeneration") < obj.GetGeneration()
 }
 
 // rollout says how far a workload has come; empty at its end.

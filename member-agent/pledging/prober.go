@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"tripod.dev/tripod/failover/guard"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -132,8 +133,8 @@ func probeFailure(err error) string {
 		{errInactive.Error(), "the agent's pods have not elected a leader"},
 		{"connection refused", "the connection is refused"},
 		{"no such host", "the host name does not resolve"},
-		{"not the agent of", "another server answers at the address"},
-		{"not of this hub", "another server answers at the address"},
+		{guard.ErrUnexpectedPeer.Error(), "another server answers at the address"},
+		{guard.ErrForeignPeer.Error(), "another server answers at the address"},
 		{"tls: ", "the TLS handshake fails"},
 	} {
 		if strings.Contains(err.Error(), class.text) {

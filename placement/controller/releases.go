@@ -28,8 +28,8 @@ func (n *namespace) stage(ctx context.Context, b *placementState) error {
 		return nil
 	}
 	if b.blocker != nil && !b.storedRevisionsOnly() {
-		s.timers, b.undescribed = release.Timers{}, true
-		s.released.Reason, s.released.Message = revision.ReasonReleaseBlocked, revision.MessageRollbacksBlocked+", because "+b.blocker.message
+		s.timers, s.blocked, b.undescribed = release.Timers{}, v1alpha1.BlockedAll, true
+		s.released.Reason, s.released.Message = revision.ReasonReleaseBlocked, "releases and rollbacks are blocked, because "+b.blocker.message
 		return nil
 	}
 	if _, err := n.revisionsInUse(b, committed); err != nil {
@@ -60,7 +60,7 @@ func (n *namespace) stage(ctx context.Context, b *placementState) error {
 		n.stepRelease(b, recorded)
 	}
 	if released := b.releasedCondition(recorded); released != s.released || !equality.Semantic.DeepEqual(committed, s.next) {
-		s.released, b.undecided = released, true
+		s.released, s.blocked, b.undecided = released, v1alpha1.BlockedNewChanges, true
 		n.queue.AddAfter(n.name, debounce) // the next step evaluates what this one commits
 	}
 	if !b.undecided {

@@ -74,8 +74,11 @@ func (s *staging) stalled() bool {
 	return slices.Contains(reasons, s.released.Reason)
 }
 
-// describeRelease sets the conditions Released, Reconciling and Stalled.
+// describeRelease sets the conditions Released, Reconciling and Stalled, and status.blockedReleases.
 func (n *namespace) describeRelease(b *placementState, p *v1alpha1.Placement) {
+	if p.Status.BlockedReleases = ""; b.staging != nil && b.staging.released.Reason == revision.ReasonReleaseBlocked {
+		p.Status.BlockedReleases = b.staging.blocked
+	}
 	var wanted map[string]metav1.ConditionStatus
 	switch s := b.staging; {
 	case s == nil:

@@ -39,6 +39,9 @@ func TestInvalidResourcesDoNotBlockARollback(t *testing.T) {
 	})
 	h.start()
 	h.released("ReleaseBlocked")
+	if got := h.placement("ledger").Status.BlockedReleases; got != v1alpha1.BlockedNewChanges {
+		t.Errorf("status.blockedReleases is %q", got)
+	}
 	h.requestRelease(1)
 	h.deploys("n1", "1 i")
 	h.tombstones() // the unstaged hook is not deleted

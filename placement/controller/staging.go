@@ -46,6 +46,8 @@ type staging struct {
 	// next and released are the status and the condition Released for the next decision.
 	next     *v1alpha1.ReleaseStatus
 	released metav1.Condition
+	// blocked applies while released has the reason ReleaseBlocked.
+	blocked v1alpha1.BlockedReleases
 	// staged are the selected templates that come from revisions.
 	staged sets.Set[delta.ID]
 	// replaced are the staged templates whose UID differs between the revisions in use.

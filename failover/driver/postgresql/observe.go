@@ -34,16 +34,28 @@ func (s *session) pollingMode() pgx.QueryExecMode {
 	return pgx.QueryExecModeCacheStatement
 }
 
+// observation adds what only this driver needs to know about a replica.
+type observation struct {
+	driver.Observation
+	// replaysLocalWAL is true for a replica that connects to its primary once it has replayed the WAL on its volume.
+	replaysLocalWAL bool
+}
+
 // Observe asks the guard's status and then the database itself.
-func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Observation) {
+func (d *Driver) Observe(ctx context.Context, set driver.Dataset) driver.Observation {
+	return d.observe(ctx, set).Observation
+}
+
+func (d *Driver) observe(ctx context.Context, set driver.Dataset) (o observation) {
 	status, address, ok := d.hosts.Host(set.Namespace, set.Name).Status()
 	if !ok {
-		return driver.Observation{Role: driver.RoleNone, State: driver.StateUnknown,
-			Message: "tripod-guard in the database pod is not connected to the agent. Check that the pod is running and can reach the agent"}
+		o.Role, o.State = driver.RoleNone, driver.StateUnknown
+		o.Message = "tripod-guard in the database pod is not connected to the agent. Check that the pod is running and can reach the agent"
+		return o
 	}
-	o = fromStatus(status)
+	o.Observation = fromStatus(status)
 	o.SupportsQuorum = supportsQuorum(set, status)
-	defer d.explain(set, status, &o)
+	defer d.explain(set, status, &o.Observation)
 	d.record(set.Key(), func(r *record) {
 		if r.account != "" && (o.Role == driver.RoleReplica || o.State == driver.StateCopying) {
 			o.Message = r.account
@@ -127,7 +139,7 @@ func volume(s *agentv1.GuardStatus) driver.CopyState {
 	return ""
 }
 
-func (s *session) observe(ctx context.Context, status *agentv1.GuardStatus, o *driver.Observation) error {
+func (s *session) observe(ctx context.Context, status *agentv1.GuardStatus, o *observation) error {
 	var recovery bool
 	if err := s.conn.QueryRow(ctx, "SELECT pg_is_in_recovery()").Scan(&recovery); err != nil {
 		return err
@@ -137,7 +149,7 @@ func (s *session) observe(ctx context.Context, status *agentv1.GuardStatus, o *d
 		return s.observeReplica(ctx, o)
 	}
 	o.Role, o.State = driver.RolePrimary, driver.StateRunning
-	return s.observePrimary(ctx, status, o)
+	return s.observePrimary(ctx, status, &o.Observation)
 }
 
 func (s *session) observePrimary(ctx context.Context, status *agentv1.GuardStatus, o *driver.Observation) error {

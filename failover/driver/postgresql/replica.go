@@ -8,9 +8,6 @@ import (
 	"tripod.dev/tripod/failover/driver/internal/eta"
 )
 
-// replaysOwnLog is the message of a replica that connects when it has replayed its own log.
-const replaysOwnLog = "the replica is replaying the WAL on its volume before it streams from the primary"
-
 // A receiver asks its primary for a message after half of wal_receiver_timeout. One that has
 // had no message for twice that time-out stands still itself.
 const replicaQuery = `SELECT
@@ -27,7 +24,7 @@ const replicaQuery = `SELECT
 	coalesce(now() - w.last_msg_receipt_time > 2 * nullif(current_setting('wal_receiver_timeout'), '0')::interval, false)
 	FROM (SELECT 1) one LEFT JOIN pg_stat_wal_receiver w ON true`
 
-func (s *session) observeReplica(ctx context.Context, o *driver.Observation) error {
+func (s *session) observeReplica(ctx context.Context, o *observation) error {
 	var position, replayed, receiver string
 	var timeline int64
 	var paused, ownLog, still bool
@@ -36,10 +33,10 @@ func (s *session) observeReplica(ctx context.Context, o *driver.Observation) err
 	if err != nil {
 		return err
 	}
-	if err := setPosition(o, position, timeline); err != nil {
+	if err := setPosition(&o.Observation, position, timeline); err != nil {
 		return err
 	}
-	s.observeReplay(o, int64(lsnOf(replayed)), paused)
+	s.observeReplay(&o.Observation, int64(lsnOf(replayed)), paused)
 	switch {
 	case still && receiver == "streaming":
 		o.State, o.Message, o.LagSeconds = driver.StateDetached, "the WAL receiver is stalled", nil
@@ -51,7 +48,8 @@ func (s *session) observeReplica(ctx context.Context, o *driver.Observation) err
 	case receiver != "":
 		o.State, o.Message = driver.StateCatchingUp, "the WAL receiver is "+receiver
 	case ownLog && !paused:
-		o.State, o.Message, o.Waits = driver.StateDetached, replaysOwnLog, "is replaying the WAL on its volume, now at "+replayed
+		o.State, o.Message = driver.StateDetached, "the replica is replaying the WAL on its volume before it streams from the primary"
+		o.Waits, o.replaysLocalWAL = "is replaying the WAL on its volume, now at "+replayed, true
 	default:
 		o.State, o.Message = driver.StateDetached, "the replica is not receiving WAL"
 	}

@@ -73,9 +73,9 @@ func (d *Driver) followsAlready(ctx context.Context, g *guarded) (o driver.Obser
 	if !follows(g.Status, g.Call.PrimaryAddress) || g.Status.GetSettings().GetBelowPrimary() {
 		return o, false, nil
 	}
-	o = d.awaitStream(ctx, g.Call.Dataset)
-	for o.Message == replaysOwnLog && ctx.Err() == nil {
-		o = d.awaitStream(ctx, g.Call.Dataset)
+	o, replaying := d.awaitStream(ctx, g.Call.Dataset)
+	for replaying && ctx.Err() == nil {
+		o, replaying = d.awaitStream(ctx, g.Call.Dataset)
 	}
 	if o.State != driver.StateStreaming && o.State != driver.StateCatchingUp {
 		return o, false, ctx.Err()
@@ -190,7 +190,8 @@ func (d *Driver) attach(ctx context.Context, g *guarded, origins map[int64]strin
 	if err := g.follow(ctx, origins); err != nil {
 		return driver.Observation{}, err
 	}
-	return d.awaitStream(ctx, g.Call.Dataset), nil
+	o, _ := d.awaitStream(ctx, g.Call.Dataset)
+	return o, nil
 }
 
 // follow has the copy run as a replica of the call's primary, whose origins its volume
@@ -204,12 +205,13 @@ func (g *guarded) follow(ctx context.Context, origins map[int64]string) error {
 }
 
 // awaitStream waits a little until a replica receives the log.
-func (d *Driver) awaitStream(ctx context.Context, set driver.Dataset) (o driver.Observation) {
+func (d *Driver) awaitStream(ctx context.Context, set driver.Dataset) (_ driver.Observation, replaysLocalWAL bool) {
+	var o observation
 	graced(ctx, func(context.Context) bool {
-		o = d.Observe(ctx, set)
+		o = d.observe(ctx, set)
 		return o.State == driver.StateStreaming || o.State == driver.StateCatchingUp
 	})
-	return o
+	return o.Observation, o.replaysLocalWAL
 }
 
 // graced asks until it is met, for attachGrace at most.

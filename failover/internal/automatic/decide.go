@@ -56,9 +56,11 @@ func FailoverTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1
 	}
 	from := lost[0].Status.Primary
 	target, why := targets.Choose(s, det, app, lost)
-	switch why = cmp.Or(replicas.WhyFailureRepeats(s, det, app, lost), why); {
+	switch repeats := replicas.WhyFailureRepeats(s, det, app, lost); {
+	case repeats != "":
+		return targets.Target{}, replicas.DescribeOutage(s, det, lost) + ", but " + repeats
 	case why != "":
-		return targets.Target{}, replicas.DescribeOutage(s, det, lost) + ", but " + why
+		return targets.Target{}, fmt.Sprintf("%s, but %s. See tripodctl preflight %s", replicas.DescribeOutage(s, det, lost), why, snapshot.Key(app))
 	case IsManual(s, app, from, target.Cluster):
 		return targets.Target{}, fmt.Sprintf(
 			"%s. The hub does not fail over automatically, because the application's failover policy is Manual. To fail over: tripodctl failover %s --to %s",

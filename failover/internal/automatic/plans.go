@@ -55,7 +55,7 @@ func planRunFor(s *snapshot.Snapshot, det detection.Detection, plan, center stri
 		run.Name = snapshot.FitName(fmt.Sprintf("%s.%s.%d", plan, center, n))
 	}
 	for _, app := range apps {
-		covered[snapshot.Key(app)] = fmt.Sprintf("run %s is moving the application to another cluster", run.Name)
+		covered[snapshot.Key(app)] = fmt.Sprintf("run %s is moving the application to another cluster. See tripodctl run %[1]s", run.Name)
 	}
 	return run
 }

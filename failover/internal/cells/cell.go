@@ -25,6 +25,8 @@ type cell struct {
 	status v1alpha1.CellStatus
 	// responded is true once readMap has the map of the cell's database.
 	responded bool
+	// usable is true if that response reported no problem.
+	usable bool
 }
 
 func (x *reconciler) findCells() {

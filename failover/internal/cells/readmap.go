@@ -51,7 +51,7 @@ func (x *reconciler) readMap() {
 		}
 		if c.readInto(&stored, cellcommand.Request{Step: step, Scheme: scheme, Slots: expected.OwnedBy(c.name)}); !c.responded {
 			unread = cmp.Or(unread, c.whyNotReady())
-		} else if c.status.Message != messageUnconfirmed {
+		} else if !c.usable {
 			unusable = cmp.Or(unusable, c.whyNotReady())
 		}
 	}
@@ -91,13 +91,13 @@ func (c *cell) readInto(stored *storedMap, request cellcommand.Request) {
 		c.status.Message = fmt.Sprintf("its database was sharded differently, by an earlier KeySpace with %d key slots. "+
 			"Re-create the KeySpace with the previous spec.slots and spec.keyType", read.Scheme.Slots)
 	default:
-		c.status.Message, c.responded = cmp.Or(read.problem(), messageUnconfirmed), true
+		c.status.Message, c.responded, c.usable = cmp.Or(read.problem(), messageUnconfirmed), true, read.problem() == ""
 		stored.epoch, stored.ranges = max(stored.epoch, read.Epoch), stored.ranges.Merge(read.Ranges)
 		if len(read.Ranges) > 0 && len(read.Scheme.Pinned) > len(stored.pinned) {
 			stored.pinned = read.Scheme.Pinned
 		}
 	}
-	if c.status.Message != messageUnconfirmed {
+	if !c.usable {
 		read.send(request, problemInterval)
 	}
 }

@@ -229,21 +229,21 @@ func (x *Run) Cover(covered map[types.NamespacedName]string) {
 	was, next := x.Committed.Run, x.Status()
 	why := fmt.Sprintf("run %s is moving the application to another cluster", was.Name)
 	if next.Reason != "" { // the whole run waits
-		why = fmt.Sprintf("the application's move to another cluster is on hold (%[2]s). See tripodctl run %[1]s",
-			was.Name, next.Reason)
+		why = fmt.Sprintf("the application's move to another cluster is on hold (%s)", next.Reason)
 	}
+	hint := ". See tripodctl run " + was.Name
 	if len(was.Status.Applications) == 0 {
 		runbook, _ := planning.RunbookOf(x.Snapshot, was)
 		for _, app := range planning.SelectedApplications(x.Snapshot, was, runbook.Applications) {
 			if x.awaits(app) {
-				covered[snapshot.Key(app)] = why
+				covered[snapshot.Key(app)] = why + hint
 			}
 		}
 	}
 	for i := range was.Status.Applications {
 		a := &next.Applications[i]
 		if app := x.applicationNamed(a); (!planning.Settled(a.State) || !planning.Settled(was.Status.Applications[i].State)) && app != nil && x.awaits(app) {
-			covered[snapshot.Key(app)] = strings.TrimSuffix(why+": "+a.Message, ": ")
+			covered[snapshot.Key(app)] = strings.TrimSuffix(why+": "+a.Message, ": ") + hint
 		}
 	}
 }

@@ -22,7 +22,7 @@ import (
 
 // Assess writes an application's status: where it is active, whether it is available and protected, and
 // whether the next outage would fail over automatically. blocked explains why a current outage is not
-// acted upon, or is empty.
+// acted upon and names the next command, or is empty.
 func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset,
 	services []*v1alpha1.GlobalService, run *v1alpha1.RecoveryRun, blocked string) {
 	st := &app.Status
@@ -74,7 +74,7 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 		if why := whyNotAutomatic(s, det, app, datasets); why != nil {
 			ready, reason, message = false, why.Reason, why.Message
 		}
-	} else if reason != "RunInProgress" && !strings.Contains(blocked, "tripodctl ") { // One next step is enough.
+	} else if run == nil && blocked == "" { // Otherwise the message already names the next step.
 		message += ". See tripodctl preflight " + snapshot.Key(app).String()
 	}
 	setCondition(s, app, v1alpha1.ConditionReady, ready, reason, message)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"tripod.dev/tripod/failover/internal/approvals"
@@ -29,7 +28,7 @@ func ApprovalText(c *Case, t targets.Target) string {
 
 // describeAcceptedLoss returns the bound that approvers accept and its explanation. The message of an unknown loss already says "unknown".
 func describeAcceptedLoss(loss *v1alpha1.LossEstimate) string {
-	if strings.HasPrefix(loss.Message, "unknown") {
+	if loss.Extent == v1alpha1.LossUnknown {
 		return loss.Message
 	}
 	return fmt.Sprintf("%s (%s)", snapshot.DescribeLoss(loss), loss.Message)

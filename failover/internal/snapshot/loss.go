@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -22,10 +23,9 @@ func WorseLoss(a, b v1alpha1.LossEstimate) v1alpha1.LossEstimate {
 	if !b.Possible {
 		return a
 	}
-	out := v1alpha1.LossEstimate{Possible: true, Extent: a.Extent, Seconds: max(a.Seconds, b.Seconds), Bytes: a.Bytes + b.Bytes,
-		Message: a.Message + "; " + b.Message}
-	if b.Extent != "" {
-		out.Extent = b.Extent
+	if b.Extent == v1alpha1.LossUnknown && a.Extent != v1alpha1.LossUnknown {
+		a, b = b, a // The message of an unknown loss must begin with its explanation.
 	}
-	return out
+	return v1alpha1.LossEstimate{Possible: true, Extent: cmp.Or(a.Extent, b.Extent), Seconds: max(a.Seconds, b.Seconds), Bytes: a.Bytes + b.Bytes,
+		Message: a.Message + "; " + b.Message}
 }

@@ -671,6 +671,11 @@ spec:
                 - generation
                 - policy
                 type: object
+              blockedReleases:
+                description: |-
+                  BlockedReleases is set while the condition Released has the reason ReleaseBlocked. It is NewChanges if stored
+                  revisions can still be released and rolled back, and otherwise All.
+                type: string
               clusterNames:
                 description: ClusterNames lists the selected clusters in one line,
                   for table output.

@@ -274,6 +274,9 @@ type PlacementStatus struct {
 	Digest string `json:"digest,omitempty"`
 	// Clusters holds the object counts that each cluster has reported.
 	Clusters []PlacementClusterStatus `json:"clusters,omitempty"`
+	// BlockedReleases is set while the condition Released has the reason ReleaseBlocked. It is NewChanges if stored
+	// revisions can still be released and rolled back, and otherwise All.
+	BlockedReleases BlockedReleases `json:"blockedReleases,omitempty"`
 	// Autoscalers shows the pods of up to 100 workloads that a selected HorizontalPodAutoscaler scales.
 	Autoscalers []AutoscalerStatus `json:"autoscalers,omitempty"`
 	// Needs lists what the templates require of a cluster.

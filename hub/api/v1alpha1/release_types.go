@@ -86,6 +86,17 @@ const (
 	ReleaseSkipped     ReleasePhase = "Skipped"
 )
 
+// BlockedReleases says which releases an error in a Placement's spec prevents.
+type BlockedReleases string
+
+// Values of status.blockedReleases.
+const (
+	// BlockedNewChanges means that stored revisions can still be released and rolled back.
+	BlockedNewChanges BlockedReleases = "NewChanges"
+	// BlockedAll includes rollbacks.
+	BlockedAll BlockedReleases = "All"
+)
+
 // ReleaseStatus shows a staged Placement's revisions, and its current or last release.
 type ReleaseStatus struct {
 	// Phase is Progressing, Paused, Succeeded, Failed or Aborted. A failed or aborted release has been rolled back.

@@ -124,11 +124,19 @@ func (r *request) run(cmd *cobra.Command, p *staged) error {
 	return err
 }
 
+// rollbacksBlocked is true if the hub cannot release stored revisions either.
+func (p *staged) rollbacksBlocked() bool {
+	if p.Status.BlockedReleases == "" { // Hubs up to 3a31c92 say so only in this message.
+		return strings.HasPrefix(p.released().Message, "releases and rollbacks are blocked")
+	}
+	return p.Status.BlockedReleases == v1alpha1.BlockedAll
+}
+
 // result reports whether the requested release has ended, and returns an error unless it has succeeded.
 func (r *request) result(p *staged) (done bool, _ error) {
 	s := p.Status.Release
 	if released := p.released(); released.Reason == revision.ReasonReleaseBlocked && released.ObservedGeneration == p.Generation &&
-		(r.Revision == 0 || strings.HasPrefix(released.Message, revision.MessageRollbacksBlocked)) {
+		(r.Revision == 0 || p.rollbacksBlocked()) {
 		return true, fmt.Errorf("%s. The hub executes the request after that correction", released.Message)
 	}
 	if current, _ := revision.RequestOf(p.Placement); s.ObservedRequest != current.ID && current.ID != "" {
