@@ -34,7 +34,7 @@ prometheus: ## Put the toolbox's prometheus and promtool into bin/, for the test
 traefik: ## Put conda-forge's Traefik into bin/, for the lab's gateways; needs micromamba, mamba, conda or Traefik 3.7 on the PATH
 	@test/toolbox/traefik.sh bin/traefik
 
-bin/etcdctl bin/etcdutl:
+bin/etcdutl:
 	@test/toolbox/etcd.sh $@
 
 .PHONY: velero

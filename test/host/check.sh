@@ -42,9 +42,9 @@ check_privileges() {
 }
 
 # Each is a kernel option, with its module where it can be one.
-lab_options='NET_NS PID_NS UTS_NS IPC_NS OVERLAY_FS:overlay VETH:veth BRIDGE:bridge NF_TABLES:nf_tables NF_TABLES_BRIDGE
+lab_options='NET_NS PID_NS UTS_NS IPC_NS OVERLAY_FS:overlay BLK_DEV_LOOP:loop EXT4_FS:ext4 VETH:veth BRIDGE:bridge NF_TABLES:nf_tables NF_TABLES_BRIDGE
 	NF_CONNTRACK:nf_conntrack NFT_CT:nft_ct NFT_NAT:nft_nat NFT_MASQ:nft_masq NFT_NUMGEN:nft_numgen NFT_REJECT:nft_reject NFT_FIB_IPV4:nft_fib_ipv4'
-test_options='BLK_DEV_LOOP:loop EXT4_FS:ext4 NET_SCH_TBF:sch_tbf NFT_COMPAT:nft_compat NETFILTER_XT_TARGET_NFQUEUE:xt_NFQUEUE'
+test_options='NET_SCH_TBF:sch_tbf NFT_COMPAT:nft_compat NETFILTER_XT_TARGET_NFQUEUE:xt_NFQUEUE'
 
 check_kernel() {
 	local release config entry value missing='' unloadable='' options=$lab_options

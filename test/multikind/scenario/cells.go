@@ -122,7 +122,7 @@ func (b *Bank) checkDatabase(ctx context.Context, cell string) (missing string, 
 	if q := d.Status.Quorum; q == nil || q.Ending || slices.ContainsFunc(d.Status.Members, ignoresQuorum) {
 		return fmt.Sprintf("%s has the quorum %+v and the replicas %s", d.Name, q, states(d)), nil
 	}
-	return missingProtection(d), nil
+	return missingProtection(d), b.fleet.skipHolds(ctx, cells.Namespace)
 }
 
 func (b *Bank) checkReplicas(ctx context.Context, cell string) (missing string, _ error) {
@@ -130,7 +130,7 @@ func (b *Bank) checkReplicas(ctx context.Context, cell string) (missing string, 
 	if err := b.get(ctx, cell+"-db", d); err != nil {
 		return "", err
 	}
-	return missingProtection(d), nil
+	return missingProtection(d), b.fleet.skipHolds(ctx, cells.Namespace)
 }
 
 func missingProtection(d *v1alpha1.Dataset) string {

@@ -31,8 +31,6 @@ type failure struct {
 	fault func(center, node string, r roles) fault.Fault
 	// cannotStart replaces the fault: the database is damaged and killed.
 	cannotStart bool
-	// wholeCluster is true if the primary's cluster goes with it.
-	wholeCluster bool
 	// planned replaces the fault: a maintenance of the center starts and ends.
 	planned bool
 }

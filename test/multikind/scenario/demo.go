@@ -51,9 +51,6 @@ type DemoResult struct {
 // rtoObjective is what the demo promises with the default profile.
 const rtoObjective = 8.0
 
-// demoHoldSeconds is how long a center that has returned is no failover target. The default is ten minutes.
-const demoHoldSeconds = 2
-
 // Demo boots a fleet, deploys the ledger, loses the primary's center with the
 // hub's leader in it, then the standby's center, then the primary's database, and audits.
 // It fails when anything promised is not so.

@@ -40,7 +40,7 @@ type demoAPI struct {
 
 // deployDemo deploys the ledger, behind gateways if Traefik is available.
 func (f *Fleet) deployDemo(ctx context.Context, out io.Writer) (*demoAPI, error) {
-	a, params := &demoAPI{fleet: f, omitted: FindTraefik(f.config.BinDir)}, ledger.Params{HoldSeconds: demoHoldSeconds}
+	a, params := &demoAPI{fleet: f, omitted: FindTraefik(f.config.BinDir)}, ledger.Params{}
 	if a.omitted != nil {
 		if traefikRequired() {
 			return nil, a.omitted

@@ -45,11 +45,11 @@ func failureRows() (rows []failureRow) {
 		add := func(name string, goal float64, x failure) {
 			rows = append(rows, failureRow{"failure/" + name + "/" + distances.name, goal, x, distances.preset, ""})
 		}
-		center := failure{ofPrimary: true, wholeCluster: true, fault: ofCenter(fault.PowerOff)}
+		center := failure{ofPrimary: true, fault: ofCenter(fault.PowerOff)}
 		add("primary-crash", 5, failure{ofPrimary: true, cannotStart: true})
 		add("primary-center", leaseSeconds+1, center)
 		add("primary-disk", 5, failure{ofPrimary: true, fault: ofNode(fault.FailVolume)})
-		add("maintenance", 1, failure{ofPrimary: true, wholeCluster: true, planned: true})
+		add("maintenance", 1, failure{ofPrimary: true, planned: true})
 		add("primary-hang", 10, failure{ofPrimary: true, fault: hangingDatabase})
 		add("standby-link", 0.5, failure{fault: ofReplicationLink})
 		add("standby-node", 0.5, failure{fault: ofNode(fault.PowerOffNode)})

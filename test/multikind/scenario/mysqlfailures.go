@@ -63,7 +63,7 @@ func MySQLFailures() []MySQLFailure {
 		}
 	}
 	return []MySQLFailure{
-		{"primary-center", failure{ofPrimary: true, wholeCluster: true, fault: ofCenter(fault.PowerOff)}},
+		{"primary-center", failure{ofPrimary: true, fault: ofCenter(fault.PowerOff)}},
 		{"standby-node", failure{fault: ofNode(fault.PowerOffNode)}},
 		{"primary-crash", failure{ofPrimary: true, cannotStart: true, fault: ofMySQL(fault.Kill)}},
 		{"standby-center", failure{fault: ofCenter(fault.PowerOff)}},

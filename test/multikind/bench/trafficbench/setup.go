@@ -46,7 +46,7 @@ func (b *bench) setUp(ctx context.Context) (err error) {
 		return err
 	}
 	f := b.fleet
-	if err := f.DeployBehindGateways(ctx, ledger.Params{HoldSeconds: 2}); err != nil {
+	if err := f.DeployBehindGateways(ctx, ledger.Params{}); err != nil {
 		return err
 	}
 	if _, err := f.OpenBusiness(ctx, f.Lab.Folder("journals"), "traffic"); err != nil { // This creates the tables.

@@ -6,7 +6,7 @@ cd "$DIRECTORY"
 # The storage settings are those of the MySQL under Tripod's guard.
 server() {
 	mysqld --no-defaults --user=root --datadir="$DIRECTORY/data" --secure-file-priv=NULL \
-		--innodb-buffer-pool-size=64M --innodb-redo-log-capacity=32M --sync-binlog=1 --innodb-flush-log-at-trx-commit=1 "$@"
+		--innodb-redo-log-capacity=32M --sync-binlog=1 --innodb-flush-log-at-trx-commit=1 "$@"
 }
 
 if [ ! -d data ]; then
