@@ -70,15 +70,15 @@ linters:
           deny:
             - {pkg: tripod.dev/tripod, desc: the kinds import nothing of ours}
         internal:
-          files: ["${base-path}/internal/**", "!${base-path}/internal/cli/**", "!$test"]
+          files: ["${base-path}/internal/**", "!$test"]
           list-mode: lax
           allow: [tripod.dev/tripod/failover/evidence$, tripod.dev/tripod/hub/api/, tripod.dev/tripod/internal/, tripod.dev/tripod/proto/]
           deny:
             - {pkg: tripod.dev/tripod, desc: shared helpers import only the contracts and each other}
         cli:
-          files: ["!**/internal/cli/**", "!**/cmd/tripodctl/**", "!**/test/**", "!$test"]
+          files: ["!**/cmd/tripodctl/**", "!**/test/**", "!$test"]
           deny:
-            - {pkg: tripod.dev/tripod/internal/cli, desc: only tripodctl imports its commands}
+            - {pkg: tripod.dev/tripod/cmd/tripodctl, desc: only tripodctl imports its commands}
         api-is-closed:
           files: ["!$test"]
           list-mode: lax
@@ -107,7 +107,8 @@ linters:
           files:
             - "**/placement/*.go"
             - "**/placement/render/*.go"
-            - "**/placement/internal/{order,release,workload}/*.go"
+            - "**/placement/internal/release/*.go"
+            - "**/placement/internal/release/{order,workload}/*.go"
             - "**/internal/approval/*.go"
             - "**/failover/*.go"
             - "**/failover/lease/*.go"
@@ -120,11 +121,11 @@ linters:
             - "**/backup/*.go"
             - "!**/hub/api/backup/*.go"
             - "**/internal/cellrules/*.go"
-            - "**/internal/inspection/matrix/*.go"
-            - "**/internal/celltemplate/render/*.go"
-            - "**/internal/mcs/plan/*.go"
+            - "**/internal/readiness/inspection/matrix/*.go"
+            - "**/internal/cells/celltemplate/render/*.go"
+            - "**/internal/traffic/mcs/plan/*.go"
             - "**/internal/ownership/*.go"
-            - "**/member-agent/internal/{isolator/plan,podupdate/plan,split}/*.go"
+            - "**/member-agent/internal/{isolation/plan,release/podupdate/plan,release/split}/*.go"
             - "!$test"
           list-mode: original
           allow:
@@ -133,13 +134,13 @@ linters:
             - tripod.dev/tripod/failover/internal/
             - tripod.dev/tripod/failover/lease$
             - tripod.dev/tripod/internal/approval$
-            - tripod.dev/tripod/internal/backoff$
-            - tripod.dev/tripod/internal/celltemplate/render$
+            - tripod.dev/tripod/internal/retry/backoff$
+            - tripod.dev/tripod/internal/cells/celltemplate/render$
             - tripod.dev/tripod/internal/crontab$
-            - tripod.dev/tripod/internal/inspection/matrix$
-            - tripod.dev/tripod/internal/releaseorder$
-            - tripod.dev/tripod/internal/revision$
-            - tripod.dev/tripod/internal/slots
+            - tripod.dev/tripod/internal/readiness/inspection/matrix$
+            - tripod.dev/tripod/internal/release/releaseorder$
+            - tripod.dev/tripod/internal/release/revision$
+            - tripod.dev/tripod/internal/cells/slots
             - github.com/evanphx/json-patch/v5
             - k8s.io/api/
             - k8s.io/apimachinery
@@ -147,10 +148,10 @@ linters:
             - sigs.k8s.io/mcs-api/pkg/apis/
             - tripod.dev/tripod/hub/api/
             - tripod.dev/tripod/internal/ownership$
-            - tripod.dev/tripod/member-agent/internal/split$
+            - tripod.dev/tripod/member-agent/internal/release/split$
             - tripod.dev/tripod/placement$
             - tripod.dev/tripod/placement/internal/release$
-            - tripod.dev/tripod/placement/internal/workload$
+            - tripod.dev/tripod/placement/internal/release/workload$
           deny:
             - {pkg: crypto/rand, desc: a pure core takes identifiers and chance as arguments}
             - {pkg: log, desc: a pure core does not log}
@@ -208,7 +209,7 @@ linters:
           deny:
             - {pkg: tripod.dev/tripod/member-agent, desc: hub and agent meet only in proto}
         small-programs:
-          files: ["**/cmd/tripod-agent/**", "**/cmd/tripod-guard/**", "**/cmd/tripodctl/**", "**/internal/cli/**"]
+          files: ["**/cmd/tripod-agent/**", "**/cmd/tripod-guard/**", "**/cmd/tripodctl/**", "!**/cmd/tripodctl/internal/hubtest/**"]
           list-mode: lax
           allow: [tripod.dev/tripod/hub/api/]
           deny:
@@ -245,7 +246,7 @@ linters:
       - source: "kubebuilder|`|SELECT |WHERE "
         linters: [lll]
       # The clock is forbidden in the pure cores, and in nothing else.
-      - path-except: ^(backup|placement|placement/(render|internal/(order|release|workload))|internal/approval|failover|failover/(internal/\w+|lease|pledge|trail)|syncer|standby|internal/mcs/plan|internal/ownership|member-agent/internal/(isolator/plan|podupdate/plan|split))/[^/]+\.go$
+      - path-except: ^(backup|placement|placement/(render|internal/release(/order|/workload)?)|internal/approval|failover|failover/(internal/[\w/]+|lease|pledge|trail)|syncer|standby|internal/traffic/mcs/plan|internal/ownership|member-agent/internal/(isolation/plan|release/podupdate/plan|release/split))/[^/]+\.go$
         text: a pure core
         linters: [forbidigo]
       - path: ^failover/internal/(clientprobe|egress|mysqlserver|pginspection)/

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/backoff"
 	"tripod.dev/tripod/internal/crontab"
+	"tripod.dev/tripod/internal/retry/backoff"
 )
 
 const (

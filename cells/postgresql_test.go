@@ -10,8 +10,8 @@ import (
 
 	"tripod.dev/tripod/cells"
 	"tripod.dev/tripod/failover/guard/postgresql/celltest"
-	"tripod.dev/tripod/internal/slots"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 func must(t *testing.T, err error) {

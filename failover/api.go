@@ -16,10 +16,10 @@ import (
 	"tripod.dev/tripod/failover/internal/protection"
 	"tripod.dev/tripod/failover/internal/readiness"
 	"tripod.dev/tripod/failover/internal/replicas"
-	"tripod.dev/tripod/failover/internal/routes"
 	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/failover/internal/targets"
+	"tripod.dev/tripod/failover/internal/traffic"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -221,9 +221,9 @@ func Pledgers(f Fleet, d *v1alpha1.Dataset) []string {
 	return replicas.Pledgers(f, d)
 }
 
-// Route calls [routes.Route].
+// Route calls [traffic.Route].
 func Route(s *Snapshot, det Detection, datasets []*v1alpha1.Dataset, g *v1alpha1.GlobalService) *v1alpha1.GlobalService {
-	return routes.Route(s, det, datasets, g)
+	return traffic.Route(s, det, datasets, g)
 }
 
 // Finished calls [snapshot.Finished].

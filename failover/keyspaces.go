@@ -1,8 +1,8 @@
 package failover
 
 import (
-	"tripod.dev/tripod/failover/internal/cellcapacity"
 	"tripod.dev/tripod/failover/internal/cells"
+	"tripod.dev/tripod/failover/internal/cells/cellcapacity"
 	"tripod.dev/tripod/failover/internal/snapshot"
 )
 

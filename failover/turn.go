@@ -11,10 +11,10 @@ import (
 	"tripod.dev/tripod/failover/internal/outages"
 	"tripod.dev/tripod/failover/internal/precedence"
 	"tripod.dev/tripod/failover/internal/protection"
-	"tripod.dev/tripod/failover/internal/routes"
 	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/failover/internal/runstatus"
 	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/traffic"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -127,7 +127,7 @@ func (t *turn) move(st State, moves []*v1alpha1.RecoveryRun) {
 	for _, g := range st.Services {
 		if !g.Spec.Mode.ServesEverywhere() && outages.HasChanged(t.Snapshot, moves[0]) && !t.routed[snapshot.Key(g)] {
 			t.routed[snapshot.Key(g)] = true
-			if next := routes.Refresh(t.Snapshot, t.out.Detection, st.Datasets, g); next != nil {
+			if next := traffic.Refresh(t.Snapshot, t.out.Detection, st.Datasets, g); next != nil {
 				t.out.Services = append(t.out.Services, next)
 			}
 		}

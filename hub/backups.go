@@ -7,7 +7,7 @@ import (
 	backupcontroller "tripod.dev/tripod/backup/controller"
 	"tripod.dev/tripod/backup/velero"
 	"tripod.dev/tripod/failover"
-	"tripod.dev/tripod/internal/component"
+	"tripod.dev/tripod/internal/controller/component"
 )
 
 func newBackupController(m component.Member) (component.Controller, error) {

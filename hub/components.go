@@ -5,12 +5,12 @@ import (
 
 	"tripod.dev/tripod/hub/internal/fleetquota"
 	"tripod.dev/tripod/hub/term"
-	"tripod.dev/tripod/internal/capacity"
-	"tripod.dev/tripod/internal/celltemplate"
-	"tripod.dev/tripod/internal/component"
-	"tripod.dev/tripod/internal/inspection"
+	"tripod.dev/tripod/internal/cells/celltemplate"
+	"tripod.dev/tripod/internal/controller/component"
 	"tripod.dev/tripod/internal/isolation"
-	"tripod.dev/tripod/internal/mcs"
+	"tripod.dev/tripod/internal/readiness/capacity"
+	"tripod.dev/tripod/internal/readiness/inspection"
+	"tripod.dev/tripod/internal/traffic/mcs"
 )
 
 // components are the features that need nothing but component.Member. A term starts their

@@ -16,8 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/automation/hubclient"
-	"tripod.dev/tripod/internal/cli"
-	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/cmd/tripodctl/command"
+	"tripod.dev/tripod/internal/controller/kinds"
 	"tripod.dev/tripod/test/hubprocess"
 	"tripod.dev/tripod/test/toy"
 )
@@ -68,10 +68,10 @@ func TestAToyKindNeedsOneRowAndOneLine(t *testing.T) {
 	t.Cleanup(func() { kinds.Table = table })
 	hubprocess.Eventually(t, patience, "tripodctl lists the controller's status", func(ctx context.Context) error {
 		var out strings.Builder
-		command := cli.NewCommand("test")
-		command.SetOut(&out)
-		command.SetArgs([]string{"--kubeconfig", filepath.Join(member.Data, "admin.kubeconfig"), "list", "greetings"})
-		if err := command.ExecuteContext(ctx); err != nil || !strings.Contains(out.String(), "Hello, north") {
+		tripodctl := command.New("test")
+		tripodctl.SetOut(&out)
+		tripodctl.SetArgs([]string{"--kubeconfig", filepath.Join(member.Data, "admin.kubeconfig"), "list", "greetings"})
+		if err := tripodctl.ExecuteContext(ctx); err != nil || !strings.Contains(out.String(), "Hello, north") {
 			return fmt.Errorf("it prints %q: %w", out.String(), err)
 		}
 		return nil

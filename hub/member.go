@@ -31,7 +31,7 @@ import (
 	"tripod.dev/tripod/hub/store/member"
 	"tripod.dev/tripod/hub/term"
 	"tripod.dev/tripod/hub/terminal"
-	"tripod.dev/tripod/internal/clustercache"
+	"tripod.dev/tripod/internal/controller/clustercache"
 )
 
 // Version of this build; the linker sets it for a release.

@@ -16,7 +16,7 @@ import (
 	"tripod.dev/tripod/failover/traffic/switchboard"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/hub/identity"
-	"tripod.dev/tripod/hub/internal/routefeed"
+	"tripod.dev/tripod/hub/internal/traffic"
 	"tripod.dev/tripod/hub/internal/verification"
 	"tripod.dev/tripod/hub/reach"
 	hubstore "tripod.dev/tripod/hub/store"
@@ -37,7 +37,7 @@ type services struct {
 	placements *placementcontroller.Controller
 	engine     *failovercontroller.Controller
 	traffic    *switchboard.Board
-	routes     *routefeed.Feed
+	routes     *traffic.Feed
 }
 
 func (s *services) parts(m *Member) []part {

@@ -21,7 +21,7 @@ import (
 	"tripod.dev/tripod/hub/session"
 	"tripod.dev/tripod/hub/store/member"
 	"tripod.dev/tripod/hub/view"
-	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/internal/controller/kinds"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )

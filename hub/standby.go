@@ -5,7 +5,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"tripod.dev/tripod/internal/component"
+	"tripod.dev/tripod/internal/controller/component"
 	"tripod.dev/tripod/placement/podsecurity"
 	standbycontroller "tripod.dev/tripod/standby/controller"
 )

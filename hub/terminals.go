@@ -19,7 +19,7 @@ import (
 	"tripod.dev/tripod/hub/fleetstate"
 	"tripod.dev/tripod/hub/gateway"
 	"tripod.dev/tripod/hub/terminal"
-	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/internal/controller/kinds"
 )
 
 // terminalFolder, in the data folder, keeps the recordings.

@@ -19,7 +19,7 @@ import (
 	"tripod.dev/tripod/failover/traffic/probe"
 	"tripod.dev/tripod/failover/traffic/switchboard"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/hub/internal/routefeed"
+	hubtraffic "tripod.dev/tripod/hub/internal/traffic"
 	"tripod.dev/tripod/hub/reach"
 )
 
@@ -100,7 +100,7 @@ func (m *Member) openTraffic() error {
 		return err
 	}
 	m.directory = m.newDirectory(drivers)
-	m.services.routes = routefeed.New(routefeed.Config{
+	m.services.routes = hubtraffic.New(hubtraffic.Config{
 		Source: m.apiserver.Feeds().Of, Incarnation: m.store.Incarnation, NamespaceUID: m.namespaceUID,
 		Reported: func(service string) { m.services.traffic.Reported(service) },
 	})

@@ -23,11 +23,11 @@ simulate: ## Run the failover engine's seeded simulation; SEEDS=100000 FIRST=1
 
 .PHONY: simulate-cells
 simulate-cells: ## Simulate moves of slots during faults, and a KeySpace of 100 cells; MOVES=10000 FIRST=1
-	$(HOST_TEST) ./failover/internal/cellsim -run 'Invariants|Scale' -count 1 -timeout 0 -v -moves $(or $(MOVES),10000) -first $(FIRST)
+	$(HOST_TEST) ./failover/internal/cells/cellsim -run 'Invariants|Scale' -count 1 -timeout 0 -v -moves $(or $(MOVES),10000) -first $(FIRST)
 
 .PHONY: simulate-orders
 simulate-orders: ## Simulate release orders with a fault at every write, and with random faults; ORDERS=10000
-	$(HOST_TEST) ./placement/internal/order -run Fault -count 1 -timeout 0 -v -order-exhaustive -order-seeds $(or $(ORDERS),10000)
+	$(HOST_TEST) ./placement/internal/release/order -run Fault -count 1 -timeout 0 -v -order-exhaustive -order-seeds $(or $(ORDERS),10000)
 
 .PHONY: fuzz
 fuzz: ## Fuzz the gateway's path router and header filter; DURATION=10m each
@@ -57,7 +57,7 @@ ISTIO_BUILD = -tags disable_pgv -ldflags='-s -w' $(foreach p,istio.io/ github.co
 test-istio: build ## Test the traffic driver Istio with a real istiod and gRPC's xDS client
 	cd test/istio && $(GO) build $(ISTIO_BUILD) -o ../../bin/istiod istio.io/istio/pilot/cmd/pilot-discovery
 	cd test/istio && $(GO) build $(ISTIO_BUILD) -o ../../bin/xdsclient ./xdsclient
-	$(HOST_TEST) ./member-agent/internal/routing/istio -run TestIstiod -count 1 -v -istio "$(CURDIR)/bin"
+	$(HOST_TEST) ./member-agent/internal/traffic/istio -run TestIstiod -count 1 -v -istio "$(CURDIR)/bin"
 
 .PHONY: test-images
 test-images: build ## Test image policies with a real registry and real cosign, and measure how soon a deleted image is named
@@ -74,7 +74,7 @@ test-cloudnativepg: toolbox build cloudnative-pg ## Test switchover, rollback, d
 
 .PHONY: test-cells-cli
 test-cells-cli: ## Run every command of docs/cells.md against a real hub with simulated databases
-	$(HOST_TEST) ./test/cli -count 1 -v -run TestTraffic/cells -cells
+	$(HOST_TEST) ./cmd/tripodctl/internal/hubtest -count 1 -v -run TestTraffic/cells -cells
 
 .PHONY: test-capacity
 test-capacity: build ## Compare capacity verdicts with kube-scheduler in random fleets, and follow one through a real hub and agent; FLEETS=1000 FIRST=1
@@ -108,7 +108,7 @@ test-manifests: build ## Apply, change and delete manifests directly and through
 .PHONY: test-import
 test-import: SETS = tests,peers
 test-import: toolbox module ## Import real PostgreSQL and MySQL databases under load: prechecks, DDL, a kill at every request, and failovers; needs micromamba
-	newer=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && $(GO_TEST) ./internal/cli/imports/postgresql -count 1 -timeout 30m -v -thorough && \
+	newer=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && $(GO_TEST) ./internal/imports/postgresql -count 1 -timeout 30m -v -thorough && \
 		$(GO_TEST) ./member-agent/effector -count 1 -timeout 20m -v -run '^TestImport' -newer $$newer
 	for version in 8.0.33 8.4.2; do programs=$$($(AS_ROOT) test/mysql/programs.sh $$version) && \
 		$(AS_ROOT) $(HOST_TEST) ./member-agent/effector -run '^TestMySQLImport' -count 1 -timeout 30m -v -mysql-programs $$programs || exit; done

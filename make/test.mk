@@ -32,7 +32,7 @@ test-unit: toolbox build clients bin/testreport ## Run the tests that need no la
 
 # make test-quick omits the packages whose tests import one of SERVERS, and the SLOW ones, which start databases or hubs.
 SERVERS := kubeapi|hubprocess|storefleet|multikind/lab
-SLOW := member-agent/effector|failover/(sim|controller|guard/postgresql/module)|internal/cli/takeover|deploy/hub/dashboards
+SLOW := member-agent/effector|failover/(sim|controller|guard/postgresql/module)|cmd/tripodctl/internal/cli/takeover|deploy/hub/dashboards
 SLOW := $(SLOW)|hub/(apiserver|session|store|store/(clientcases|conformance|dbfile|etcdapi))|test/(multikind/traffic|released/goapi|robustness.*)
 
 .PHONY: test-quick

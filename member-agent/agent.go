@@ -18,14 +18,14 @@ import (
 
 	"tripod.dev/tripod/failover/traffic/dns"
 	"tripod.dev/tripod/hub/api/jointoken"
-	"tripod.dev/tripod/internal/images"
+	"tripod.dev/tripod/internal/readiness/images"
 	"tripod.dev/tripod/member-agent/applier"
 	"tripod.dev/tripod/member-agent/drill"
 	"tripod.dev/tripod/member-agent/effector"
 	"tripod.dev/tripod/member-agent/internal/directory"
 	"tripod.dev/tripod/member-agent/internal/imagecheck"
-	"tripod.dev/tripod/member-agent/internal/isolator"
-	"tripod.dev/tripod/member-agent/internal/routing"
+	"tripod.dev/tripod/member-agent/internal/isolation"
+	"tripod.dev/tripod/member-agent/internal/traffic"
 	"tripod.dev/tripod/member-agent/pledging"
 	"tripod.dev/tripod/member-agent/pods"
 	"tripod.dev/tripod/member-agent/reporter"
@@ -135,7 +135,7 @@ func (a *Agent) work(ctx context.Context) error {
 		parts.hall.applier.Run, parts.hall.reporter.Run, parts.hall.effector.Run, parts.router.Run,
 		parts.election.run,
 		func(ctx context.Context) error {
-			return isolator.Run(ctx, isolator.Config{RESTConfig: a.config.RESTConfig, Namespace: a.config.Namespace,
+			return isolation.Run(ctx, isolation.Config{RESTConfig: a.config.RESTConfig, Namespace: a.config.Namespace,
 				Active: parts.election.tenure, Log: a.config.Logger})
 		},
 		func(ctx context.Context) error { return a.enrolment.keep(ctx, parts.election.isActive) },
@@ -172,7 +172,7 @@ type assembled struct {
 	sessions *session.Sessions
 	tunnel   *tunnel.Tunnel
 	election *election
-	router   *routing.Router
+	router   *traffic.Router
 	// recall takes in the grant of an earlier life.
 	recall   func(*agentv1.Grant)
 	serveDNS func(context.Context) error
@@ -184,7 +184,7 @@ func (a *Agent) assemble(incarnation uint64, revision int64) (*assembled, error)
 	hall := &hall{unobservable: a.probe.unobservable, progress: a.credentials.progress, remember: a.lastGrant.granted}
 	var sessions *session.Sessions
 	var orders *applier.Applier
-	router := routing.New(routing.Config{
+	router := traffic.New(traffic.Config{
 		Cluster: config.Cluster, Namespace: config.Namespace, RESTConfig: config.RESTConfig, Log: log,
 		HubCurrent:   func() bool { return time.Now().Before(sessions.Deadline()) },
 		SplitChanged: func(namespace string) { orders.RecheckPodUpdates(namespace) },
@@ -347,7 +347,7 @@ func (a *Agent) lacking() string {
 	return strings.Join(parts, "; ")
 }
 
-func (a *Agent) newApplier(seen applier.Seen, router *routing.Router) (*applier.Applier, error) {
+func (a *Agent) newApplier(seen applier.Seen, router *traffic.Router) (*applier.Applier, error) {
 	made, err := applier.New(applier.Config{
 		RESTConfig: a.config.RESTConfig, Namespace: a.config.Namespace, Seen: seen, Routes: router.SplitStatus, Log: a.config.Logger,
 		SealKey: (&sealKey{secrets: a.local.CoreV1().Secrets(a.config.Namespace)}).get,

@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/placement/internal/workload"
+	"tripod.dev/tripod/placement/internal/release/workload"
 )
 
 // TemplateFrom reads what a decision needs from a template object. Any kind

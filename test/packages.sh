@@ -5,7 +5,7 @@ set -euo pipefail
 module=tripod.dev/tripod
 # A package is timed if its tests import one of these, unless it only simulates time.
 timed_imports="time|context|net|net/http/httptest|os/exec|$module/test/(hubprocess|multikind/kubeapi)|$module/hub/store/storetest"
-simulations="failover|failover/sim|placement/internal/order|standby"
+simulations="failover|failover/sim|placement/internal/release/order|standby"
 # The slowest packages start first, so that none is left to run alone at the end.
 slowest="member-agent/effector test/security test/access hub/store placement/controller test/manual/tasks test/robustness"
 # The Makefile runs these with other arguments.

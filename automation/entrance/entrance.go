@@ -23,7 +23,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"tripod.dev/tripod/automation/service"
-	"tripod.dev/tripod/internal/component"
+	"tripod.dev/tripod/internal/controller/component"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 

@@ -20,7 +20,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"tripod.dev/tripod/automation/service"
-	"tripod.dev/tripod/internal/component"
+	"tripod.dev/tripod/internal/controller/component"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 	"tripod.dev/tripod/proto/hub/v1/hubhttp"
 )

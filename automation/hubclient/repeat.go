@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"tripod.dev/tripod/internal/backoff"
+	"tripod.dev/tripod/internal/retry/backoff"
 )
 
 // patience is the deadline of a call that has none.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"tripod.dev/tripod/internal/releaseorder"
-	"tripod.dev/tripod/internal/releaseorder/report"
+	"tripod.dev/tripod/internal/release/releaseorder"
+	"tripod.dev/tripod/internal/release/releaseorder/report"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 

@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/kinds"
-	"tripod.dev/tripod/internal/releaseorder"
+	"tripod.dev/tripod/internal/controller/kinds"
+	"tripod.dev/tripod/internal/release/releaseorder"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 

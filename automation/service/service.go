@@ -18,7 +18,7 @@ import (
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/internal/controller/kinds"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/releaseorder"
+	"tripod.dev/tripod/internal/release/releaseorder"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 

@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/slots"
-	"tripod.dev/tripod/internal/slots/moves"
+	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/moves"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 

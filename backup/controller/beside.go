@@ -11,7 +11,7 @@ import (
 
 	"tripod.dev/tripod/backup"
 	"tripod.dev/tripod/backup/velero"
-	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/internal/controller/kinds"
 )
 
 // RestoreBeside has a cluster restore a backup next to its application. It returns when that has

@@ -10,7 +10,7 @@ import (
 
 	"tripod.dev/tripod/backup"
 	"tripod.dev/tripod/backup/velero"
-	"tripod.dev/tripod/internal/clustercache"
+	"tripod.dev/tripod/internal/controller/clustercache"
 )
 
 const (

@@ -20,9 +20,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/backoff"
-	"tripod.dev/tripod/internal/kinds"
-	"tripod.dev/tripod/internal/workloop"
+	"tripod.dev/tripod/internal/controller/kinds"
+	"tripod.dev/tripod/internal/controller/workloop"
+	"tripod.dev/tripod/internal/retry/backoff"
 )
 
 const (

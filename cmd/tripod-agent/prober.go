@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"tripod.dev/tripod/internal/inspection/prober"
+	"tripod.dev/tripod/internal/readiness/inspection/prober"
 )
 
 func newProberCommand() *cobra.Command {

@@ -9,10 +9,10 @@ import (
 	"os/signal"
 	"syscall"
 
+	"tripod.dev/tripod/cmd/tripodctl/internal/cli"
+	"tripod.dev/tripod/cmd/tripodctl/internal/cli/hubconn"
 	"tripod.dev/tripod/hub/api/buildversion"
-	"tripod.dev/tripod/internal/cli"
-	"tripod.dev/tripod/internal/cli/exit"
-	"tripod.dev/tripod/internal/cli/hubconn"
+	"tripod.dev/tripod/internal/exit"
 )
 
 // version is set by the linker.

@@ -24,7 +24,7 @@ import (
 	"tripod.dev/tripod/failover/hook"
 	"tripod.dev/tripod/failover/internal/clientprobe"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/internal/controller/kinds"
 )
 
 // Namespace is the hub's namespace that holds the evidence.

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

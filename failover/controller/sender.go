@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover"
-	"tripod.dev/tripod/internal/backoff"
+	"tripod.dev/tripod/internal/retry/backoff"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/releaseorder"
+	"tripod.dev/tripod/internal/release/releaseorder"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

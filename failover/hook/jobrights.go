@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
-	"tripod.dev/tripod/internal/clusterjob"
+	"tripod.dev/tripod/internal/controller/clusterjob"
 )
 
 // refused reports whether an error is permanent.

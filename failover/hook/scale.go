@@ -16,7 +16,7 @@ import (
 
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/clusterjob"
+	"tripod.dev/tripod/internal/controller/clusterjob"
 )
 
 // fieldManager owns the fields that hooks set.

@@ -14,7 +14,7 @@ import (
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/hub/api/condition"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/trafficshift"
+	"tripod.dev/tripod/internal/traffic/trafficshift"
 )
 
 // wait evaluates the condition until it is true. One that cannot be evaluated yet,

@@ -13,7 +13,7 @@ import (
 
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/trafficshift"
+	"tripod.dev/tripod/internal/traffic/trafficshift"
 )
 
 // weights shifts a GlobalService to the hook's weights. Each step sets all weights in one write.

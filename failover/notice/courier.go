@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/cache"
 
-	"tripod.dev/tripod/internal/backoff"
+	"tripod.dev/tripod/internal/retry/backoff"
 )
 
 // courier serves one address.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/internal/controller/kinds"
 )
 
 func TestEachKindHasTheRuleThatItsRowNames(t *testing.T) {

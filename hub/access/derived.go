@@ -20,7 +20,7 @@ import (
 	"tripod.dev/tripod/hub/api/search"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/hub/identity"
-	"tripod.dev/tripod/internal/releaseorder/report"
+	"tripod.dev/tripod/internal/release/releaseorder/report"
 )
 
 // Allows grants the permissions that derive from others, for a request that RBAC has not allowed. Runs are

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/images"
+	"tripod.dev/tripod/internal/readiness/images"
 )
 
 func TestAnImagePolicyWarnsAboutRunningWorkloads(t *testing.T) {

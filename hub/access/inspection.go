@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/inspection/prober"
+	"tripod.dev/tripod/internal/readiness/inspection/prober"
 )
 
 // checkInspection requires the permissions for spec.inspection, for which the hub creates a Deployment in the

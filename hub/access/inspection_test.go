@@ -9,7 +9,7 @@ import (
 	"k8s.io/client-go/dynamic/fake"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/internal/controller/kinds"
 )
 
 func TestInspectionRequiresThePermissionToUseEachCluster(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/celltemplate/render"
+	"tripod.dev/tripod/internal/cells/celltemplate/render"
 )
 
 // checkKeySpace requires the permissions for what the hub does to the cells. It installs triggers in their databases,

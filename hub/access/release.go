@@ -16,7 +16,7 @@ import (
 	"k8s.io/apiserver/pkg/audit"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/revision"
+	"tripod.dev/tripod/internal/release/revision"
 	"tripod.dev/tripod/placement"
 	"tripod.dev/tripod/placement/podsecurity"
 )

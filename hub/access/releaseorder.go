@@ -17,8 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/releaseorder"
-	"tripod.dev/tripod/internal/releaseorder/analysis"
+	"tripod.dev/tripod/internal/release/releaseorder"
+	"tripod.dev/tripod/internal/release/releaseorder/analysis"
 )
 
 func toRelease(placement types.NamespacedName) permission {

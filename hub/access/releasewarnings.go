@@ -10,8 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/freeze"
-	"tripod.dev/tripod/internal/releaseorder"
+	"tripod.dev/tripod/internal/release/freeze"
+	"tripod.dev/tripod/internal/release/releaseorder"
 )
 
 // namespacesOf returns the sorted namespaces of an order's Placements.

@@ -17,7 +17,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/accessreview"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/internal/controller/kinds"
 )
 
 // Review checks the hub's objects as if they were written again under the rules. The hub does not know who

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apiserver/pkg/authentication/user"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/releaseorder"
+	"tripod.dev/tripod/internal/release/releaseorder"
 )
 
 // checkRun limits a plan to the applications that it selects, and a team to its own.

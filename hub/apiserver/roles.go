@@ -11,7 +11,7 @@ import (
 	"tripod.dev/tripod/hub/api/accessreview"
 	"tripod.dev/tripod/hub/api/jointoken"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/internal/controller/kinds"
 )
 
 // Cluster roles that every hub has.

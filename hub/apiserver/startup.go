@@ -20,7 +20,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/crds"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/internal/controller/kinds"
 )
 
 // startup is what a hub needs before it is ready: Tripod's CRDs and roles.

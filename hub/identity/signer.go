@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/kinds"
-	"tripod.dev/tripod/internal/workloop"
+	"tripod.dev/tripod/internal/controller/kinds"
+	"tripod.dev/tripod/internal/controller/workloop"
 )
 
 // AnnotationAgentRequest on a Cluster is the UID of the signing request by

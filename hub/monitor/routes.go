@@ -2,7 +2,7 @@ package monitor
 
 import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/routestatus"
+	"tripod.dev/tripod/internal/traffic/routestatus"
 )
 
 var (

@@ -18,7 +18,7 @@ import (
 
 	"tripod.dev/tripod/hub/store/admission"
 	"tripod.dev/tripod/hub/store/election"
-	"tripod.dev/tripod/internal/backoff"
+	"tripod.dev/tripod/internal/retry/backoff"
 	raftlogv1 "tripod.dev/tripod/proto/raftlog/v1"
 )
 

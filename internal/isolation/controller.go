@@ -1,5 +1,5 @@
 // Package isolation is the hub's part of pod and node isolation. It copies policies and users' requests to the clusters,
-// and copies the agents' decisions into Isolation objects. The agents decide: see member-agent/internal/isolator.
+// and copies the agents' decisions into Isolation objects. The agents decide: see member-agent/internal/isolation.
 package isolation
 
 import (
@@ -15,9 +15,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/component"
+	"tripod.dev/tripod/internal/controller/component"
+	"tripod.dev/tripod/internal/controller/workloop"
 	"tripod.dev/tripod/internal/isolation/record"
-	"tripod.dev/tripod/internal/workloop"
 )
 
 const (

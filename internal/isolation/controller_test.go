@@ -13,10 +13,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/component"
+	"tripod.dev/tripod/internal/controller/component"
+	"tripod.dev/tripod/internal/controller/kinds"
+	"tripod.dev/tripod/internal/controller/workloop"
 	"tripod.dev/tripod/internal/isolation/record"
-	"tripod.dev/tripod/internal/kinds"
-	"tripod.dev/tripod/internal/workloop"
 	"tripod.dev/tripod/test/multikind/kubeapi"
 )
 

@@ -19,9 +19,9 @@ import (
 	"k8s.io/utils/keymutex"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/workloop"
-	"tripod.dev/tripod/member-agent/internal/podupdate"
-	"tripod.dev/tripod/member-agent/internal/split"
+	"tripod.dev/tripod/internal/controller/workloop"
+	"tripod.dev/tripod/member-agent/internal/release/podupdate"
+	"tripod.dev/tripod/member-agent/internal/release/split"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

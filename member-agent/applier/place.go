@@ -13,7 +13,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/ownership"
-	"tripod.dev/tripod/member-agent/internal/podupdate"
+	"tripod.dev/tripod/member-agent/internal/release/podupdate"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

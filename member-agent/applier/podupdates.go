@@ -7,8 +7,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes"
 
-	"tripod.dev/tripod/member-agent/internal/podupdate"
-	"tripod.dev/tripod/member-agent/internal/split"
+	"tripod.dev/tripod/member-agent/internal/release/podupdate"
+	"tripod.dev/tripod/member-agent/internal/release/split"
 )
 
 func (i identity) isService() bool { return i.group == "" && i.kind == "Service" }

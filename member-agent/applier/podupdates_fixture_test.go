@@ -25,7 +25,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/member-agent/internal/split"
+	"tripod.dev/tripod/member-agent/internal/release/split"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	"tripod.dev/tripod/test/multikind/kubeapi"
 )

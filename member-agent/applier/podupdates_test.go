@@ -13,8 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 
-	"tripod.dev/tripod/internal/cli/removal"
-	"tripod.dev/tripod/member-agent/internal/split"
+	"tripod.dev/tripod/cmd/tripodctl/removal" //nolint:staticcheck // Only this package exports the steps of `tripodctl remove agent`.
+	"tripod.dev/tripod/member-agent/internal/release/split"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

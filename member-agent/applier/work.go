@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"tripod.dev/tripod/internal/backoff"
-	"tripod.dev/tripod/internal/workloop"
+	"tripod.dev/tripod/internal/controller/workloop"
+	"tripod.dev/tripod/internal/retry/backoff"
 	"tripod.dev/tripod/syncer/fair"
 )
 

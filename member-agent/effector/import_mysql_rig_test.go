@@ -15,11 +15,11 @@ import (
 	"testing"
 	"time"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
-	mysqlimport "tripod.dev/tripod/internal/cli/imports/mysql"
-	"tripod.dev/tripod/internal/cli/imports/podexec"
-	"tripod.dev/tripod/internal/cli/imports/podexectest"
-	"tripod.dev/tripod/internal/cli/imports/workflow"
+	mysqlimport "tripod.dev/tripod/internal/imports/mysql"
+	"tripod.dev/tripod/internal/imports/podexec"
+	"tripod.dev/tripod/internal/imports/podexectest"
+	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 var mysqlSourcePrograms = flag.String("mysql-source-programs", "", "like -mysql-programs, for the source of an import; the default is the same MySQL")

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
-	"tripod.dev/tripod/internal/cli/imports/workflow"
+	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 func TestMySQLImportUnderLoad(t *testing.T) {

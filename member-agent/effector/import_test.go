@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"tripod.dev/tripod/internal/cli/imports/podexec"
-	"tripod.dev/tripod/internal/cli/imports/podexectest"
-	pgimport "tripod.dev/tripod/internal/cli/imports/postgresql"
-	"tripod.dev/tripod/internal/cli/imports/workflow"
+	"tripod.dev/tripod/internal/imports/podexec"
+	"tripod.dev/tripod/internal/imports/podexectest"
+	pgimport "tripod.dev/tripod/internal/imports/postgresql"
+	"tripod.dev/tripod/internal/imports/workflow"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

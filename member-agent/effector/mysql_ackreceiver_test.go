@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // floodUser looks like a former standby to the guard. It logs in to an anonymous account, whose password the guard leaves alone.

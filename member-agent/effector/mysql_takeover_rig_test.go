@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
-	"tripod.dev/tripod/internal/cli/mysqlsurvey"
+	"tripod.dev/tripod/internal/mysql/mysqlsurvey"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 const originalRootPassword = `r00t "$ecret`

@@ -11,11 +11,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
-	mysqlimport "tripod.dev/tripod/internal/cli/imports/mysql"
-	"tripod.dev/tripod/internal/cli/imports/podexec"
-	"tripod.dev/tripod/internal/cli/imports/podexectest"
-	"tripod.dev/tripod/internal/cli/imports/workflow"
+	mysqlimport "tripod.dev/tripod/internal/imports/mysql"
+	"tripod.dev/tripod/internal/imports/podexec"
+	"tripod.dev/tripod/internal/imports/podexectest"
+	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	"tripod.dev/tripod/test/released"
 )

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"tripod.dev/tripod/failover/driver"
-	"tripod.dev/tripod/internal/backoff"
+	"tripod.dev/tripod/internal/retry/backoff"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

@@ -30,7 +30,7 @@ func TestAFailedTakeoverIsRolledBackOnTheVolume(t *testing.T) {
 	f.off("north-1")
 
 	release := func() *exec.Cmd {
-		return exec.Command("sh", append([]string{"../../internal/cli/takeover/release.sh", f.volume("north-1"),
+		return exec.Command("sh", append([]string{"../../cmd/tripodctl/internal/cli/takeover/release.sh", f.volume("north-1"),
 			guardBinary, "release", "--volume", f.volume("north-1")}, f.centers["north-1"].flags...)...)
 	}
 	stateFile := f.volume("north-1", "tripod", "state.json")

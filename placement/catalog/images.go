@@ -9,8 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/images"
-	"tripod.dev/tripod/internal/revision"
+	"tripod.dev/tripod/internal/readiness/images"
+	"tripod.dev/tripod/internal/release/revision"
 	"tripod.dev/tripod/placement"
 	"tripod.dev/tripod/placement/render"
 )

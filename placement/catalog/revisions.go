@@ -12,9 +12,9 @@ import (
 	"k8s.io/client-go/tools/cache"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/revision"
+	"tripod.dev/tripod/internal/release/revision"
 	"tripod.dev/tripod/placement"
-	"tripod.dev/tripod/placement/internal/workload"
+	"tripod.dev/tripod/placement/internal/release/workload"
 	"tripod.dev/tripod/placement/render"
 	"tripod.dev/tripod/proto/agent/delta"
 )

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/component"
+	"tripod.dev/tripod/internal/controller/component"
 	"tripod.dev/tripod/placement"
 	"tripod.dev/tripod/placement/internal/release"
 	"tripod.dev/tripod/placement/render"

@@ -20,11 +20,11 @@ import (
 	"k8s.io/client-go/tools/record"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"tripod.dev/tripod/internal/kinds"
-	"tripod.dev/tripod/internal/releaseorder"
+	"tripod.dev/tripod/internal/controller/kinds"
+	"tripod.dev/tripod/internal/release/releaseorder"
 	"tripod.dev/tripod/placement/catalog"
 	"tripod.dev/tripod/placement/internal/imagecontroller"
-	"tripod.dev/tripod/placement/internal/ordercontroller"
+	"tripod.dev/tripod/placement/internal/release/ordercontroller"
 	"tripod.dev/tripod/proto/agent/delta"
 )
 

@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/releaseorder"
+	"tripod.dev/tripod/internal/release/releaseorder"
 	"tripod.dev/tripod/placement/catalog"
 	"tripod.dev/tripod/placement/controller"
 	"tripod.dev/tripod/placement/desired"

@@ -13,8 +13,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/images"
-	"tripod.dev/tripod/internal/revision"
+	"tripod.dev/tripod/internal/readiness/images"
+	"tripod.dev/tripod/internal/release/revision"
 	"tripod.dev/tripod/proto/agent/delta"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )

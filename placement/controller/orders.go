@@ -11,11 +11,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/releaseorder"
+	"tripod.dev/tripod/internal/release/releaseorder"
 	"tripod.dev/tripod/placement"
 	"tripod.dev/tripod/placement/catalog"
 	"tripod.dev/tripod/placement/internal/release"
-	"tripod.dev/tripod/placement/internal/staged"
+	"tripod.dev/tripod/placement/internal/release/staged"
 )
 
 // enqueueOrderLocked wakes the Placements of an order when something has changed that they copy.

@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/releaseorder"
+	"tripod.dev/tripod/internal/release/releaseorder"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

@@ -9,8 +9,8 @@ import (
 	"tripod.dev/tripod/placement"
 	"tripod.dev/tripod/placement/catalog"
 	"tripod.dev/tripod/placement/internal/release"
-	"tripod.dev/tripod/placement/internal/staged"
-	"tripod.dev/tripod/placement/internal/workload"
+	"tripod.dev/tripod/placement/internal/release/staged"
+	"tripod.dev/tripod/placement/internal/release/workload"
 	"tripod.dev/tripod/proto/agent/delta"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )

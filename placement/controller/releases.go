@@ -11,14 +11,14 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/images"
-	"tripod.dev/tripod/internal/releaseorder"
-	"tripod.dev/tripod/internal/revision"
+	"tripod.dev/tripod/internal/readiness/images"
+	"tripod.dev/tripod/internal/release/releaseorder"
+	"tripod.dev/tripod/internal/release/revision"
 	"tripod.dev/tripod/placement"
 	"tripod.dev/tripod/placement/catalog"
 	"tripod.dev/tripod/placement/internal/imagecontroller"
 	"tripod.dev/tripod/placement/internal/release"
-	"tripod.dev/tripod/placement/internal/staged"
+	"tripod.dev/tripod/placement/internal/release/staged"
 )
 
 // stage computes a staged placement's next release status and selection. It runs before scheduling.

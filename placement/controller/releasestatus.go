@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/revision"
+	"tripod.dev/tripod/internal/release/revision"
 	"tripod.dev/tripod/placement/mirror"
 	"tripod.dev/tripod/proto/agent/delta"
 )

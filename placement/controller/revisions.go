@@ -19,10 +19,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/revision"
+	"tripod.dev/tripod/internal/release/revision"
 	"tripod.dev/tripod/placement/catalog"
 	"tripod.dev/tripod/placement/internal/release"
-	"tripod.dev/tripod/placement/internal/staged"
+	"tripod.dev/tripod/placement/internal/release/staged"
 	"tripod.dev/tripod/placement/render"
 )
 

@@ -14,7 +14,7 @@ import (
 	"k8s.io/client-go/tools/record"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"tripod.dev/tripod/internal/workloop"
+	"tripod.dev/tripod/internal/controller/workloop"
 	"tripod.dev/tripod/placement"
 )
 

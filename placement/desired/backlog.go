@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/images"
+	"tripod.dev/tripod/internal/readiness/images"
 	"tripod.dev/tripod/placement/catalog"
 	"tripod.dev/tripod/proto/agent/delta"
 	"tripod.dev/tripod/syncer/fair"

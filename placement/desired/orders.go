@@ -11,7 +11,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/placement"
 	"tripod.dev/tripod/placement/catalog"
-	"tripod.dev/tripod/placement/internal/staged"
+	"tripod.dev/tripod/placement/internal/release/staged"
 	"tripod.dev/tripod/placement/podsecurity"
 	"tripod.dev/tripod/placement/render"
 	"tripod.dev/tripod/proto/agent/delta"

@@ -5,7 +5,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/placement"
-	"tripod.dev/tripod/placement/internal/workload"
+	"tripod.dev/tripod/placement/internal/release/workload"
 )
 
 // shared gives obj the cluster's share of the template's replicas. A number that the hub has filled

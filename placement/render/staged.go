@@ -10,7 +10,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/filledin"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/placement/internal/workload"
+	"tripod.dev/tripod/placement/internal/release/workload"
 )
 
 // annotationConfigRevision in a pod template makes a change of the pods' configuration replace the pods.

@@ -24,7 +24,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/workloop"
+	"tripod.dev/tripod/internal/controller/workloop"
 )
 
 // Catalog is the member's warm copy of the hub's clusters and namespaces.

@@ -13,7 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"tripod.dev/tripod/internal/images"
+	"tripod.dev/tripod/internal/readiness/images"
 	"tripod.dev/tripod/test/bench/report"
 )
 

@@ -9,8 +9,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/releaseorder"
-	"tripod.dev/tripod/internal/releaseorder/report"
+	"tripod.dev/tripod/internal/release/releaseorder"
+	"tripod.dev/tripod/internal/release/releaseorder/report"
 )
 
 // stageForOrders creates the Placement NAMESPACE/staged with the stable revision 1 and the unreleased revision 2.

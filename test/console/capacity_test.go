@@ -12,7 +12,7 @@ import (
 
 	"tripod.dev/tripod/test/browser"
 	"tripod.dev/tripod/test/hubprocess"
-	"tripod.dev/tripod/test/internal/routeagent"
+	"tripod.dev/tripod/test/routeagent"
 )
 
 // TestCapacityInChromium sets up what hub/console/web/test/capacity.test.ts needs.

@@ -7,8 +7,8 @@ import (
 
 	"tripod.dev/tripod/test/browser"
 	"tripod.dev/tripod/test/hubprocess"
-	"tripod.dev/tripod/test/internal/routeagent"
 	"tripod.dev/tripod/test/manual"
+	"tripod.dev/tripod/test/routeagent"
 )
 
 // TestCellsInChromium sets up what hub/console/web/test/cells.test.ts needs.

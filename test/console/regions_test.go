@@ -11,7 +11,7 @@ import (
 	"tripod.dev/tripod/hub/api/endpoint"
 	"tripod.dev/tripod/test/browser"
 	"tripod.dev/tripod/test/hubprocess"
-	"tripod.dev/tripod/test/internal/routeagent"
+	"tripod.dev/tripod/test/routeagent"
 )
 
 // TestRegionsInChromium sets up what hub/console/web/test/regions.test.ts needs.

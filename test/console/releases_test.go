@@ -17,11 +17,11 @@ import (
 
 	"tripod.dev/tripod/failover/evidence"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/kinds"
-	"tripod.dev/tripod/internal/releaseorder"
+	"tripod.dev/tripod/internal/controller/kinds"
+	"tripod.dev/tripod/internal/release/releaseorder"
 	"tripod.dev/tripod/test/browser"
 	"tripod.dev/tripod/test/hubprocess"
-	"tripod.dev/tripod/test/internal/routeagent"
+	"tripod.dev/tripod/test/routeagent"
 )
 
 // The check of this order has no data, because a simulated agent has no API server.

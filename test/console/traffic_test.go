@@ -6,7 +6,7 @@ import (
 
 	"tripod.dev/tripod/test/browser"
 	"tripod.dev/tripod/test/hubprocess"
-	"tripod.dev/tripod/test/internal/routeagent"
+	"tripod.dev/tripod/test/routeagent"
 )
 
 // TestTrafficInChromium sets up what hub/console/web/test/traffic.test.ts needs.

@@ -14,7 +14,7 @@ import (
 type section struct{ page, heading string }
 
 // notRunVerbatim lists the sections whose commands no test takes from the page, each with the test that performs the same operation.
-// internal/cli still checks their tripodctl commands against the command tree.
+// cmd/tripodctl/internal/cli still checks their tripodctl commands against the command tree.
 var notRunVerbatim = map[section]string{
 	{"backups", "Retention"}:                       "Velero's own commands; S58 tests retention",
 	{"backups", "Recover files after a mistake"}:   "S59",
@@ -22,7 +22,7 @@ var notRunVerbatim = map[section]string{
 	{"etcd", ""}:                                     "etcd's own commands; S24 and make test-etcd-standby",
 	{"cloudnativepg", ""}:                            "S146, S147 and S150",
 	{"databases", "Read the saved data"}:             "TestRegionLossOnPostgreSQL in member-agent/effector",
-	{"gateway-api", "With OpenSSL"}:                  "member-agent/internal/routing/gatewayapi",
+	{"gateway-api", "With OpenSSL"}:                  "member-agent/internal/traffic/gatewayapi",
 	{"gateway-api", "Install Traefik"}:               "S104, with local copies of the CRDs",
 	{"import", ""}:                                   "S148",
 	{"import-mysql", ""}:                             "S149",
@@ -36,7 +36,7 @@ var notRunVerbatim = map[section]string{
 	{"performance", ""}:                              "the commands run the benchmarks",
 	{"placement", "Place a Helm release"}:            "test/arrive",
 	{"quick-start", "Start the lab"}:                 "every scenario starts the lab",
-	{"release-orders", ""}:                           "S110, test/console and internal/cli/releases",
+	{"release-orders", ""}:                           "S110, test/console and cmd/tripodctl/internal/cli/releases",
 	{"runs", "Attest that a cluster is powered off"}: "S16",
 	{"runs", "When the target cannot take over"}:     "S20",
 	{"scenarios", ""}:                                "the commands run the tests",
@@ -51,8 +51,12 @@ var notRunVerbatim = map[section]string{
 // commandsCall matches a call of Commands, or of the scenarios' wrapper around it.
 var commandsCall = regexp.MustCompile(`(?:manual\.Commands|\.follows)\([\w.]+, "([\w-]+)", "([^"]*)"`)
 
-func sectionsRunByTests(t *testing.T) (sections []section) {
-	tests := os.DirFS(root + "/test")
+func sectionsRunByTests(t *testing.T) []section {
+	return append(sectionsRunBelow(t, "test"), sectionsRunBelow(t, "cmd")...)
+}
+
+func sectionsRunBelow(t *testing.T, directory string) (sections []section) {
+	tests := os.DirFS(root + "/" + directory)
 	err := fs.WalkDir(tests, ".", func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, "_test.go") {
 			return err

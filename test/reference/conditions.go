@@ -11,7 +11,7 @@ import (
 
 const (
 	apiDirectory     = "hub/api/v1alpha1"
-	routingDirectory = "member-agent/internal/routing"
+	routingDirectory = "member-agent/internal/traffic"
 )
 
 var camelCase = regexp.MustCompile(`^[A-Z][A-Za-z]*[a-z][A-Za-z]*$`)

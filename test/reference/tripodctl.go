@@ -7,12 +7,12 @@ import (
 	"github.com/spf13/cobra/doc"
 	"github.com/spf13/pflag"
 
-	"tripod.dev/tripod/internal/cli"
+	"tripod.dev/tripod/cmd/tripodctl/command"
 )
 
 func writeCLI(p *page, _ *source) error {
 	p.text("This page lists every command of `tripodctl` with its help text. All commands accept the options of " + link("tripodctl") + " itself.")
-	return writeCommand(p, cli.NewCommand(""))
+	return writeCommand(p, command.New(""))
 }
 
 // writeCommand appends cobra's documentation of c and of its subcommands.

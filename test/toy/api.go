@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"tripod.dev/tripod/internal/component"
+	"tripod.dev/tripod/internal/controller/component"
 )
 
 // CountMethod takes a namespace as a StringValue, and returns the number of its Greetings as an Int64Value.

@@ -7,8 +7,8 @@ import (
 	"k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"tripod.dev/tripod/internal/component"
-	"tripod.dev/tripod/internal/workloop"
+	"tripod.dev/tripod/internal/controller/component"
+	"tripod.dev/tripod/internal/controller/workloop"
 )
 
 func newController(m component.Member) (component.Controller, error) {

@@ -8,7 +8,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	moved "tripod.dev/tripod/internal/cli/loopback"
+	moved "tripod.dev/tripod/cmd/tripodctl/internal/cli/loopback"
 )
 
 // These types are aliases.

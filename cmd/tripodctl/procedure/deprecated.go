@@ -9,7 +9,7 @@ import (
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	moved "tripod.dev/tripod/internal/cli/procedure"
+	moved "tripod.dev/tripod/cmd/tripodctl/internal/cli/procedure"
 )
 
 // These types are aliases.

@@ -8,7 +8,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	moved "tripod.dev/tripod/internal/cli/removal"
+	moved "tripod.dev/tripod/cmd/tripodctl/internal/cli/removal"
 )
 
 // These types are aliases.

@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	moved "tripod.dev/tripod/internal/cli/takeover"
+	moved "tripod.dev/tripod/cmd/tripodctl/internal/cli/takeover"
 )
 
 // These types are aliases.

@@ -10,8 +10,8 @@ import (
 	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/failover/driver/internal/semisync"
-	"tripod.dev/tripod/failover/driver/mariadb/gtid"
-	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/internal/mysql/gtid"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // Driver implements driver.Driver.

@@ -8,9 +8,9 @@ import (
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/failover/driver/internal/semisync"
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
-	"tripod.dev/tripod/internal/gtidset"
+	"tripod.dev/tripod/internal/mysql/gtidset"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // Entry is the driver's line in failover/driver/builtin.

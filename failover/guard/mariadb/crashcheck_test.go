@@ -8,7 +8,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"tripod.dev/tripod/failover/driver/mariadb/gtid"
+	"tripod.dev/tripod/internal/mysql/gtid"
 )
 
 func TestOnlyAnInterruptedStatementBlocksAPromotion(t *testing.T) {

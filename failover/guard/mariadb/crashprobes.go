@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // This file lists what a crash can change without the binlog, or lose although the binlog has it. InnoDB

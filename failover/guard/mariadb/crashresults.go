@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // confirmingRounds is how many rounds in a row must find an object unequal. MariaDB's catalog is not

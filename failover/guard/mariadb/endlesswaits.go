@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"time"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // endEndlessWaits watches a primary until ctx ends, for the two cases in which the standby could

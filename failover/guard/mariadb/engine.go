@@ -9,9 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"tripod.dev/tripod/failover/driver/mariadb/gtid"
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/internal/mysql/gtid"
+	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

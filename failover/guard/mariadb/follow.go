@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"tripod.dev/tripod/failover/driver/mariadb/gtid"
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/internal/mysql/gtid"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // follow has the replica steered towards the primary at address from now on, if there is one.

@@ -5,9 +5,9 @@ package mariadb
 import (
 	"fmt"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // Kind is MariaDB as tripod-guard knows it. Programs is the folder above bin and sbin.

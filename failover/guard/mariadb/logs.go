@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"tripod.dev/tripod/failover/driver/mariadb/gtid"
 	"tripod.dev/tripod/failover/guard/mariadb/binlog"
+	"tripod.dev/tripod/internal/mysql/gtid"
 )
 
 // Names in the copy's folder.

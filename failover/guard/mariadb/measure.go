@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"slices"
 
-	"tripod.dev/tripod/failover/driver/mariadb/gtid"
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/mariadb/binlog"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/mysql/gtid"
+	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

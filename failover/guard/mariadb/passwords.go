@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"time"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // passwordKeeper gives the accounts of one running copy the passwords of the credentials Secret.

@@ -7,9 +7,9 @@ import (
 	"os"
 	"slices"
 
-	"tripod.dev/tripod/failover/driver/mariadb/gtid"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/mysql/gtid"
 )
 
 // When a server crashes inside a schema change that InnoDB has committed, its recovery completes

@@ -7,11 +7,11 @@ import (
 	"os"
 	"slices"
 
-	"tripod.dev/tripod/failover/driver/mariadb/gtid"
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/mariadb/binlog"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/mysql/gtid"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // A replica that follows by GTID deletes its relay log when replication starts, although it has

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strconv"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // ownConnections are kept from the clients' user, for guard, agent and standbys.

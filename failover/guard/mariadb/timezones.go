@@ -4,9 +4,9 @@ import (
 	"context"
 	"os"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 const (

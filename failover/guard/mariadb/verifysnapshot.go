@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // A replica opens its primary's snapshot by stopping its SQL thread at the snapshot's binlog

@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // upgradeInfo names the files in which MariaDB 11 and MariaDB 10 record the version of the system tables.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // mariadb-dump fails on a view that it cannot open: one that names a dropped column or a dropped

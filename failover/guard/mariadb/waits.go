@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // MariaDB takes the confirmation of whichever replica offers one. So the primary decides who may:

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/mysql/internal/ackproxy"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // link is a replica's connection to its source. It implements mysqlfamily.Replica.

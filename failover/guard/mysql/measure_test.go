@@ -13,7 +13,7 @@ import (
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/volume"
-	"tripod.dev/tripod/internal/gtidset"
+	"tripod.dev/tripod/internal/mysql/gtidset"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

@@ -8,10 +8,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
-	"tripod.dev/tripod/internal/gtidset"
+	"tripod.dev/tripod/internal/mysql/gtidset"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 const statePoll = 10 * time.Millisecond

@@ -14,7 +14,7 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/mysql/internal/binlog"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
-	"tripod.dev/tripod/internal/gtidset"
+	"tripod.dev/tripod/internal/mysql/gtidset"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/postgresql/internal/cell"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 // cellRules precede a dataset's own rules in pg_hba.conf. The database "all" does not match physical replication.

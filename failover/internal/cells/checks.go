@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 // spaceFactor is the free space that a target needs per byte of moving rows, because the copy also writes WAL.

@@ -7,8 +7,8 @@ import (
 
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/slots/cellcommand"
-	"tripod.dev/tripod/internal/slots/keyspaces"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots/keyspaces"
 )
 
 // The intervals at which a command is repeated, and its timeout.

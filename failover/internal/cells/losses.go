@@ -14,7 +14,7 @@ import (
 
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/slots"
+	"tripod.dev/tripod/internal/cells/slots"
 )
 
 // Reasons of the condition LossReconciled.

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"tripod.dev/tripod/failover/internal/routes"
 	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/traffic"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/slots/cellcommand"
-	"tripod.dev/tripod/internal/slots/keyspaces"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots/keyspaces"
 )
 
 const (
@@ -128,7 +128,7 @@ func (x mover) follow() {
 		return
 	}
 	m.LagBytes = published.LagBytes
-	noBackend, unproven := routes.WhyCellCannotServe(x.Snapshot, x.committed, m.To)
+	noBackend, unproven := traffic.WhyCellCannotServe(x.Snapshot, x.committed, m.To)
 	notReady, lagging := cmp.Or(x.source.whyCannotMove(), x.target.whyCannotMove(), noBackend), cmp.Or(x.source.whyLagging(), x.target.whyLagging())
 	if m.LagBytes > maxLagBytes {
 		lagging = fmt.Sprintf("the cutover waits for cell %s, which is more than %d MiB behind cell %s", m.To, maxLagBytes>>20, m.From)

@@ -7,9 +7,9 @@ import (
 
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/slots"
-	"tripod.dev/tripod/internal/slots/cellcommand"
-	"tripod.dev/tripod/internal/slots/keyspaces"
+	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots/keyspaces"
 )
 
 // A new KeySpace and a restored hub take the map from the databases, in two rounds. Read finds their highest epoch. Fence

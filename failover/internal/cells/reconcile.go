@@ -10,11 +10,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/failover/internal/detection"
-	"tripod.dev/tripod/failover/internal/routes"
 	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/traffic"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/slots"
-	"tripod.dev/tripod/internal/slots/keyspaces"
+	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/keyspaces"
 )
 
 // Reasons of a KeySpace's Ready condition, and of a move that waits or is rolled back.
@@ -130,7 +130,7 @@ func (x *reconciler) reportReadiness() {
 		x.setReady(reasonCellNotReady, problem)
 		return
 	}
-	if problem := routes.KeyRoutingProblem(x.Snapshot, x.committed); problem != "" {
+	if problem := traffic.KeyRoutingProblem(x.Snapshot, x.committed); problem != "" {
 		x.setReady(reasonRoutingInvalid, problem)
 		return
 	}

@@ -9,7 +9,7 @@ import (
 	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/slots/keyspaces"
+	"tripod.dev/tripod/internal/cells/slots/keyspaces"
 )
 
 // activities describes the phases in a run's message. Each text follows the move's name.

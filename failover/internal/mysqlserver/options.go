@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
-	"tripod.dev/tripod/internal/mycnf"
+	"tripod.dev/tripod/internal/mysql/mycnf"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // options maps each setting that a dataset may have to the MariaDB setting with the same syntax.

@@ -7,9 +7,9 @@ import (
 	"context"
 	"strings"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
-	"tripod.dev/tripod/internal/gtidset"
-	"tripod.dev/tripod/internal/mysqlversion"
+	"tripod.dev/tripod/internal/mysql/gtidset"
+	"tripod.dev/tripod/internal/mysql/mysqlversion"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // Name is the driver's name.

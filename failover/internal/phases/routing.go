@@ -9,9 +9,9 @@ import (
 	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/fence"
 	"tripod.dev/tripod/failover/internal/hooks"
-	"tripod.dev/tripod/failover/internal/routes"
 	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/traffic"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -52,7 +52,7 @@ func roleChangesFinished(c *runstate.Case) bool {
 // routesCommitted is true if every committed route points to the datasets' primaries.
 func routesCommitted(c *runstate.Case) bool {
 	return !slices.ContainsFunc(c.Committed.Services, func(g *v1alpha1.GlobalService) bool {
-		return routes.Outdated(c.Snapshot, c.Detection, c.Committed.Datasets, g)
+		return traffic.Outdated(c.Snapshot, c.Detection, c.Committed.Datasets, g)
 	})
 }
 
@@ -60,7 +60,7 @@ func routesCommitted(c *runstate.Case) bool {
 func writeRoutes(x *runstate.Step) {
 	x.Begin(snapshot.StepRoute, x.Status().Datasets[0].Target, "")
 	for i, g := range x.Committed.Services {
-		if next := routes.Route(x.Snapshot, x.Detection, x.Next.Datasets, g); next != nil {
+		if next := traffic.Route(x.Snapshot, x.Detection, x.Next.Datasets, g); next != nil {
 			x.Next.Services[i] = next
 		}
 		if next := x.Next.Services[i]; next.Status.Epoch != g.Status.Epoch {

@@ -8,7 +8,7 @@ import (
 
 	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 // Beside asks the leader to restore a backup into a separate namespace. The request may be repeated.

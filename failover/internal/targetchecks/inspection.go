@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/inspection/matrix"
+	"tripod.dev/tripod/internal/readiness/inspection/matrix"
 )
 
 // Inspection returns one check for each cluster of an application with spec.inspection. A missing or expired result

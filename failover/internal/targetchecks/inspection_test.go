@@ -8,7 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/inspection/matrix"
+	"tripod.dev/tripod/internal/readiness/inspection/matrix"
 )
 
 func TestInspectionFailsUnlessEveryResultIsKnownAndCurrent(t *testing.T) {

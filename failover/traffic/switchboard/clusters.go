@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/routereport"
+	"tripod.dev/tripod/internal/traffic/routereport"
 )
 
 // unproven records when the leader first saw that a version of a route was not proven everywhere.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/routereport"
+	"tripod.dev/tripod/internal/traffic/routereport"
 )
 
 func TestAProofEndsWhenThePeersAddressChanges(t *testing.T) {

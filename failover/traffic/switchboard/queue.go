@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"tripod.dev/tripod/internal/backoff"
-	"tripod.dev/tripod/internal/workloop"
+	"tripod.dev/tripod/internal/controller/workloop"
+	"tripod.dev/tripod/internal/retry/backoff"
 )
 
 // The pause before another try doubles from firstPause to longestPause.

@@ -12,7 +12,7 @@ import (
 
 	"tripod.dev/tripod/failover/traffic"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/internal/controller/kinds"
 )
 
 // ServicesAt is Config.Services from an API server, which need not serve yet.

@@ -6,7 +6,7 @@ import (
 	"k8s.io/apiserver/pkg/admission"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/images"
+	"tripod.dev/tripod/internal/readiness/images"
 )
 
 // imagePolicyCheck validates an ImagePolicy's keys and hosts, which the schema cannot do.

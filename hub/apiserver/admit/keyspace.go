@@ -20,7 +20,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/hub/apiserver/direct"
 	"tripod.dev/tripod/hub/internal/cellrules"
-	"tripod.dev/tripod/internal/celltemplate/authors"
+	"tripod.dev/tripod/internal/cells/celltemplate/authors"
 )
 
 var keySpaceResource = v1alpha1.GroupVersion.WithResource("keyspaces")

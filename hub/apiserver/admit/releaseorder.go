@@ -16,8 +16,8 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/hub/apiserver/filters"
-	"tripod.dev/tripod/internal/freeze"
-	"tripod.dev/tripod/internal/releaseorder"
+	"tripod.dev/tripod/internal/release/freeze"
+	"tripod.dev/tripod/internal/release/releaseorder"
 )
 
 var (

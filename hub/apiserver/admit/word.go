@@ -10,7 +10,7 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/releaseorder"
+	"tripod.dev/tripod/internal/release/releaseorder"
 )
 
 // wordCheck refuses an Approval that would not count, with the reason and the words that would.

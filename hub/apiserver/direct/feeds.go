@@ -20,7 +20,7 @@ import (
 	kjson "sigs.k8s.io/json"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/internal/controller/kinds"
 )
 
 // Feeds list and watch Tripod's kinds in the API server's storage, below its handlers and

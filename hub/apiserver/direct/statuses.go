@@ -25,7 +25,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/internal/controller/kinds"
 )
 
 // Statuses writes the status of Tripod's kinds into the API server's storage, below

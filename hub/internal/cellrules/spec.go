@@ -12,9 +12,9 @@ import (
 	"k8s.io/utils/ptr"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/celltemplate/render"
-	"tripod.dev/tripod/internal/slots"
-	"tripod.dev/tripod/internal/slots/keyspaces"
+	"tripod.dev/tripod/internal/cells/celltemplate/render"
+	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/keyspaces"
 )
 
 var (

@@ -8,8 +8,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/celltemplate/render"
-	"tripod.dev/tripod/internal/slots/keyspaces"
+	"tripod.dev/tripod/internal/cells/celltemplate/render"
+	"tripod.dev/tripod/internal/cells/slots/keyspaces"
 )
 
 func (n Namespace) validateUpdate(before, after *v1alpha1.KeySpace) (errs field.ErrorList) {

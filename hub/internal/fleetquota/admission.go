@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/component"
+	"tripod.dev/tripod/internal/controller/component"
 )
 
 // reservationTTL exceeds the 34 s after which the API server abandons a write.

@@ -16,8 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/component"
-	"tripod.dev/tripod/internal/workloop"
+	"tripod.dev/tripod/internal/controller/component"
+	"tripod.dev/tripod/internal/controller/workloop"
 )
 
 // Admission never relies on status.used, so the controller can poll.

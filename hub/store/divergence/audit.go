@@ -20,7 +20,7 @@ import (
 	"tripod.dev/tripod/hub/store/peering"
 	"tripod.dev/tripod/hub/store/settings"
 	"tripod.dev/tripod/hub/store/storeerr"
-	"tripod.dev/tripod/internal/backoff"
+	"tripod.dev/tripod/internal/retry/backoff"
 )
 
 const (

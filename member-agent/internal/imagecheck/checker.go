@@ -19,8 +19,8 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/clusterjob"
-	"tripod.dev/tripod/internal/images"
+	"tripod.dev/tripod/internal/controller/clusterjob"
+	"tripod.dev/tripod/internal/readiness/images"
 )
 
 const maxRequestBytes = 4 << 20

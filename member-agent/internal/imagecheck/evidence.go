@@ -10,8 +10,8 @@ import (
 
 	ociv1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"tripod.dev/tripod/internal/images"
-	"tripod.dev/tripod/internal/images/cosign"
+	"tripod.dev/tripod/internal/readiness/images"
+	"tripod.dev/tripod/internal/readiness/images/cosign"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"tripod.dev/tripod/internal/images"
+	"tripod.dev/tripod/internal/readiness/images"
 )
 
 // requestTimeout leaves an agent the time to report its own timeout.

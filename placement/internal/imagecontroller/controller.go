@@ -20,8 +20,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/images"
-	"tripod.dev/tripod/internal/workloop"
+	"tripod.dev/tripod/internal/controller/workloop"
+	"tripod.dev/tripod/internal/readiness/images"
 	"tripod.dev/tripod/placement/catalog"
 )
 

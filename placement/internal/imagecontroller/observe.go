@@ -13,8 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/images"
-	"tripod.dev/tripod/internal/images/cosign"
+	"tripod.dev/tripod/internal/readiness/images"
+	"tripod.dev/tripod/internal/readiness/images/cosign"
 	"tripod.dev/tripod/placement"
 )
 

@@ -11,7 +11,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/images"
+	"tripod.dev/tripod/internal/readiness/images"
 	"tripod.dev/tripod/placement"
 )
 

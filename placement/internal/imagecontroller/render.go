@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"tripod.dev/tripod/internal/images"
+	"tripod.dev/tripod/internal/readiness/images"
 	"tripod.dev/tripod/placement/catalog"
 	"tripod.dev/tripod/placement/render"
 	"tripod.dev/tripod/proto/agent/delta"

@@ -11,8 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/images"
-	"tripod.dev/tripod/internal/images/cosign"
+	"tripod.dev/tripod/internal/readiness/images"
+	"tripod.dev/tripod/internal/readiness/images/cosign"
 )
 
 // worstFirst orders the states.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/revision"
+	"tripod.dev/tripod/internal/release/revision"
 )
 
 const (

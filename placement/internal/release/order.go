@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/releaseorder"
+	"tripod.dev/tripod/internal/release/releaseorder"
 )
 
 // ApplicationOf returns the entries of a Placement in an order's spec and status. Each is nil if it does not exist.

@@ -1687,7 +1687,7 @@ type GuardCommand_Verify struct {
 }
 
 type GuardCommand_Cell struct {
-	// cell is a JSON request of internal/slots/cellcommand. It never delays the other commands.
+	// cell is a JSON request of internal/cells/slots/cellcommand. It never delays the other commands.
 	Cell []byte `protobuf:"bytes,31,opt,name=cell,proto3,oneof"`
 }
 

@@ -2540,7 +2540,7 @@ type Directive struct {
 	Verify *VerifyRequest `protobuf:"bytes,14,opt,name=verify,proto3" json:"verify,omitempty"`
 	// copy_id names the copy that RECLONE replaces.
 	CopyId string `protobuf:"bytes,15,opt,name=copy_id,json=copyId,proto3" json:"copy_id,omitempty"`
-	// cell is the request of CELL, as JSON (internal/slots/cellcommand).
+	// cell is the request of CELL, as JSON (internal/cells/slots/cellcommand).
 	Cell []byte `protobuf:"bytes,16,opt,name=cell,proto3" json:"cell,omitempty"`
 	// peer is the cluster that FENCE_PEER or UNFENCE_PEER acts on.
 	Peer          string `protobuf:"bytes,17,opt,name=peer,proto3" json:"peer,omitempty"`

@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/packing"
+	"tripod.dev/tripod/internal/readiness/packing"
 	"tripod.dev/tripod/test/bench/report"
 )
 

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	volumehelper "k8s.io/component-helpers/storage/volume"
 
-	"tripod.dev/tripod/internal/packing"
+	"tripod.dev/tripod/internal/readiness/packing"
 )
 
 const driver, gpu = "disk.example.test", "example.test/gpu"

@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/driver"
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
+	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

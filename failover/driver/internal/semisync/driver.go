@@ -13,8 +13,8 @@ import (
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/failover/driver/guardclient"
-	"tripod.dev/tripod/failover/driver/mariadb/server"
-	"tripod.dev/tripod/internal/mycnf"
+	"tripod.dev/tripod/internal/mysql/mycnf"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // Driver implements driver.Driver.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // AcknowledgeReceived ends the wait of a primary's commits if a synchronous standby has reported the

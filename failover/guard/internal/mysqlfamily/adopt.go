@@ -10,12 +10,12 @@ import (
 	"slices"
 	"strings"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/datadir"
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/internal/durable"
-	"tripod.dev/tripod/internal/mycnf"
+	"tripod.dev/tripod/internal/mysql/mycnf"
+	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"os"
 	"slices"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // carriedFiles are in the data directory, but a clone lacks them: the settings of SET PERSIST, and the

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // EarlyAnswers implements guard.Waits. The server counts the commits that went on without a

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // EventKeeper runs scheduled events on one primary. A replica stores every replicated event as

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // CloningLock is the prefix of a named lock that a guard holds on its source while it clones.

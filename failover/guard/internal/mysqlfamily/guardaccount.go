@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"os"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // In a database that was taken over, root belongs to the user. The guard has its own local account

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/internal/durable"
-	"tripod.dev/tripod/internal/mycnf"
+	"tripod.dev/tripod/internal/mysql/mycnf"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // secureTransport is set by Network, because a server without a certificate rejects it.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/internal/durable"
-	"tripod.dev/tripod/internal/mycnf"
+	"tripod.dev/tripod/internal/mysql/mycnf"
 )
 
 // Network returns the arguments of a server that others reach. It requires TLS unless my.cnf says otherwise.

@@ -17,11 +17,11 @@ import (
 	"syscall"
 	"time"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/dirmode"
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // Place is one replica's volume and its environment.

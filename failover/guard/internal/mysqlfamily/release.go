@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/unguarded"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // Unguarded implements guard.Kind.Unguarded. It names no command, because the original container returns.

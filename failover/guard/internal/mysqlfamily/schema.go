@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // schema reaches every copy. Only mark is written through the log: the other tables are each

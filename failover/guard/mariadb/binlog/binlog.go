@@ -14,7 +14,7 @@ import (
 	"io"
 	"os"
 
-	"tripod.dev/tripod/failover/driver/mariadb/gtid"
+	"tripod.dev/tripod/internal/mysql/gtid"
 )
 
 // Magic begins every file.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"tripod.dev/tripod/failover/driver/mariadb/gtid"
+	"tripod.dev/tripod/internal/mysql/gtid"
 )
 
 func event(kind byte, body string) []byte {

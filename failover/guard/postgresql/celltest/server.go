@@ -19,7 +19,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"tripod.dev/tripod/failover/guard/postgresql/internal/cell"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 	"tripod.dev/tripod/test/freeport"
 )
 

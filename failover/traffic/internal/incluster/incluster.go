@@ -1,5 +1,5 @@
 // Package incluster is the hub's side of the traffic drivers that agents execute. The hub only validates
-// their GlobalServices; hub/internal/routefeed delivers the routes.
+// their GlobalServices; hub/internal/traffic delivers the routes.
 package incluster
 
 import (

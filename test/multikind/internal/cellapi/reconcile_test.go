@@ -19,8 +19,8 @@ import (
 
 	"tripod.dev/tripod/cells"
 	"tripod.dev/tripod/failover/guard/postgresql/celltest"
-	"tripod.dev/tripod/internal/slots"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 	"tripod.dev/tripod/test/multikind/internal/cellaudit"
 	"tripod.dev/tripod/test/multikind/internal/cellload"
 )

@@ -19,7 +19,7 @@ import (
 	"strings"
 	"sync"
 
-	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // Columns are the names of the FLOAT columns of each table. Tables and columns are quoted as

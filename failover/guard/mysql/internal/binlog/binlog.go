@@ -13,7 +13,7 @@ import (
 	"os"
 	"slices"
 
-	"tripod.dev/tripod/internal/gtidset"
+	"tripod.dev/tripod/internal/mysql/gtidset"
 )
 
 // Event types.

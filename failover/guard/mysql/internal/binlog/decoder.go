@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math/bits"
 
-	"tripod.dev/tripod/internal/gtidset"
+	"tripod.dev/tripod/internal/mysql/gtidset"
 )
 
 // decoder reads the body of an event. Past the end it returns zeros and sets err.

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"tripod.dev/tripod/failover/guard/postgresql/celltest"
-	"tripod.dev/tripod/internal/slots"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 	"tripod.dev/tripod/test/bench/report"
 	"tripod.dev/tripod/test/bench/report/stats"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"tripod.dev/tripod/internal/slots"
+	"tripod.dev/tripod/internal/cells/slots"
 )
 
 // pagesPerBatch bounds the work of one attempt of Delete, and of one query of a checksum.

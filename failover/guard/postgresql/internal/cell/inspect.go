@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"tripod.dev/tripod/internal/slots"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 // sampleBytes is how much of all tables together Inspect reads for its estimates.

@@ -3,8 +3,8 @@ package cell_test
 import (
 	"github.com/google/go-cmp/cmp"
 
-	"tripod.dev/tripod/internal/slots"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 func inspectProblems(r *rig) {

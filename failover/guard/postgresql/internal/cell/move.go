@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"tripod.dev/tripod/internal/slots"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 var cases = map[string]func(*rig){

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"tripod.dev/tripod/internal/slots"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 func refuseForeignWrites(r *rig) {

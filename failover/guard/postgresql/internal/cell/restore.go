@@ -4,7 +4,7 @@ import (
 	"context"
 	"strconv"
 
-	"tripod.dev/tripod/internal/slots"
+	"tripod.dev/tripod/internal/cells/slots"
 )
 
 // releasedEpochAfter returns ReleasedEpoch as it is once the cell owns only these slots.

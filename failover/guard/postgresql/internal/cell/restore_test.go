@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/guard/postgresql/celltest"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 func (r *rig) execute(name string, args ...string) {

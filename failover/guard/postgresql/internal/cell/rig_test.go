@@ -14,8 +14,8 @@ import (
 	"go.uber.org/goleak"
 
 	"tripod.dev/tripod/failover/guard/postgresql/celltest"
-	"tripod.dev/tripod/internal/slots"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 var slow = flag.Bool("cells", false, "also run the slow cases, as `make test-cells` does")

@@ -1,4 +1,4 @@
-// Package cell executes the commands of internal/slots/cellcommand in a PostgreSQL primary. DESIGN.md explains the
+// Package cell executes the commands of internal/cells/slots/cellcommand in a PostgreSQL primary. DESIGN.md explains the
 // ownership check and the steps of a move.
 package cell
 
@@ -12,7 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 // Roles that the server's pg_hba.conf must admit.

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
-	"tripod.dev/tripod/internal/slots"
+	"tripod.dev/tripod/internal/cells/slots"
 )
 
 const superuser = "postgres"

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"tripod.dev/tripod/internal/slots"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 // state is stored in the table tripod_cell.state. Fields may be added, but never renamed.

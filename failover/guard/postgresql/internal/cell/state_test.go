@@ -3,8 +3,8 @@ package cell
 import (
 	"testing"
 
-	"tripod.dev/tripod/internal/slots"
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 func TestACellOpensOnlyTheSlotsWhoseRowsItHas(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"strings"
 
-	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 // applyMap has the effects that all changing steps share.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"tripod.dev/tripod/internal/slots"
+	"tripod.dev/tripod/internal/cells/slots"
 )
 
 // table is a row of table.sql. PostgreSQL has quoted all of its names.

@@ -1,4 +1,4 @@
-// Where the traffic of a GlobalService goes, and why. The Go package internal/routestatus has the same rules and test cases.
+// Where the traffic of a GlobalService goes, and why. The Go package internal/traffic/routestatus has the same rules and test cases.
 import type { GlobalService } from "api-types";
 import { t } from "../language";
 import type { Health } from "./health";

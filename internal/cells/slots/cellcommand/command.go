@@ -1,0 +1,148 @@
+// Package cellcommand defines the commands that the engine sends to the primary database of a cell. They travel as JSON,
+// which the agent forwards unread. Fields may be added, but never renamed. See docs/decisions/0047-cells.md.
+package cellcommand
+
+import "tripod.dev/tripod/internal/cells/slots"
+
+// FirstEpoch is the epoch of a KeySpace's initial assignment.
+const FirstEpoch = 1
+
+// Step selects what a command does. Every step is idempotent.
+type Step string
+
+// Steps. Read and Inspect ignore the request's epoch and ranges. Every other step is refused if the database has seen
+// a higher epoch, and otherwise begins with the effects of Sync.
+const (
+	// Read returns the database's epoch, scheme and whole slot map. If the database has no map, it reports the problems
+	// that would prevent the cell from starting with the slots in Request.Slots, such as rows of other slots.
+	Read Step = "Read"
+	// Fence only raises the epoch of a database that has a map, and then answers like Read. It has no effects of Sync.
+	Fence Step = "Fence"
+	// Inspect returns the tables' definitions, the estimated size of Request.Slots, and the problems that prevent a move.
+	Inspect Step = "Inspect"
+	// Sync installs the ownership check and merges Request.Ranges into the database's map. It waits for the open
+	// transactions of each slot that it closes. It drops the replication objects of every move except Request.Move.
+	// After FirstEpoch, it opens a slot that another cell owned only if Seal has recorded the slot's rows as complete.
+	Sync Step = "Sync"
+	// Delete deletes some rows of Request.Slots, and is refused for slots that the cell owns or is receiving.
+	Delete Step = "Delete"
+	// Publish creates the publication on the source, and returns the password of its role and the replication lag.
+	Publish Step = "Publish"
+	// Subscribe creates the subscription on the target. It is pending until every table is copied.
+	Subscribe Step = "Subscribe"
+	// Hold makes the target take a snapshot exactly when the marker of Request.Comparison arrives.
+	Hold Step = "Hold"
+	// Digest returns the checksums of the moving rows at the marker of Request.Comparison. The source writes that marker,
+	// so it must get this step after the target has answered Hold.
+	Digest Step = "Digest"
+	// Close makes the source write the final marker after it has closed the slots. It succeeds when all Replicas have both.
+	Close Step = "Close"
+	// Seal makes the target wait for the final marker, drop the subscription, and record the rows as complete. It
+	// succeeds when all Replicas have that record. It may be sent together with Close.
+	Seal Step = "Seal"
+)
+
+// Request is one command.
+type Request struct {
+	Step Step `json:"step"`
+	// KeySpace and Cell identify the database's role. A database that has another role refuses the command.
+	KeySpace string       `json:"keySpace"`
+	Cell     string       `json:"cell"`
+	Database string       `json:"database"`
+	Scheme   slots.Scheme `json:"scheme"`
+	Tables   []Table      `json:"tables"`
+
+	Epoch int64 `json:"epoch"`
+	// Ranges holds the changes after the epoch Since. A database with an older epoch than Since answers Behind.
+	Since  int64     `json:"since,omitempty"`
+	Ranges slots.Map `json:"ranges,omitempty"`
+	// Move is the KeySpace's current move. It is the same in all requests of one epoch.
+	Move *Move `json:"move,omitempty"`
+
+	// Slots is the argument of Read, Inspect and Delete.
+	Slots slots.Set `json:"slots,omitempty"`
+	// SourceAddress, as HOST:PORT, and Password are the arguments of Subscribe. The password must never be logged.
+	SourceAddress string `json:"sourceAddress,omitempty"`
+	Password      string `json:"password,omitempty"`
+	// Comparison is a positive number that identifies one comparison of a move, for Hold and Digest.
+	Comparison int64 `json:"comparison,omitempty"`
+	// Replicas are the clusters of all other replicas of the cell's Dataset, for Close and Seal.
+	Replicas []string `json:"replicas,omitempty"`
+}
+
+// Table converts to and from v1alpha1.KeyedTable.
+type Table struct {
+	Schema string `json:"schema"`
+	Name   string `json:"name"`
+	Key    string `json:"key"`
+}
+
+// Move is one attempt to move slots.
+type Move struct {
+	// ID is the epoch at which the attempt began.
+	ID    int64     `json:"id"`
+	Slots slots.Set `json:"slots"`
+	From  string    `json:"from"`
+	To    string    `json:"to"`
+}
+
+// Outcome classifies a response. A command that fails without a response may be repeated.
+type Outcome string
+
+// Outcomes.
+const (
+	Done Outcome = "Done"
+	// Pending means that the step has not finished. The sender repeats it, and Problems may say what it is waiting for.
+	Pending Outcome = "Pending"
+	// Stale means that the database has seen a higher epoch, and has changed nothing.
+	Stale Outcome = "Stale"
+	// Behind means that the database needs the changes after Response.Epoch, and has changed nothing.
+	Behind Outcome = "Behind"
+	// Refused means that repeating the step cannot help. Problems says why.
+	Refused Outcome = "Refused"
+)
+
+// Response is the answer to a Request.
+type Response struct {
+	Outcome Outcome `json:"outcome"`
+	// Epoch is the highest epoch that the database has applied, or 0 if it has no slot map.
+	Epoch int64 `json:"epoch,omitempty"`
+	// Problems are sentences for the operator. A Sync that is Done lists the tables and slots that it could not set up.
+	Problems []string `json:"problems,omitempty"`
+
+	// Scheme and Ranges answer Read.
+	Scheme slots.Scheme `json:"scheme,omitzero"`
+	Ranges slots.Map    `json:"ranges,omitempty"`
+	// Tables answers Inspect and Digest, in the order of Request.Tables.
+	Tables []TableFacts `json:"tables,omitempty"`
+	// FreeBytes is the free space of the database's volume, for Inspect.
+	FreeBytes int64 `json:"freeBytes,omitempty"`
+	// Password and LagBytes answer Publish.
+	Password string `json:"password,omitempty"`
+	LagBytes int64  `json:"lagBytes,omitempty"`
+	// Rows is how many rows Subscribe has copied so far, or this Delete has deleted.
+	Rows int64 `json:"rows,omitempty"`
+	// Position is the WAL position that all replicas have after Close or Seal.
+	Position string `json:"position,omitempty"`
+}
+
+// TableFacts describes the rows of some slots in one table.
+type TableFacts struct {
+	// Definition has a sorted line for each column and constraint, such as "column balance bigint not null".
+	Definition []string `json:"definition,omitempty"`
+	// Sequences generate the values of the table's columns. Those of two cells must never produce the same value.
+	Sequences []Sequence `json:"sequences,omitempty"`
+	Rows      int64      `json:"rows,omitempty"`
+	Bytes     int64      `json:"bytes,omitempty"`
+	Digest    string     `json:"digest,omitempty"`
+}
+
+// Sequence generates the values of a column that is part of a unique index.
+type Sequence struct {
+	Name      string `json:"name"`
+	Column    string `json:"column"`
+	Next      int64  `json:"next"`
+	Increment int64  `json:"increment"`
+	Min       int64  `json:"min"`
+	Max       int64  `json:"max"`
+}

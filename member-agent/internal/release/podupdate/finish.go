@@ -1,0 +1,99 @@
+package podupdate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"tripod.dev/tripod/member-agent/internal/release/podupdate/plan"
+)
+
+func allRun(pods []*pod, version string) bool {
+	return !slices.ContainsFunc(pods, func(pod *pod) bool { return !pod.Terminating && pod.Version != version })
+}
+
+// replacesNoPod reports whether Kubernetes can take the desired manifest without starting a rollout.
+func (p *pass) replacesNoPod() bool {
+	return p.Candidate.Version == "" && versionOf(p.workload.template) == p.Base.Version && (!p.Held || allRun(p.pods, p.Base.Version))
+}
+
+// awaitAdoption ends the planning when the workload's controller counts all pods as updated, so that it will restart none.
+func (p *pass) awaitAdoption(ctx context.Context) error {
+	status := p.workload.status
+	if !status.observed || p.Candidate.Version != "" {
+		return nil
+	}
+	if p.InPlace {
+		if err := adoptPods(ctx, p); err != nil {
+			return err
+		}
+	}
+	if status.updated == status.replicas {
+		p.Prepared, p.State.Origin, p.again = false, p.Base.Version, true
+	}
+	return nil
+}
+
+// finish returns the workload to Kubernetes. If a new desired state interrupts it, prepare starts again.
+func (p *pass) finish(ctx context.Context) error {
+	p.result.Message = ""
+	if ready := p.status.Base.Ready; ready < p.status.Replicas {
+		p.result.Message = fmt.Sprintf("%d of %d pods are ready with the desired pod template", ready, p.status.Replicas)
+	}
+	p.status.Base.Selector = p.workload.selector.String() // New pods get no version label.
+	if err := p.save(ctx); err != nil {
+		return err
+	}
+	if err := cmp.Or(removeGates(ctx, p.update, p.cache), p.workload.resume(ctx, p.update)); err != nil {
+		return err
+	}
+	p.Held = false
+	if err := cmp.Or(p.workload.apply(ctx, p.update, p.Base.Version), unmarkPods(ctx, p.update, p.pods)); err != nil {
+		return err
+	}
+	// The applier derives the workload's health from its status, which must not be behind the last result.
+	if status := p.workload.status; !status.observed || status.available < p.status.Base.Ready {
+		return nil
+	}
+	if err := deleteCopies(ctx, p.update); err != nil {
+		return err
+	}
+	return p.deleteRecord(ctx)
+}
+
+// abandon restores the Services of a workload that has been deleted, or that Tripod may not manage any more.
+// The copies stay until the workload is deleted, because pods may still use them.
+func (p *pass) abandon(ctx context.Context) error {
+	err := removeGates(ctx, p.update, p.cache)
+	if p.workload != nil {
+		err = cmp.Or(err, p.workload.resume(ctx, p.update))
+	}
+	if err != nil {
+		return err
+	}
+	return p.deleteRecord(ctx)
+}
+
+func (p *pass) deleteRecord(ctx context.Context) error {
+	err := deleteProbeService(ctx, p.update, p.cache)
+	if err == nil {
+		err = p.store.delete(ctx)
+	}
+	if p.finished = err == nil; p.finished {
+		p.config.Log.Info("finished updating the pods of a workload", "workload", p.Key.String())
+	}
+	return err
+}
+
+// unmarkPods leaves the serving label, which saves the next update a step, and the version label.
+func unmarkPods(ctx context.Context, u *update, pods []*pod) error {
+	for _, pod := range pods {
+		labels, annotations := pod.metadataFor(plan.Marks{Serving: pod.Serving})
+		annotations[annotationReplaced] = ""
+		if err := pod.patch(ctx, u, labels, annotations, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,9 +1,0 @@
-package istio
-
-import (
-	"testing"
-
-	"tripod.dev/tripod/member-agent/internal/routing/routingtest"
-)
-
-func TestMain(m *testing.M) { routingtest.Main(m, "10.200.0.1/16") }

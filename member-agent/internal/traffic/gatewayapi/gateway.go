@@ -1,0 +1,81 @@
+package gatewayapi
+
+import (
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/traffic/gatewaypods"
+	"tripod.dev/tripod/member-agent/internal/traffic/reconcile"
+)
+
+const traefikController = "traefik.io/gateway-controller"
+
+// gateway has the fields of a Gateway that the driver reads.
+type gateway struct {
+	Metadata reference
+	Spec     struct {
+		GatewayClassName string
+		Listeners        []listener
+		TLS              struct {
+			Backend struct{ ClientCertificateRef reference }
+		}
+	}
+	Status struct{ Addresses []struct{ Value string } }
+
+	object *unstructured.Unstructured
+	// traefik selects the rendering for Traefik, which ignores spec.tls.
+	traefik bool
+	// routeNamespace holds the labels of the GlobalService's namespace, for allowedRoutes.
+	routeNamespace labels.Set
+}
+
+func (g *gateway) String() string { return g.Metadata.Namespace + "/" + g.Metadata.Name }
+
+func readGateway(ctx context.Context, p *reconcile.Pass) (*gateway, error) {
+	if p.Service.Spec.HTTP == nil {
+		return nil, reconcile.Failed("GatewayMissing", "HTTP requests cannot be routed, because the GlobalService names no Gateway. Set spec.http.gateway")
+	}
+	ref, g := p.Service.Spec.HTTP.Gateway, &gateway{object: reconcile.Empty(gatewayKind)}
+	switch err := p.Get(ctx, ref.Namespace, ref.Name, g.object); {
+	case apierrors.IsNotFound(err):
+		return nil, reconcile.Failed("GatewayMissing", "Gateway %s/%s does not exist. Create it, or correct the GlobalService's spec.http.gateway",
+			ref.Namespace, ref.Name)
+	case err != nil:
+		return nil, explainMissingCRD(gatewayKind, err)
+	}
+	if err := reconcile.Decode(g.object, g); err != nil {
+		return nil, err
+	}
+	class, namespace := reconcile.Empty(gatewayClassKind), &corev1.Namespace{}
+	switch err := p.Get(ctx, "", g.Spec.GatewayClassName, class); {
+	case apierrors.IsNotFound(err):
+		return nil, reconcile.Failed("GatewayMissing", "GatewayClass %s of Gateway %s does not exist: install the gateway's controller", g.Spec.GatewayClassName, g)
+	case err != nil:
+		return nil, explainMissingCRD(gatewayClassKind, err)
+	}
+	controller, _, _ := unstructured.NestedString(class.Object, "spec", "controllerName")
+	err := p.Get(ctx, "", p.Service.Namespace, namespace)
+	g.traefik, g.routeNamespace = controller == traefikController, namespace.Labels
+	return g, err
+}
+
+// routeKind returns the kind of the route with a role. A GRPCRoute of Traefik cannot present a client certificate
+// to a backend, so an HTTPRoute forwards gRPC calls to other clusters there.
+func (g *gateway) routeKind(service *v1alpha1.GlobalService, role string) schema.GroupVersionKind {
+	if service.Spec.HTTP.Protocol == v1alpha1.RouteGRPC && (role == peerRole || role == peerKeysRole || !g.traefik) {
+		return grpcRouteKind
+	}
+	return httpRouteKind
+}
+
+// pods returns at least one ready pod of a listener, and the listener's port number in the gateway's Service.
+func (g *gateway) pods(ctx context.Context, p *reconcile.Pass, l listener) ([]gatewaypods.Pod, int32, error) {
+	finder := gatewaypods.Finder{Gateway: g.object, FallbackService: g.Metadata.Name + "-" + g.Spec.GatewayClassName, ListenerTerm: "listener"}
+	return finder.Pods(ctx, p, l.Name, l.Port)
+}

@@ -1,0 +1,35 @@
+package gatewayapi
+
+import (
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"tripod.dev/tripod/member-agent/internal/traffic/reconcile"
+)
+
+var (
+	gatewayAPI = schema.GroupVersion{Group: "gateway.networking.k8s.io", Version: "v1"}
+
+	gatewayKind        = gatewayAPI.WithKind("Gateway")
+	gatewayClassKind   = gatewayAPI.WithKind("GatewayClass")
+	httpRouteKind      = gatewayAPI.WithKind("HTTPRoute")
+	grpcRouteKind      = gatewayAPI.WithKind("GRPCRoute")
+	tlsPolicyKind      = gatewayAPI.WithKind("BackendTLSPolicy")
+	traefikServiceKind = schema.GroupVersionKind{Group: "traefik.io", Version: "v1alpha1", Kind: "TraefikService"}
+)
+
+// fields is a JSON object in a manifest.
+type fields = map[string]any
+
+// reference names an object. An empty namespace is that of the object that holds the reference.
+type reference struct{ Namespace, Name string }
+
+// explainMissingCRD returns any other error unchanged.
+func explainMissingCRD(kind schema.GroupVersionKind, err error) error {
+	if meta.IsNoMatchError(err) {
+		return reconcile.Failed("CRDMissing",
+			"the cluster does not serve the kind %s of %s. Install its CRD, as docs/gateway-api.md describes",
+			kind.Kind, kind.GroupVersion())
+	}
+	return err
+}

@@ -1,0 +1,168 @@
+// Package services is the traffic driver Service. It keeps ordinary Kubernetes Services pointing at an
+// application's primary, or at its nearest readable replica, in whichever cluster that runs.
+package services
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/traffic/reconcile"
+	"tripod.dev/tripod/member-agent/internal/traffic/targets"
+)
+
+// Driver implements reconcile.Driver.
+type Driver struct{}
+
+// Apply implements reconcile.Driver. A problem with the local backend or with one Service does not keep the
+// other Services from following the primary.
+func (Driver) Apply(ctx context.Context, p *reconcile.Pass) error {
+	local, backendErr := findBackend(ctx, p)
+	if _, definite := errors.AsType[*reconcile.Problem](backendErr); backendErr != nil && !definite {
+		return backendErr
+	}
+	p.Status.Addresses, p.Status.BackendReady = local.addresses, len(local.pods) > 0
+	view := targets.View{Service: p.Service, Cluster: p.Cluster.Name, BackendReady: p.Status.BackendReady}
+	var failed, pending error
+	for _, spec := range p.Service.Spec.ClusterServices {
+		target := view.Default()
+		if spec.Role == v1alpha1.ServiceRead {
+			target = view.Read(p.HubCurrent)
+		}
+		if !slices.ContainsFunc(p.Status.Targets, func(t v1alpha1.RouteTarget) bool { return t.Match == target.Match }) {
+			p.Status.Targets = append(p.Status.Targets, target)
+		}
+		addresses := addressesOf(p, target, local)
+		if len(addresses) == 0 {
+			pending = reconcile.Pending("NoDestination", "Service %s has no endpoints, because the application has no ready primary at a known address", spec.Name)
+		}
+		if slices.Contains(local.services, spec.Name) {
+			failed = reconcile.Failed("ServiceIsBackend",
+				"Service %s exposes the local database replica to other clusters, so it cannot also route to the primary. "+
+					"Use another Service name in the GlobalService's spec.clusterServices", spec.Name)
+			continue
+		}
+		failed = cmp.Or(failed, route(ctx, p, spec, addresses))
+	}
+	if failed != nil {
+		return failed
+	}
+	return cmp.Or(release(ctx, p, p.Service.Spec.ClusterServices), backendErr, pending)
+}
+
+// Remove implements reconcile.Driver.
+func (Driver) Remove(ctx context.Context, p *reconcile.Pass) error { return release(ctx, p, nil) }
+
+// release gives back the converted Services other than keep, and deletes what this pass has not applied.
+func release(ctx context.Context, p *reconcile.Pass, keep []v1alpha1.ClusterService) error {
+	if err := restoreSelectors(ctx, p, keep); err != nil {
+		return err
+	}
+	return p.Prune(ctx, &discoveryv1.EndpointSlice{}, &corev1.Service{})
+}
+
+// addressesOf uses pod addresses for the local cluster, because a node translates a connection only once:
+// an endpoint at its own node port would not work.
+func addressesOf(p *reconcile.Pass, target v1alpha1.RouteTarget, local backend) (addresses []netip.AddrPort) {
+	for _, d := range target.Destinations {
+		if d.Cluster == p.Cluster.Name {
+			addresses = append(addresses, local.pods...)
+		} else {
+			addresses = append(addresses, p.PeerAddresses(d.Cluster)...)
+		}
+	}
+	return addresses
+}
+
+// route points one Service at addresses. An existing Service loses its selector last, so that it never lacks endpoints.
+func route(ctx context.Context, p *reconcile.Pass, spec v1alpha1.ClusterService, addresses []netip.AddrPort) error {
+	service, err := ensureService(ctx, p, spec)
+	if err != nil || len(service.Spec.Selector) > 0 && len(addresses) == 0 && !converted(service) {
+		return err
+	}
+	follows := func(port corev1.ServicePort) bool {
+		return port.Port == spec.Port && port.Protocol == corev1.ProtocolTCP
+	}
+	if !slices.ContainsFunc(service.Spec.Ports, follows) {
+		return reconcile.Failed("PortMissing", "Service %s has no TCP port %d. Add the port, or correct it in the GlobalService's spec.clusterServices",
+			spec.Name, spec.Port)
+	}
+	proxied := service
+	if service.Spec.ClusterIP == corev1.ClusterIPNone {
+		if proxied, err = routeHeadless(ctx, p, service, spec.Hostname); err != nil {
+			return err
+		}
+	}
+	for _, port := range service.Spec.Ports {
+		endpoints := addresses
+		if !follows(port) {
+			if endpoints, err = localEndpoints(ctx, p, service, port); err != nil {
+				return err
+			}
+		}
+		if err := p.ApplyEndpoints(ctx, proxied.Name, port, "", endpoints); err != nil {
+			return err
+		}
+	}
+	return removeSelector(ctx, p, service)
+}
+
+// ensureService creates the Service, or returns an existing one whose owner has opted it in.
+func ensureService(ctx context.Context, p *reconcile.Pass, spec v1alpha1.ClusterService) (*corev1.Service, error) {
+	existing := &corev1.Service{}
+	switch err := p.Get(ctx, p.Service.Namespace, spec.Name, existing); {
+	case apierrors.IsNotFound(err):
+	case err != nil:
+		return nil, err
+	case !p.Created(existing):
+		return existing, checkConvertible(ctx, p, existing)
+	case (existing.Spec.ClusterIP == corev1.ClusterIPNone) != (spec.Hostname != ""): // The field clusterIP is immutable.
+		if err := p.Cluster.Client.Delete(ctx, existing, client.Preconditions{UID: &existing.UID}); client.IgnoreNotFound(err) != nil {
+			return nil, err
+		}
+	}
+	service := &corev1.Service{
+		ObjectMeta: metav1.ObjectMeta{Name: spec.Name},
+		Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{
+			{Name: "tcp", Protocol: corev1.ProtocolTCP, Port: spec.Port, TargetPort: intstr.FromInt32(spec.Port)},
+		}},
+	}
+	if spec.Hostname != "" {
+		// A headless Service without a selector defaults to RequireDualStack, so a single-stack cluster would refuse to add a selector later.
+		service.Spec.ClusterIP, service.Spec.IPFamilyPolicy = corev1.ClusterIPNone, new(corev1.IPFamilyPolicySingleStack)
+	}
+	return service, p.Apply(ctx, service)
+}
+
+// routeHeadless makes the DNS names of a headless Service resolve to the cluster IP of a second Service, which it
+// returns. That IP translates the port, and stays valid for clients that cache DNS answers.
+func routeHeadless(ctx context.Context, p *reconcile.Pass, headless *corev1.Service, hostname string) (*corev1.Service, error) {
+	proxied := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: reconcile.ObjectName(headless.Name, "ip")}}
+	for _, port := range headless.Spec.Ports {
+		port.Port = cmp.Or(port.TargetPort.IntVal, port.Port) // Clients of a headless Service connect to the pod's port.
+		proxied.Spec.Ports = append(proxied.Spec.Ports, port)
+	}
+	if err := p.Apply(ctx, proxied); err != nil {
+		return nil, err
+	}
+	ip, err := netip.ParseAddr(proxied.Spec.ClusterIP)
+	if err != nil {
+		return nil, err
+	}
+	for _, port := range proxied.Spec.Ports {
+		if err := p.ApplyEndpoints(ctx, headless.Name, port, hostname, []netip.AddrPort{netip.AddrPortFrom(ip, uint16(port.Port))}); err != nil {
+			return nil, err
+		}
+	}
+	return proxied, nil
+}

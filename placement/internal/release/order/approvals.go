@@ -1,0 +1,45 @@
+package order
+
+import (
+	"slices"
+	"strings"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/approval"
+	"tripod.dev/tripod/internal/release/releaseorder"
+)
+
+// countApprovals completes an approval step, or returns its pause or its rejection.
+func countApprovals(r *recorder, step *v1alpha1.ReleaseStep, approvals []*v1alpha1.Approval) *cause {
+	o := r.order
+	request := approval.Request{
+		Policy: *stageOf(o, step).Approval, Since: step.StartedAt.Time, Subject: "order", Answers: "approvals",
+		IsRequester: func(user string) bool { return user == o.Spec.Requester || user == o.Spec.Impersonator },
+	}
+	result := request.Count(approvals, r.now, func(a *v1alpha1.Approval) bool {
+		return a.Spec.Run == releaseorder.ResourceName(o) && a.Spec.RunUID == o.UID && a.Spec.Step == step.Stage && a.Spec.Digest == o.Status.Digest
+	})
+	recordDecision := func(user, verb string) {
+		r.record(releaseorder.EntryApproval, user, "User %q %s stage %s with digest %s (%s).", user, verb, step.Stage, o.Status.Digest, result.CommentOf(user))
+	}
+	for _, user := range result.By {
+		if !slices.Contains(step.Approvers, user) {
+			recordDecision(user, "approved")
+		}
+	}
+	step.Approvers, step.Message = result.By, truncate(strings.Join(result.Discounted, "; "))
+	switch {
+	case result.Rejected != "":
+		recordDecision(result.Rejected, "rejected")
+		return because(v1alpha1.ReasonApprovalRejected, "user %q rejected stage %s (%s)", result.Rejected, step.Stage, result.CommentOf(result.Rejected))
+	case !result.Enough:
+		return approvalPause(o, step)
+	}
+	r.setStep(step, v1alpha1.ReleaseSucceeded, "the stage has the required approvals")
+	return nil
+}
+
+func approvalPause(o *v1alpha1.ReleaseOrder, step *v1alpha1.ReleaseStep) *cause {
+	return because(v1alpha1.ReasonApprovalRequired, "stage %s has %d of %d required approvals. To approve it, run %s",
+		step.Stage, len(step.Approvers), max(1, stageOf(o, step).Approval.Required), command(o, "approve"))
+}
