@@ -87,4 +87,4 @@ clean: demo-down ## Also remove what was built, and the toolbox
 	@[ ! -x bin/toolbox ] || bin/toolbox clean
 	rm -rf bin _demo _qualify _release _scenarios
 
-include $(addprefix make/,build.mk verify.mk test.mk qualify.mk long-tests.mk bench.mk setup.mk former-names.mk)
+include $(addprefix make/,build.mk generate.mk verify.mk test.mk qualify.mk long-tests.mk bench.mk setup.mk former-names.mk)

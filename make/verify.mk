@@ -1,5 +1,3 @@
-include make/generate.mk
-
 ##@ Check the source code
 
 .PHONY: precheck

@@ -12,6 +12,7 @@ var knownSeeds = map[Bug]uint64{
 	BreakerForgets:         46,
 	CatchUpNotProven:       541,
 	CircleRefusesAll:       120,
+	CommitsIgnored:         90,
 	CoverageIgnored:        12,
 	DeadlineFromAnswer:     200,
 	DrillGoesOn:            288,

@@ -20,7 +20,7 @@ func route(link, destination, mask string) string {
 func fitMachine() map[string]string {
 	config := "CONFIG_VETH=m\n"
 	for option := range strings.FieldsSeq(`NET_NS PID_NS UTS_NS IPC_NS OVERLAY_FS BRIDGE NF_TABLES NF_TABLES_BRIDGE NF_CONNTRACK
-		NFT_CT NFT_NAT NFT_MASQ NFT_NUMGEN NFT_REJECT NFT_FIB_IPV4 CGROUP_BPF`) {
+		NFT_CT NFT_NAT NFT_MASQ NFT_NUMGEN NFT_REJECT NFT_FIB_IPV4 CGROUP_BPF BLK_DEV_LOOP EXT4_FS`) {
 		config += "CONFIG_" + option + "=y\n"
 	}
 	return map[string]string{
@@ -54,7 +54,7 @@ func TestTheCheckNamesWhatAMachineLacks(t *testing.T) {
 		"a kernel option":   {"demo", files{"boot/config-6.1.0": "# CONFIG_OVERLAY_FS is not set\n"}, []string{"CONFIG_OVERLAY_FS", "CONFIG_CGROUP_BPF"}},
 		"a kernel module":   {"demo", files{"lib/modules/6.1.0/modules.dep": ""}, []string{"not installed: veth", "linux-modules-extra-6.1.0"}},
 		"disk space":        {"demo", files{"bin/df": "#!/bin/sh\necho ext4 2097152 /home\n"}, []string{"/home has 2 GiB free"}},
-		"more for the test": {"test", nil, []string{"CONFIG_BLK_DEV_LOOP", "7 GiB of memory"}},
+		"more for the test": {"test", nil, []string{"CONFIG_NET_SCH_TBF", "7 GiB of memory"}},
 		"a filled build cache": {"demo", files{
 			"cache/README": "", "bin/du": "#!/bin/sh\necho 20971520 /cache\n", "bin/df": "#!/bin/sh\necho ext4 10485760 /\n",
 		}, nil},

@@ -31,7 +31,7 @@ func (w way) Name() string { return w.name }
 // run measures a row on two ways.
 func (c Config) run(ctx context.Context, name, unit string, better report.Better, ours, peer way) error {
 	row := report.Measured[way]{Name: name, Unit: unit, Better: better, GoalRatio: goalRatios[name],
-		Once: name == rowIdle || name == rowIdleAgent, // The agents' memory is read only once.
+		Once:    name == rowIdle || name == rowIdleAgent, // The agents' memory is read only once.
 		Measure: func(ctx context.Context, on way) (float64, error) { return on.measure(ctx) }}
 	return row.Run(ctx, c.Plan, ours, peer)
 }
