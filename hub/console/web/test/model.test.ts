@@ -189,7 +189,7 @@ test("durations in both languages", () => {
 });
 
 test("the console explains traffic as tripodctl does", () => {
-  const cases = parse(readFileSync("../../../internal/routestatus/testdata/cases.yaml", "utf8")) as Record<string, { want: string[] }>;
+  const cases = parse(readFileSync("../../../internal/traffic/routestatus/testdata/cases.yaml", "utf8")) as Record<string, { want: string[] }>;
   for (const [name, { want, ...service }] of Object.entries(cases)) {
     const { state, problems, flows } = trafficOf({ metadata: {}, ...service } as GlobalService);
     const lines = flows.map((f) =>
