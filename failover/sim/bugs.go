@@ -109,10 +109,6 @@ const (
 	// LingererForgotten: a third copy is taken, and nobody asks whether the old primary
 	// lives on the pledge of the target that never was promoted.
 	LingererForgotten
-	// CommitsIgnored: the engine does not learn from the standbys that a silent primary commits.
-	CommitsIgnored
-	// CommitsAssumed: every standby seems to have received a commit a moment ago.
-	CommitsAssumed
 	lastOfPledges
 )
 
@@ -147,6 +143,9 @@ const (
 )
 
 func (b Bug) String() string {
+	if b > firstOfRTOs {
+		return [...]string{"CommitsIgnored", "CommitsAssumed"}[b-firstOfRTOs-1]
+	}
 	if b > firstOfDisasters {
 		return disasterBugNames[b-firstOfDisasters-1]
 	}
@@ -172,7 +171,7 @@ func (b Bug) String() string {
 	if b > firstOfPledges {
 		return [...]string{"NobodyAsked", "PledgeFromAnswer", "MissingPledgerTolerated", "PromotionDuringPledge", "PledgeForOlderEpoch",
 			"StartNotCounted", "PledgesIgnored", "WaitsForgotten", "EpochForgotten", "AloneIsAskedByNobody", "OfferedBeforeCommit", "LossForgotten", "LossNotKept",
-			"LingererForgotten", "CommitsIgnored", "CommitsAssumed"}[b-firstOfPledges-1]
+			"LingererForgotten"}[b-firstOfPledges-1]
 	}
 	return [...]string{"None", "LeaseNotWaitedFor", "CoverageIgnored", "ShrinkBeforeCommit", "GrowWithoutConfirmation", "EffectorIgnoresEpoch",
 		"BreakerDisabled", "BreakerForgets", "StepHasItsEffectTwice", "DeadlineFromAnswer", "NoConcurrencyControl",

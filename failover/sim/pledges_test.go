@@ -27,6 +27,12 @@ func TestEveryPlantedBugOfPledgesIsFound(t *testing.T) {
 	}
 }
 
+func TestEveryPlantedBugOfTheRTOIsFound(t *testing.T) {
+	for b := firstOfRTOs + 1; b < lastOfRTOs; b++ {
+		t.Run(b.String(), func(t *testing.T) { findBug(t, Options{Pledges: true, Bug: b}) })
+	}
+}
+
 // Nobody pledges while the hub renews leases, so no promotion waits for a promise.
 func TestASwitchoverInAQuietFleetWaitsForNoPledge(t *testing.T) {
 	for s := uint64(1); s <= 50; s++ {

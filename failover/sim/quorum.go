@@ -42,7 +42,7 @@ const (
 // quorums is true where all programs support quorum commit. Other schedules are those of MariaDB and
 // of older releases, for which the other bugs are planted.
 func (w *world) quorums() bool {
-	return !w.opt.Storage && (w.opt.Quorum || w.opt.Bug > firstOfQuorums || w.opt.Bug == None && w.opt.Seed%2 == 1)
+	return !w.opt.Storage && (w.opt.Quorum || w.opt.Bug > firstOfQuorums && w.opt.Bug < firstOfRTOs || w.opt.Bug == None && w.opt.Seed%2 == 1)
 }
 
 // acknowledgedUpTo is how much of a primary's log has the acknowledgements that it waits for.

@@ -11,6 +11,16 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
+// These planted bugs make the engine measure a wrong RTO. They follow all others, whose values are released.
+const (
+	firstOfRTOs = lastOfDisasters + 1 + iota
+	// CommitsIgnored: the engine does not learn from the standbys that a silent primary commits.
+	CommitsIgnored
+	// CommitsAssumed: every standby seems to have received a commit a moment ago.
+	CommitsAssumed
+	lastOfRTOs
+)
+
 // This file compares the availability and the RTO that the hub reports with the writes that clients saw acknowledged.
 
 // proofAge is how old the standbys' proof of a commit can be under constant load.

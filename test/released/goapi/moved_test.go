@@ -77,6 +77,15 @@ func moved(old, current types.Type) bool {
 	return a != nil && b != nil && a.Obj().Pkg() != nil && b.Obj().Pkg() != nil && a.Obj().Pkg().Path() != b.Obj().Pkg().Path()
 }
 
+// internalName returns PACKAGE.TYPE for a type of an internal package, and is otherwise empty.
+// No program can write the path of such a package, so its directory may move.
+func internalName(t *types.Named) string {
+	if p := t.Obj().Pkg(); p != nil && strings.HasPrefix(p.Path(), module) && strings.Contains(p.Path(), "/internal/") {
+		return p.Name() + "." + t.Obj().Name()
+	}
+	return ""
+}
+
 func (m moves) compareTypes(name string, old, current types.Type) (broken []released.Break) {
 	report := func(member, problem string) {
 		broken = append(broken, released.Break{Name: name + member, Problem: problem})
@@ -136,6 +145,9 @@ func (m moves) same(old, current types.Type) bool {
 	case *types.Named:
 		if c, ok := current.(*types.Named); ok && c.TypeParams().Len() != old.TypeParams().Len() {
 			return false
+		}
+		if c, ok := current.(*types.Named); ok && old.TypeArgs() == nil && internalName(old) != "" && internalName(old) == internalName(c) {
+			return true
 		}
 		if p := old.Obj().Pkg(); p != nil && m.now[p.Path()] != nil && old.TypeArgs() == nil {
 			today := m.now[p.Path()].Scope().Lookup(old.Obj().Name())

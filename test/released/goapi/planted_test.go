@@ -75,3 +75,16 @@ func TestAMovedTypeIsComparedThroughItsAlias(t *testing.T) {
 		t.Errorf("the check finds other breaks (-want +got):\n%s", diff)
 	}
 }
+
+func TestAnInternalPackageMayMove(t *testing.T) {
+	api := func(directory, closed string) map[string]string {
+		return map[string]string{
+			directory: `type Status struct{}; type Other struct{}`,
+			"api":     `import "` + module + "/" + directory + `"; func Open(split.Status) {}; func Close(split.` + closed + `) {}`,
+		}
+	}
+	was, now := moduleOf(t, api("internal/split", "Status")), moduleOf(t, api("internal/release/split", "Other"))
+	if got := breaks(decode(t, encode(t, was)), now); len(got) != 1 || got[0].Name != "api.Close" {
+		t.Errorf("the check finds %v, want only api.Close", got)
+	}
+}
