@@ -4,7 +4,7 @@
 UNIT_TEST = GOGC=300 $(GO_TEST) -json -timeout 40m
 UNTIMED_TESTS = packages=$$(test/packages.sh untimed) && $(UNIT_TEST) -p 1 $$packages
 # These tests mostly wait, so more of them run than there are cores.
-TIMED_TESTS = packages=$$(test/packages.sh timed) && $(UNIT_TEST) -p $$(($$(nproc) + 2)) -parallel $$(($$(nproc) + 2)) $$packages
+TIMED_TESTS = packages=$$(test/packages.sh timed) && $(UNIT_TEST) -p $$(($$(nproc) + 1)) -parallel $$(($$(nproc) + 1)) $$packages
 # What releases have stored is opened with the programs in bin, which Go's cache of results does not see.
 STORED_TESTS = TRIPOD_PROGRAMS=$(CURDIR)/bin $(UNIT_TEST) ./test/released/stored -count 1
 # The scenarios of cells and MySQL need labs of their own. They run apart, so that all others share one.

@@ -22,7 +22,7 @@ func TestProgressProvesOnlyNewWrites(t *testing.T) {
 	// The reports are one second apart, and the first is at 10 s.
 	for name, c := range map[string]struct {
 		standby, other []Report
-		wantSeconds    time.Duration
+		wantSeconds    int
 	}{
 		"steady writes":         {standby: streaming(1, 2, 3, 4, 5), other: streaming(1, 2, 3, 4, 5), wantSeconds: 12},
 		"an idle database":      {standby: streaming(1, 1, 1, 1), wantSeconds: never},
@@ -50,7 +50,7 @@ func TestProgressProvesOnlyNewWrites(t *testing.T) {
 			}
 			p.Record("standby", r)
 		}
-		if at, known := p.ReceivedAfter("standby"); known != (c.wantSeconds != never) || known && at != c.wantSeconds*time.Second {
+		if at, known := p.ReceivedAfter("standby"); known != (c.wantSeconds != never) || known && at != time.Duration(c.wantSeconds)*time.Second {
 			t.Errorf("%s: got %v and %t, want %d s", name, at, known, c.wantSeconds)
 		}
 	}

@@ -98,6 +98,9 @@ func TestDataThatAreAlteredWhileServedAreNoticed(t *testing.T) {
 	}
 	c.Converged()
 	victim := c.Follower()
+	// A later commit could copy the value to another page while the test alters the old one.
+	c.Eventually("the feature level is final", func() bool { return victim.Store.Level() == victim.Store.Understands() })
+	c.SameHash() // This commits what the members have applied.
 	c.Eventually("the value is in the file", func() bool {
 		data, err := os.ReadFile(filepath.Join(victim.Dir, "db"))
 		return err == nil && bytes.Contains(data, []byte("balance-07"))

@@ -34,7 +34,6 @@ func (f *fleet) check(name, check string) *agentv1.CopyCheck {
 
 // A takeover moves the data directory, and pgBackRest rejects WAL from any directory but its pg1-path.
 func TestFailingWALArchivingFailsACheck(t *testing.T) {
-	t.Parallel()
 	if major(t) > 15 {
 		t.Skip("Debian 12's pgBackRest does not support this version of PostgreSQL")
 	}

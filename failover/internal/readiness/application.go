@@ -78,6 +78,14 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 		message += ". See tripodctl preflight " + snapshot.Key(app).String()
 	}
 	setCondition(s, app, v1alpha1.ConditionReady, ready, reason, message)
+	assessLastRun(s, app)
+	st.LastDrill = lastDrill(s, app)
+	assessDrillSchedule(s, app)
+	health.conclude(datasets, run)
+}
+
+func assessLastRun(s *snapshot.Snapshot, app *v1alpha1.Application) {
+	st := &app.Status
 	if last := outages.LastRun(s, app); last != nil {
 		st.LastRun = &v1alpha1.LastRun{Name: last.Name, Phase: string(last.Status.Phase), RTOSeconds: last.Status.Measured.RTO()}
 		if m := last.Status.Measured; m != nil {
@@ -86,9 +94,6 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 	} else if st.LastRun != nil && s.FindRun(st.LastRun.Name) != nil { // the run has been refused since
 		st.LastRun = nil
 	}
-	st.LastDrill = lastDrill(s, app)
-	assessDrillSchedule(s, app)
-	health.conclude(datasets, run)
 }
 
 func activeClusters(datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalService, old []string) []string {

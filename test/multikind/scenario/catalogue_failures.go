@@ -4,7 +4,8 @@ func singleFailures() []Scenario {
 	return []Scenario{
 		{ID: "S88", Disaster: "The synchronous standby's center, link or database fails",
 			Passes: "Writes continue, because the remote replica acknowledges commits until the standby returns.",
-			Proofs: []Proof{sometimes("TestS88TheStandbysCenterIsLost"), sometimes("TestS88TheStandbysLinkOrDatabaseFails"), sometimes("TestS88MariaDBLosesItsStandby")}},
+			Proofs: []Proof{sometimes("TestS88TheStandbysCenterIsLost"), sometimes("TestS88TheStandbysLinkOrDatabaseFails"),
+				sometimes("TestS88MariaDBLosesItsStandby")}},
 		{ID: "S89", Disaster: "In a healthy cluster, the primary hangs, cannot start, crash-loops or cannot be scheduled",
 			Passes: "Failover is automatic, and no data is lost.",
 			variants: []variant{
