@@ -21,10 +21,11 @@ func TestACenterIsLostAndItsEvidenceVerifies(t *testing.T) {
 	stop := h.lead(c)
 	defer stop()
 	h.until("formed and protected", h.protected)
-	h.fleet.lose("north-1")
 	begin := time.Now()
+	h.fleet.lose("north-1")
 	h.until("run completed", h.completed)
-	if took := time.Since(begin); took > 2*time.Second {
+	took := time.Since(begin)
+	if took > 2*time.Second {
 		t.Errorf("the engine took %v with agents that answer at once", took)
 	}
 	run := h.runs()[0]
@@ -32,7 +33,11 @@ func TestACenterIsLostAndItsEvidenceVerifies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if measured.RTO.Milliseconds() != 5200 || run.Status.Measured.RTOSeconds != "5.200" || measured.RPO != "0" {
+	// The lost cluster's lease is 5.2 s old when the loss begins, and the failover adds its own duration.
+	const detect = 5200 * time.Millisecond
+	reported, err := time.ParseDuration(run.Status.Measured.RTOSeconds + "s")
+	if err != nil || measured.Detect != detect || measured.RTO < detect || measured.RTO > detect+took ||
+		(reported-measured.RTO).Abs() > time.Millisecond || measured.RPO != "0" {
 		t.Errorf("evidence says %+v, the run %+v", measured, run.Status.Measured)
 	}
 	if d := h.dataset(); d.Status.Primary != "north-2" || d.Status.Epoch != 2 {
