@@ -1,6 +1,7 @@
 package session_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,20 +27,16 @@ func TestAnAgentFollowsTheMembersOfTheHub(t *testing.T) {
 	one := []session.Member{all[0], all[2]}
 	f.all.Store(&one)
 	eventually(t, "no session with the member that left", func() bool { return r.sessions.Connected() == 2 })
-	r.stop()
-	close(addresses)
+	// The member that left can close its session before the agent has learned the new list.
 	var last []string
-	for list := range addresses {
-		last = list
-		for _, address := range list {
-			if address == f.address("a") {
-				t.Errorf("two addresses of one member are used at once: %v", list)
+	eventually(t, "the agent uses the addresses of the two remaining members", func() bool {
+		for len(addresses) > 0 {
+			if last = <-addresses; slices.Contains(last, f.address("a")) {
+				t.Errorf("two addresses of one member are used at once: %v", last)
 			}
 		}
-	}
-	if len(last) != 2 || last[1] != f.address("c") {
-		t.Errorf("addresses in use: %v", last)
-	}
+		return len(last) == 2 && last[1] == f.address("c")
+	})
 }
 
 func TestAnAgentRemembersTheMembersOverARestart(t *testing.T) {
