@@ -52,7 +52,12 @@ func (f *mariadbs) clones(name string) (count int) {
 // awaitChecked returns when a replica streams, and has the primary's list of crashes.
 func (f *mariadbs) awaitChecked(name string) {
 	f.t.Helper()
-	const crashes = "SELECT group_concat(id ORDER BY id) FROM tripod.crashes"
+	crashes := func(server string) string {
+		if f.value(server, "SELECT count(*) FROM information_schema.TABLES WHERE table_schema = 'tripod' AND table_name = 'crashes'") == "0" {
+			return "" // A server that has never crashed has no list.
+		}
+		return f.value(server, "SELECT group_concat(id ORDER BY id) FROM tripod.crashes")
+	}
 	var o *agentv1.DatasetObservation
 	defer func() {
 		if f.t.Failed() {
@@ -62,7 +67,7 @@ func (f *mariadbs) awaitChecked(name string) {
 	wait(f.t, 3*time.Minute, name+" passes its crash check", func() bool {
 		o = f.observed(name)
 		return o.GetState() == "Streaming" && o.GetEpoch() == f.epoch && crashRecoveryCheck(o).GetProblem() == "" &&
-			slices.Contains(f.observed(f.primary).GetStreaming(), name) && f.value(name, crashes) == f.value(f.primary, crashes)
+			slices.Contains(f.observed(f.primary).GetStreaming(), name) && crashes(name) == crashes(f.primary)
 	})
 }
 
