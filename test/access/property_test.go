@@ -26,7 +26,7 @@ import (
 )
 
 var (
-	cases = flag.Int("cases", exhaustive.Choose(3, 8), "how many people with random rights write random manifests")
+	cases = flag.Int("cases", exhaustive.Choose(3, 8), "how many users with random permissions write random manifests")
 	first = flag.Uint64("first", 1, "the seed of the first of them")
 )
 
