@@ -7,6 +7,14 @@ LAB_PACKAGES := ./test/multikind/kubernode ./test/multikind ./test/multikind/ima
 TEST_PACKAGES := ./test/storemember ./test/multikind/image/webapp
 COREDNS := test/multikind/coredns
 
+# Inlining takes a fifth of the compiler's time, and most of Kubernetes is idle or never runs. Tripod, Go's standard library,
+# etcd and the packages that serve API requests keep it. For each package, the last matching -gcflags applies.
+NOT_INLINED := k8s.io sigs.k8s.io/kustomize github.com/google/cadvisor
+INLINED := $(addprefix k8s.io/,api/core apimachinery apiserver client-go/tools client-go/util klog utils)
+RELEASE_GOFLAGS := $(GOFLAGS)
+GOFLAGS += $(foreach p,$(NOT_INLINED),"-gcflags=$(p)/...=-l -dwarf=false") $(foreach p,$(INLINED),-gcflags=$(p)/...=-dwarf=false)
+release: GOFLAGS := $(RELEASE_GOFLAGS)
+
 # $(call first_build,FILE,PACKAGES) compiles the packages' dependencies with a progress report, unless FILE has been built before.
 first_build = [ -x $(1) ] || $(GO) run ./test/host/progress $(2)
 # $(call in_parallel,TARGETS) makes the targets at the same time, and fails if one of them fails. Variables may follow the call.
