@@ -62,7 +62,7 @@ help: ## List the targets
 	@awk 'BEGIN{FS=":.*## "} /^##@ /{printf "\n%s\n",substr($$0,5)} /^[a-z-]+:.*## /{printf "  %-24s %s\n",$$1,$$2}' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: demo-downloads demo-programs ## Write in three centers and cut the power of one; ROUNDS=3 takes each in turn; EXAMPLE=ledger has one primary; EXAMPLE=region loses the north
+demo: demo-setup ## Write in three centers and cut the power of one; ROUNDS=3 takes each in turn; EXAMPLE=ledger has one primary; EXAMPLE=region loses the north
 	$(MULTIKIND) demo --rounds $(ROUNDS) $(if $(EXAMPLE),--example $(EXAMPLE))
 
 .PHONY: demo-down

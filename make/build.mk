@@ -31,10 +31,8 @@ MODULE := failover/guard/postgresql/module/build.sh
 module: ## Compile the module that a guard loads into PostgreSQL
 	@$(if $(ON_LINUX),$(MODULE))
 
-.PHONY: build demo-programs
-build: ## Build every program into bin/, the lab's, too
-demo-programs: TEST_PACKAGES :=
-build demo-programs: module
+.PHONY: build
+build: module ## Build every program into bin/, the lab's, too
 	@$(call first_build,bin/kubernode,$(COMMANDS) $(LAB_PACKAGES))
 	@$(call in_parallel,link-programs link-coredns) VERSION='$(VERSION)' TEST_PACKAGES='$(TEST_PACKAGES)'
 
@@ -49,9 +47,16 @@ link-programs:
 link-coredns:
 	$(GO) -C $(COREDNS) build -ldflags '-s -w' -o ../../../bin/coredns .
 
-.PHONY: demo-downloads
-demo-downloads: check
-	@$(call in_parallel,toolbox go-modules traefik)
+# The toolbox is downloaded while Go compiles. A machine without gcc needs it first, for the module that the guard embeds.
+.PHONY: demo-setup
+demo-setup: check
+	@$(HAS_GCC) || $(MAKE) --no-print-directory --assume-old=check toolbox
+	@$(call in_parallel,toolbox traefik demo-build)
+
+.PHONY: demo-build
+demo-build:
+	@$(call in_parallel,go-modules module)
+	@$(MAKE) --no-print-directory --assume-old=module build TEST_PACKAGES=
 
 # Go downloads GOMAXPROCS modules at a time. The build repeats a failed download, and reports its error.
 .PHONY: go-modules
