@@ -658,9 +658,11 @@ type GuardStatus struct {
 	SupportsSemisyncQuorum bool `protobuf:"varint,47,opt,name=supports_semisync_quorum,json=supportsSemisyncQuorum,proto3" json:"supports_semisync_quorum,omitempty"`
 	// crash_check is present until a MariaDB replica has been compared with its primary after a
 	// crash of either server.
-	CrashCheck    *CrashCheck `protobuf:"bytes,48,opt,name=crash_check,json=crashCheck,proto3" json:"crash_check,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	CrashCheck *CrashCheck `protobuf:"bytes,48,opt,name=crash_check,json=crashCheck,proto3" json:"crash_check,omitempty"`
+	// unqueryable_standby is present while a standby accepts no connections, so that the driver cannot query it.
+	UnqueryableStandby *UnqueryableStandby `protobuf:"bytes,60,opt,name=unqueryable_standby,json=unqueryableStandby,proto3" json:"unqueryable_standby,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *GuardStatus) Reset() {
@@ -945,6 +947,86 @@ func (x *GuardStatus) GetCrashCheck() *CrashCheck {
 	return nil
 }
 
+func (x *GuardStatus) GetUnqueryableStandby() *UnqueryableStandby {
+	if x != nil {
+		return x.UnqueryableStandby
+	}
+	return nil
+}
+
+// UnqueryableStandby is what the guard sees of a standby that accepts no connections. A guard that
+// sends it understands ServeWal.
+type UnqueryableStandby struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// position is the end of the WAL on the standby's disk, and timeline is the timeline of that WAL.
+	Position string `protobuf:"bytes,1,opt,name=position,proto3" json:"position,omitempty"`
+	Timeline int64  `protobuf:"varint,2,opt,name=timeline,proto3" json:"timeline,omitempty"`
+	// streaming is true while the standby receives WAL.
+	Streaming bool `protobuf:"varint,3,opt,name=streaming,proto3" json:"streaming,omitempty"`
+	// serving_wal is true after ServeWal. The database is stopped, and position is final.
+	ServingWal    bool `protobuf:"varint,4,opt,name=serving_wal,json=servingWal,proto3" json:"serving_wal,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnqueryableStandby) Reset() {
+	*x = UnqueryableStandby{}
+	mi := &file_agent_v1_guard_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnqueryableStandby) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnqueryableStandby) ProtoMessage() {}
+
+func (x *UnqueryableStandby) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_guard_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnqueryableStandby.ProtoReflect.Descriptor instead.
+func (*UnqueryableStandby) Descriptor() ([]byte, []int) {
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *UnqueryableStandby) GetPosition() string {
+	if x != nil {
+		return x.Position
+	}
+	return ""
+}
+
+func (x *UnqueryableStandby) GetTimeline() int64 {
+	if x != nil {
+		return x.Timeline
+	}
+	return 0
+}
+
+func (x *UnqueryableStandby) GetStreaming() bool {
+	if x != nil {
+		return x.Streaming
+	}
+	return false
+}
+
+func (x *UnqueryableStandby) GetServingWal() bool {
+	if x != nil {
+		return x.ServingWal
+	}
+	return false
+}
+
 // CrashCheck is the state of the comparison that follows a crash. A crash can leave the changes
 // that are not atomic with the binlog on only some of the servers.
 type CrashCheck struct {
@@ -965,7 +1047,7 @@ type CrashCheck struct {
 
 func (x *CrashCheck) Reset() {
 	*x = CrashCheck{}
-	mi := &file_agent_v1_guard_proto_msgTypes[7]
+	mi := &file_agent_v1_guard_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -977,7 +1059,7 @@ func (x *CrashCheck) String() string {
 func (*CrashCheck) ProtoMessage() {}
 
 func (x *CrashCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[7]
+	mi := &file_agent_v1_guard_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -990,7 +1072,7 @@ func (x *CrashCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CrashCheck.ProtoReflect.Descriptor instead.
 func (*CrashCheck) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{7}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *CrashCheck) GetCrashed() bool {
@@ -1038,7 +1120,7 @@ type DatabaseHealth struct {
 	// crashes counts how often the primary has ended by itself within the last minute.
 	Crashes int32 `protobuf:"varint,3,opt,name=crashes,proto3" json:"crashes,omitempty"`
 	// storage_error is set when the last test write to a primary's volume failed, and
-	// storage_stalled while one has been under way for more than a tick.
+	// storage_stalled from when one takes more than a tick until one takes less.
 	StorageError   string `protobuf:"bytes,4,opt,name=storage_error,json=storageError,proto3" json:"storage_error,omitempty"`
 	StorageStalled bool   `protobuf:"varint,5,opt,name=storage_stalled,json=storageStalled,proto3" json:"storage_stalled,omitempty"`
 	// idle is true when the primary's processes neither used nor waited for the CPU or the disk
@@ -1052,7 +1134,7 @@ type DatabaseHealth struct {
 
 func (x *DatabaseHealth) Reset() {
 	*x = DatabaseHealth{}
-	mi := &file_agent_v1_guard_proto_msgTypes[8]
+	mi := &file_agent_v1_guard_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1064,7 +1146,7 @@ func (x *DatabaseHealth) String() string {
 func (*DatabaseHealth) ProtoMessage() {}
 
 func (x *DatabaseHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[8]
+	mi := &file_agent_v1_guard_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1077,7 +1159,7 @@ func (x *DatabaseHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatabaseHealth.ProtoReflect.Descriptor instead.
 func (*DatabaseHealth) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{8}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *DatabaseHealth) GetFailedStarts() int32 {
@@ -1140,7 +1222,7 @@ type WorkProgress struct {
 
 func (x *WorkProgress) Reset() {
 	*x = WorkProgress{}
-	mi := &file_agent_v1_guard_proto_msgTypes[9]
+	mi := &file_agent_v1_guard_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1152,7 +1234,7 @@ func (x *WorkProgress) String() string {
 func (*WorkProgress) ProtoMessage() {}
 
 func (x *WorkProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[9]
+	mi := &file_agent_v1_guard_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1165,7 +1247,7 @@ func (x *WorkProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkProgress.ProtoReflect.Descriptor instead.
 func (*WorkProgress) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{9}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *WorkProgress) GetDoneBytes() int64 {
@@ -1199,7 +1281,7 @@ type SettingFacts struct {
 
 func (x *SettingFacts) Reset() {
 	*x = SettingFacts{}
-	mi := &file_agent_v1_guard_proto_msgTypes[10]
+	mi := &file_agent_v1_guard_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1211,7 +1293,7 @@ func (x *SettingFacts) String() string {
 func (*SettingFacts) ProtoMessage() {}
 
 func (x *SettingFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[10]
+	mi := &file_agent_v1_guard_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1224,7 +1306,7 @@ func (x *SettingFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingFacts.ProtoReflect.Descriptor instead.
 func (*SettingFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{10}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SettingFacts) GetOptions() map[string]string {
@@ -1277,7 +1359,7 @@ type CommitFacts struct {
 
 func (x *CommitFacts) Reset() {
 	*x = CommitFacts{}
-	mi := &file_agent_v1_guard_proto_msgTypes[11]
+	mi := &file_agent_v1_guard_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1289,7 +1371,7 @@ func (x *CommitFacts) String() string {
 func (*CommitFacts) ProtoMessage() {}
 
 func (x *CommitFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[11]
+	mi := &file_agent_v1_guard_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1302,7 +1384,7 @@ func (x *CommitFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitFacts.ProtoReflect.Descriptor instead.
 func (*CommitFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{11}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CommitFacts) GetEpoch() int64 {
@@ -1353,7 +1435,7 @@ type KnownSyncSet struct {
 
 func (x *KnownSyncSet) Reset() {
 	*x = KnownSyncSet{}
-	mi := &file_agent_v1_guard_proto_msgTypes[12]
+	mi := &file_agent_v1_guard_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1365,7 +1447,7 @@ func (x *KnownSyncSet) String() string {
 func (*KnownSyncSet) ProtoMessage() {}
 
 func (x *KnownSyncSet) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[12]
+	mi := &file_agent_v1_guard_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1378,7 +1460,7 @@ func (x *KnownSyncSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownSyncSet.ProtoReflect.Descriptor instead.
 func (*KnownSyncSet) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{12}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *KnownSyncSet) GetEpoch() int64 {
@@ -1433,6 +1515,7 @@ type GuardCommand struct {
 	//	*GuardCommand_WaitFor
 	//	*GuardCommand_Close
 	//	*GuardCommand_SetOptions
+	//	*GuardCommand_ServeWal
 	//	*GuardCommand_Verify
 	//	*GuardCommand_Cell
 	Work isGuardCommand_Work `protobuf_oneof:"work"`
@@ -1446,7 +1529,7 @@ type GuardCommand struct {
 
 func (x *GuardCommand) Reset() {
 	*x = GuardCommand{}
-	mi := &file_agent_v1_guard_proto_msgTypes[13]
+	mi := &file_agent_v1_guard_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1458,7 +1541,7 @@ func (x *GuardCommand) String() string {
 func (*GuardCommand) ProtoMessage() {}
 
 func (x *GuardCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[13]
+	mi := &file_agent_v1_guard_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1471,7 +1554,7 @@ func (x *GuardCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GuardCommand.ProtoReflect.Descriptor instead.
 func (*GuardCommand) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{13}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GuardCommand) GetId() string {
@@ -1608,6 +1691,15 @@ func (x *GuardCommand) GetSetOptions() *SetOptions {
 	return nil
 }
 
+func (x *GuardCommand) GetServeWal() *ServeWal {
+	if x != nil {
+		if x, ok := x.Work.(*GuardCommand_ServeWal); ok {
+			return x.ServeWal
+		}
+	}
+	return nil
+}
+
 func (x *GuardCommand) GetVerify() *VerifyRequest {
 	if x != nil {
 		if x, ok := x.Work.(*GuardCommand_Verify); ok {
@@ -1681,6 +1773,10 @@ type GuardCommand_SetOptions struct {
 	SetOptions *SetOptions `protobuf:"bytes,16,opt,name=set_options,json=setOptions,proto3,oneof"`
 }
 
+type GuardCommand_ServeWal struct {
+	ServeWal *ServeWal `protobuf:"bytes,40,opt,name=serve_wal,json=serveWal,proto3,oneof"`
+}
+
 type GuardCommand_Verify struct {
 	// verify runs beside the other commands and never delays them.
 	Verify *VerifyRequest `protobuf:"bytes,30,opt,name=verify,proto3,oneof"`
@@ -1713,6 +1809,8 @@ func (*GuardCommand_Close) isGuardCommand_Work() {}
 
 func (*GuardCommand_SetOptions) isGuardCommand_Work() {}
 
+func (*GuardCommand_ServeWal) isGuardCommand_Work() {}
+
 func (*GuardCommand_Verify) isGuardCommand_Work() {}
 
 func (*GuardCommand_Cell) isGuardCommand_Work() {}
@@ -1729,7 +1827,7 @@ type StartPrimary struct {
 
 func (x *StartPrimary) Reset() {
 	*x = StartPrimary{}
-	mi := &file_agent_v1_guard_proto_msgTypes[14]
+	mi := &file_agent_v1_guard_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1741,7 +1839,7 @@ func (x *StartPrimary) String() string {
 func (*StartPrimary) ProtoMessage() {}
 
 func (x *StartPrimary) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[14]
+	mi := &file_agent_v1_guard_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1754,7 +1852,7 @@ func (x *StartPrimary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartPrimary.ProtoReflect.Descriptor instead.
 func (*StartPrimary) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{14}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *StartPrimary) GetForm() bool {
@@ -1784,7 +1882,7 @@ type StartReplica struct {
 
 func (x *StartReplica) Reset() {
 	*x = StartReplica{}
-	mi := &file_agent_v1_guard_proto_msgTypes[15]
+	mi := &file_agent_v1_guard_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1796,7 +1894,7 @@ func (x *StartReplica) String() string {
 func (*StartReplica) ProtoMessage() {}
 
 func (x *StartReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[15]
+	mi := &file_agent_v1_guard_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1809,7 +1907,7 @@ func (x *StartReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartReplica.ProtoReflect.Descriptor instead.
 func (*StartReplica) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{15}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *StartReplica) GetSettings() *DatabaseSettings {
@@ -1843,7 +1941,7 @@ type PromoteReplica struct {
 
 func (x *PromoteReplica) Reset() {
 	*x = PromoteReplica{}
-	mi := &file_agent_v1_guard_proto_msgTypes[16]
+	mi := &file_agent_v1_guard_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1855,7 +1953,7 @@ func (x *PromoteReplica) String() string {
 func (*PromoteReplica) ProtoMessage() {}
 
 func (x *PromoteReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[16]
+	mi := &file_agent_v1_guard_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1868,7 +1966,7 @@ func (x *PromoteReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteReplica.ProtoReflect.Descriptor instead.
 func (*PromoteReplica) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{16}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *PromoteReplica) GetSettings() *DatabaseSettings {
@@ -1888,7 +1986,7 @@ type FenceDatabase struct {
 
 func (x *FenceDatabase) Reset() {
 	*x = FenceDatabase{}
-	mi := &file_agent_v1_guard_proto_msgTypes[17]
+	mi := &file_agent_v1_guard_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1900,7 +1998,7 @@ func (x *FenceDatabase) String() string {
 func (*FenceDatabase) ProtoMessage() {}
 
 func (x *FenceDatabase) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[17]
+	mi := &file_agent_v1_guard_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1913,7 +2011,7 @@ func (x *FenceDatabase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceDatabase.ProtoReflect.Descriptor instead.
 func (*FenceDatabase) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{17}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{18}
 }
 
 // StopDatabase stops in order: what was acknowledged has reached the standbys
@@ -1926,7 +2024,7 @@ type StopDatabase struct {
 
 func (x *StopDatabase) Reset() {
 	*x = StopDatabase{}
-	mi := &file_agent_v1_guard_proto_msgTypes[18]
+	mi := &file_agent_v1_guard_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1938,7 +2036,7 @@ func (x *StopDatabase) String() string {
 func (*StopDatabase) ProtoMessage() {}
 
 func (x *StopDatabase) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[18]
+	mi := &file_agent_v1_guard_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1951,7 +2049,45 @@ func (x *StopDatabase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopDatabase.ProtoReflect.Descriptor instead.
 func (*StopDatabase) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{18}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{19}
+}
+
+// ServeWal shuts a standby down, and sends its WAL to other standbys that connect to the database's
+// port. The next command ends that.
+type ServeWal struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ServeWal) Reset() {
+	*x = ServeWal{}
+	mi := &file_agent_v1_guard_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ServeWal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ServeWal) ProtoMessage() {}
+
+func (x *ServeWal) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_guard_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ServeWal.ProtoReflect.Descriptor instead.
+func (*ServeWal) Descriptor() ([]byte, []int) {
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{20}
 }
 
 // CloseDatabase stops the primary of the command's epoch in order and remembers
@@ -1966,7 +2102,7 @@ type CloseDatabase struct {
 
 func (x *CloseDatabase) Reset() {
 	*x = CloseDatabase{}
-	mi := &file_agent_v1_guard_proto_msgTypes[19]
+	mi := &file_agent_v1_guard_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1978,7 +2114,7 @@ func (x *CloseDatabase) String() string {
 func (*CloseDatabase) ProtoMessage() {}
 
 func (x *CloseDatabase) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[19]
+	mi := &file_agent_v1_guard_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1991,7 +2127,7 @@ func (x *CloseDatabase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseDatabase.ProtoReflect.Descriptor instead.
 func (*CloseDatabase) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{19}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{21}
 }
 
 // MeasureDivergence compares the stopped copy with a source. It changes nothing.
@@ -2004,7 +2140,7 @@ type MeasureDivergence struct {
 
 func (x *MeasureDivergence) Reset() {
 	*x = MeasureDivergence{}
-	mi := &file_agent_v1_guard_proto_msgTypes[20]
+	mi := &file_agent_v1_guard_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2016,7 +2152,7 @@ func (x *MeasureDivergence) String() string {
 func (*MeasureDivergence) ProtoMessage() {}
 
 func (x *MeasureDivergence) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[20]
+	mi := &file_agent_v1_guard_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2029,7 +2165,7 @@ func (x *MeasureDivergence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasureDivergence.ProtoReflect.Descriptor instead.
 func (*MeasureDivergence) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{20}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *MeasureDivergence) GetSource() *SourceFacts {
@@ -2050,7 +2186,7 @@ type RewindCopy struct {
 
 func (x *RewindCopy) Reset() {
 	*x = RewindCopy{}
-	mi := &file_agent_v1_guard_proto_msgTypes[21]
+	mi := &file_agent_v1_guard_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2062,7 +2198,7 @@ func (x *RewindCopy) String() string {
 func (*RewindCopy) ProtoMessage() {}
 
 func (x *RewindCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[21]
+	mi := &file_agent_v1_guard_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2075,7 +2211,7 @@ func (x *RewindCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewindCopy.ProtoReflect.Descriptor instead.
 func (*RewindCopy) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{21}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RewindCopy) GetSource() *SourceFacts {
@@ -2097,7 +2233,7 @@ type FreshCopy struct {
 
 func (x *FreshCopy) Reset() {
 	*x = FreshCopy{}
-	mi := &file_agent_v1_guard_proto_msgTypes[22]
+	mi := &file_agent_v1_guard_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2109,7 +2245,7 @@ func (x *FreshCopy) String() string {
 func (*FreshCopy) ProtoMessage() {}
 
 func (x *FreshCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[22]
+	mi := &file_agent_v1_guard_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2122,7 +2258,7 @@ func (x *FreshCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreshCopy.ProtoReflect.Descriptor instead.
 func (*FreshCopy) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{22}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FreshCopy) GetSource() *SourceFacts {
@@ -2160,7 +2296,7 @@ type WaitFor struct {
 
 func (x *WaitFor) Reset() {
 	*x = WaitFor{}
-	mi := &file_agent_v1_guard_proto_msgTypes[23]
+	mi := &file_agent_v1_guard_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2172,7 +2308,7 @@ func (x *WaitFor) String() string {
 func (*WaitFor) ProtoMessage() {}
 
 func (x *WaitFor) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[23]
+	mi := &file_agent_v1_guard_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2185,7 +2321,7 @@ func (x *WaitFor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitFor.ProtoReflect.Descriptor instead.
 func (*WaitFor) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{23}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *WaitFor) GetStandbys() []string {
@@ -2226,7 +2362,7 @@ type SetOptions struct {
 
 func (x *SetOptions) Reset() {
 	*x = SetOptions{}
-	mi := &file_agent_v1_guard_proto_msgTypes[24]
+	mi := &file_agent_v1_guard_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2238,7 +2374,7 @@ func (x *SetOptions) String() string {
 func (*SetOptions) ProtoMessage() {}
 
 func (x *SetOptions) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[24]
+	mi := &file_agent_v1_guard_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2251,7 +2387,7 @@ func (x *SetOptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetOptions.ProtoReflect.Descriptor instead.
 func (*SetOptions) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{24}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SetOptions) GetOptions() map[string]string {
@@ -2288,7 +2424,7 @@ type SourceFacts struct {
 
 func (x *SourceFacts) Reset() {
 	*x = SourceFacts{}
-	mi := &file_agent_v1_guard_proto_msgTypes[25]
+	mi := &file_agent_v1_guard_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2300,7 +2436,7 @@ func (x *SourceFacts) String() string {
 func (*SourceFacts) ProtoMessage() {}
 
 func (x *SourceFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[25]
+	mi := &file_agent_v1_guard_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2313,7 +2449,7 @@ func (x *SourceFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceFacts.ProtoReflect.Descriptor instead.
 func (*SourceFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{25}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SourceFacts) GetAddress() string {
@@ -2397,7 +2533,7 @@ type TimelineEnd struct {
 
 func (x *TimelineEnd) Reset() {
 	*x = TimelineEnd{}
-	mi := &file_agent_v1_guard_proto_msgTypes[26]
+	mi := &file_agent_v1_guard_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2409,7 +2545,7 @@ func (x *TimelineEnd) String() string {
 func (*TimelineEnd) ProtoMessage() {}
 
 func (x *TimelineEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[26]
+	mi := &file_agent_v1_guard_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2422,7 +2558,7 @@ func (x *TimelineEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TimelineEnd.ProtoReflect.Descriptor instead.
 func (*TimelineEnd) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{26}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *TimelineEnd) GetTimeline() int64 {
@@ -2457,7 +2593,7 @@ type DatabaseSettings struct {
 
 func (x *DatabaseSettings) Reset() {
 	*x = DatabaseSettings{}
-	mi := &file_agent_v1_guard_proto_msgTypes[27]
+	mi := &file_agent_v1_guard_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2469,7 +2605,7 @@ func (x *DatabaseSettings) String() string {
 func (*DatabaseSettings) ProtoMessage() {}
 
 func (x *DatabaseSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[27]
+	mi := &file_agent_v1_guard_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2482,7 +2618,7 @@ func (x *DatabaseSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatabaseSettings.ProtoReflect.Descriptor instead.
 func (*DatabaseSettings) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{27}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DatabaseSettings) GetCluster() string {
@@ -2536,7 +2672,7 @@ type GuardResult struct {
 
 func (x *GuardResult) Reset() {
 	*x = GuardResult{}
-	mi := &file_agent_v1_guard_proto_msgTypes[28]
+	mi := &file_agent_v1_guard_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2548,7 +2684,7 @@ func (x *GuardResult) String() string {
 func (*GuardResult) ProtoMessage() {}
 
 func (x *GuardResult) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[28]
+	mi := &file_agent_v1_guard_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2561,7 +2697,7 @@ func (x *GuardResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GuardResult.ProtoReflect.Descriptor instead.
 func (*GuardResult) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{28}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GuardResult) GetId() string {
@@ -2645,7 +2781,7 @@ type Divergence struct {
 
 func (x *Divergence) Reset() {
 	*x = Divergence{}
-	mi := &file_agent_v1_guard_proto_msgTypes[29]
+	mi := &file_agent_v1_guard_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2657,7 +2793,7 @@ func (x *Divergence) String() string {
 func (*Divergence) ProtoMessage() {}
 
 func (x *Divergence) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[29]
+	mi := &file_agent_v1_guard_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2670,7 +2806,7 @@ func (x *Divergence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Divergence.ProtoReflect.Descriptor instead.
 func (*Divergence) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{29}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Divergence) GetMeasured() bool {
@@ -2802,8 +2938,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12.\n" +
 	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\x12)\n" +
-	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\xc8\n" +
-	"\n" +
+	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\x9e\v\n" +
 	"\vGuardStatus\x121\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x1d.tripod.agent.v1.DatabaseModeR\x04mode\x12\x16\n" +
 	"\x06formed\x18\x02 \x01(\bR\x06formed\x12\x12\n" +
@@ -2845,10 +2980,17 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x0fsupports_quorum\x18- \x01(\bR\x0esupportsQuorum\x128\n" +
 	"\x18supports_semisync_quorum\x18/ \x01(\bR\x16supportsSemisyncQuorum\x12<\n" +
 	"\vcrash_check\x180 \x01(\v2\x1b.tripod.agent.v1.CrashCheckR\n" +
-	"crashCheck\x1a:\n" +
+	"crashCheck\x12T\n" +
+	"\x13unqueryable_standby\x18< \x01(\v2#.tripod.agent.v1.UnqueryableStandbyR\x12unqueryableStandby\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb0\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8b\x01\n" +
+	"\x12UnqueryableStandby\x12\x1a\n" +
+	"\bposition\x18\x01 \x01(\tR\bposition\x12\x1a\n" +
+	"\btimeline\x18\x02 \x01(\x03R\btimeline\x12\x1c\n" +
+	"\tstreaming\x18\x03 \x01(\bR\tstreaming\x12\x1f\n" +
+	"\vserving_wal\x18\x04 \x01(\bR\n" +
+	"servingWal\"\xb0\x01\n" +
 	"\n" +
 	"CrashCheck\x12\x18\n" +
 	"\acrashed\x18\x01 \x01(\bR\acrashed\x12+\n" +
@@ -2892,7 +3034,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\bsync_set\x18\x03 \x03(\tR\asyncSet\x12;\n" +
 	"\n" +
 	"protection\x18\x04 \x01(\x0e2\x1b.tripod.agent.v1.ProtectionR\n" +
-	"protection\"\x81\a\n" +
+	"protection\"\xbb\a\n" +
 	"\fGuardCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
@@ -2911,6 +3053,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x05close\x18\x0f \x01(\v2\x1e.tripod.agent.v1.CloseDatabaseH\x00R\x05close\x12>\n" +
 	"\vset_options\x18\x10 \x01(\v2\x1b.tripod.agent.v1.SetOptionsH\x00R\n" +
 	"setOptions\x128\n" +
+	"\tserve_wal\x18( \x01(\v2\x19.tripod.agent.v1.ServeWalH\x00R\bserveWal\x128\n" +
 	"\x06verify\x18\x1e \x01(\v2\x1e.tripod.agent.v1.VerifyRequestH\x00R\x06verify\x12\x14\n" +
 	"\x04cell\x18\x1f \x01(\fH\x00R\x04cell\x12\x1a\n" +
 	"\brevision\x18\x0e \x01(\x03R\brevisionB\x06\n" +
@@ -2928,7 +3071,9 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x0ePromoteReplica\x12=\n" +
 	"\bsettings\x18\x01 \x01(\v2!.tripod.agent.v1.DatabaseSettingsR\bsettings\"\x0f\n" +
 	"\rFenceDatabase\"\x0e\n" +
-	"\fStopDatabase\"\x0f\n" +
+	"\fStopDatabase\"\n" +
+	"\n" +
+	"\bServeWal\"\x0f\n" +
 	"\rCloseDatabase\"I\n" +
 	"\x11MeasureDivergence\x124\n" +
 	"\x06source\x18\x01 \x01(\v2\x1c.tripod.agent.v1.SourceFactsR\x06source\"B\n" +
@@ -3029,107 +3174,111 @@ func file_agent_v1_guard_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_v1_guard_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_agent_v1_guard_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_agent_v1_guard_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_agent_v1_guard_proto_goTypes = []any{
-	(DatabaseMode)(0),         // 0: tripod.agent.v1.DatabaseMode
-	(*GuardMessage)(nil),      // 1: tripod.agent.v1.GuardMessage
-	(*GuardOrder)(nil),        // 2: tripod.agent.v1.GuardOrder
-	(*GuardHello)(nil),        // 3: tripod.agent.v1.GuardHello
-	(*GuardWelcome)(nil),      // 4: tripod.agent.v1.GuardWelcome
-	(*ProofRequest)(nil),      // 5: tripod.agent.v1.ProofRequest
-	(*Proof)(nil),             // 6: tripod.agent.v1.Proof
-	(*GuardStatus)(nil),       // 7: tripod.agent.v1.GuardStatus
-	(*CrashCheck)(nil),        // 8: tripod.agent.v1.CrashCheck
-	(*DatabaseHealth)(nil),    // 9: tripod.agent.v1.DatabaseHealth
-	(*WorkProgress)(nil),      // 10: tripod.agent.v1.WorkProgress
-	(*SettingFacts)(nil),      // 11: tripod.agent.v1.SettingFacts
-	(*CommitFacts)(nil),       // 12: tripod.agent.v1.CommitFacts
-	(*KnownSyncSet)(nil),      // 13: tripod.agent.v1.KnownSyncSet
-	(*GuardCommand)(nil),      // 14: tripod.agent.v1.GuardCommand
-	(*StartPrimary)(nil),      // 15: tripod.agent.v1.StartPrimary
-	(*StartReplica)(nil),      // 16: tripod.agent.v1.StartReplica
-	(*PromoteReplica)(nil),    // 17: tripod.agent.v1.PromoteReplica
-	(*FenceDatabase)(nil),     // 18: tripod.agent.v1.FenceDatabase
-	(*StopDatabase)(nil),      // 19: tripod.agent.v1.StopDatabase
-	(*CloseDatabase)(nil),     // 20: tripod.agent.v1.CloseDatabase
-	(*MeasureDivergence)(nil), // 21: tripod.agent.v1.MeasureDivergence
-	(*RewindCopy)(nil),        // 22: tripod.agent.v1.RewindCopy
-	(*FreshCopy)(nil),         // 23: tripod.agent.v1.FreshCopy
-	(*WaitFor)(nil),           // 24: tripod.agent.v1.WaitFor
-	(*SetOptions)(nil),        // 25: tripod.agent.v1.SetOptions
-	(*SourceFacts)(nil),       // 26: tripod.agent.v1.SourceFacts
-	(*TimelineEnd)(nil),       // 27: tripod.agent.v1.TimelineEnd
-	(*DatabaseSettings)(nil),  // 28: tripod.agent.v1.DatabaseSettings
-	(*GuardResult)(nil),       // 29: tripod.agent.v1.GuardResult
-	(*Divergence)(nil),        // 30: tripod.agent.v1.Divergence
-	nil,                       // 31: tripod.agent.v1.GuardStatus.OriginsEntry
-	nil,                       // 32: tripod.agent.v1.SettingFacts.OptionsEntry
-	nil,                       // 33: tripod.agent.v1.StartReplica.OriginsEntry
-	nil,                       // 34: tripod.agent.v1.SetOptions.OptionsEntry
-	nil,                       // 35: tripod.agent.v1.SourceFacts.OriginsEntry
-	nil,                       // 36: tripod.agent.v1.DatabaseSettings.OptionsEntry
-	(*RoleGrant)(nil),         // 37: tripod.agent.v1.RoleGrant
-	(*Pace)(nil),              // 38: tripod.agent.v1.Pace
-	(Protection)(0),           // 39: tripod.agent.v1.Protection
-	(*VerifyRequest)(nil),     // 40: tripod.agent.v1.VerifyRequest
-	(Outcome)(0),              // 41: tripod.agent.v1.Outcome
-	(*VerifyResponse)(nil),    // 42: tripod.agent.v1.VerifyResponse
+	(DatabaseMode)(0),          // 0: tripod.agent.v1.DatabaseMode
+	(*GuardMessage)(nil),       // 1: tripod.agent.v1.GuardMessage
+	(*GuardOrder)(nil),         // 2: tripod.agent.v1.GuardOrder
+	(*GuardHello)(nil),         // 3: tripod.agent.v1.GuardHello
+	(*GuardWelcome)(nil),       // 4: tripod.agent.v1.GuardWelcome
+	(*ProofRequest)(nil),       // 5: tripod.agent.v1.ProofRequest
+	(*Proof)(nil),              // 6: tripod.agent.v1.Proof
+	(*GuardStatus)(nil),        // 7: tripod.agent.v1.GuardStatus
+	(*UnqueryableStandby)(nil), // 8: tripod.agent.v1.UnqueryableStandby
+	(*CrashCheck)(nil),         // 9: tripod.agent.v1.CrashCheck
+	(*DatabaseHealth)(nil),     // 10: tripod.agent.v1.DatabaseHealth
+	(*WorkProgress)(nil),       // 11: tripod.agent.v1.WorkProgress
+	(*SettingFacts)(nil),       // 12: tripod.agent.v1.SettingFacts
+	(*CommitFacts)(nil),        // 13: tripod.agent.v1.CommitFacts
+	(*KnownSyncSet)(nil),       // 14: tripod.agent.v1.KnownSyncSet
+	(*GuardCommand)(nil),       // 15: tripod.agent.v1.GuardCommand
+	(*StartPrimary)(nil),       // 16: tripod.agent.v1.StartPrimary
+	(*StartReplica)(nil),       // 17: tripod.agent.v1.StartReplica
+	(*PromoteReplica)(nil),     // 18: tripod.agent.v1.PromoteReplica
+	(*FenceDatabase)(nil),      // 19: tripod.agent.v1.FenceDatabase
+	(*StopDatabase)(nil),       // 20: tripod.agent.v1.StopDatabase
+	(*ServeWal)(nil),           // 21: tripod.agent.v1.ServeWal
+	(*CloseDatabase)(nil),      // 22: tripod.agent.v1.CloseDatabase
+	(*MeasureDivergence)(nil),  // 23: tripod.agent.v1.MeasureDivergence
+	(*RewindCopy)(nil),         // 24: tripod.agent.v1.RewindCopy
+	(*FreshCopy)(nil),          // 25: tripod.agent.v1.FreshCopy
+	(*WaitFor)(nil),            // 26: tripod.agent.v1.WaitFor
+	(*SetOptions)(nil),         // 27: tripod.agent.v1.SetOptions
+	(*SourceFacts)(nil),        // 28: tripod.agent.v1.SourceFacts
+	(*TimelineEnd)(nil),        // 29: tripod.agent.v1.TimelineEnd
+	(*DatabaseSettings)(nil),   // 30: tripod.agent.v1.DatabaseSettings
+	(*GuardResult)(nil),        // 31: tripod.agent.v1.GuardResult
+	(*Divergence)(nil),         // 32: tripod.agent.v1.Divergence
+	nil,                        // 33: tripod.agent.v1.GuardStatus.OriginsEntry
+	nil,                        // 34: tripod.agent.v1.SettingFacts.OptionsEntry
+	nil,                        // 35: tripod.agent.v1.StartReplica.OriginsEntry
+	nil,                        // 36: tripod.agent.v1.SetOptions.OptionsEntry
+	nil,                        // 37: tripod.agent.v1.SourceFacts.OriginsEntry
+	nil,                        // 38: tripod.agent.v1.DatabaseSettings.OptionsEntry
+	(*RoleGrant)(nil),          // 39: tripod.agent.v1.RoleGrant
+	(*Pace)(nil),               // 40: tripod.agent.v1.Pace
+	(Protection)(0),            // 41: tripod.agent.v1.Protection
+	(*VerifyRequest)(nil),      // 42: tripod.agent.v1.VerifyRequest
+	(Outcome)(0),               // 43: tripod.agent.v1.Outcome
+	(*VerifyResponse)(nil),     // 44: tripod.agent.v1.VerifyResponse
 }
 var file_agent_v1_guard_proto_depIdxs = []int32{
 	3,  // 0: tripod.agent.v1.GuardMessage.hello:type_name -> tripod.agent.v1.GuardHello
 	5,  // 1: tripod.agent.v1.GuardMessage.ask:type_name -> tripod.agent.v1.ProofRequest
 	7,  // 2: tripod.agent.v1.GuardMessage.status:type_name -> tripod.agent.v1.GuardStatus
-	29, // 3: tripod.agent.v1.GuardMessage.result:type_name -> tripod.agent.v1.GuardResult
+	31, // 3: tripod.agent.v1.GuardMessage.result:type_name -> tripod.agent.v1.GuardResult
 	4,  // 4: tripod.agent.v1.GuardOrder.welcome:type_name -> tripod.agent.v1.GuardWelcome
 	6,  // 5: tripod.agent.v1.GuardOrder.proof:type_name -> tripod.agent.v1.Proof
-	14, // 6: tripod.agent.v1.GuardOrder.command:type_name -> tripod.agent.v1.GuardCommand
+	15, // 6: tripod.agent.v1.GuardOrder.command:type_name -> tripod.agent.v1.GuardCommand
 	7,  // 7: tripod.agent.v1.GuardHello.status:type_name -> tripod.agent.v1.GuardStatus
-	37, // 8: tripod.agent.v1.Proof.role:type_name -> tripod.agent.v1.RoleGrant
-	38, // 9: tripod.agent.v1.Proof.pace:type_name -> tripod.agent.v1.Pace
+	39, // 8: tripod.agent.v1.Proof.role:type_name -> tripod.agent.v1.RoleGrant
+	40, // 9: tripod.agent.v1.Proof.pace:type_name -> tripod.agent.v1.Pace
 	0,  // 10: tripod.agent.v1.GuardStatus.mode:type_name -> tripod.agent.v1.DatabaseMode
-	13, // 11: tripod.agent.v1.GuardStatus.known:type_name -> tripod.agent.v1.KnownSyncSet
-	31, // 12: tripod.agent.v1.GuardStatus.origins:type_name -> tripod.agent.v1.GuardStatus.OriginsEntry
-	12, // 13: tripod.agent.v1.GuardStatus.commits:type_name -> tripod.agent.v1.CommitFacts
-	10, // 14: tripod.agent.v1.GuardStatus.progress:type_name -> tripod.agent.v1.WorkProgress
-	11, // 15: tripod.agent.v1.GuardStatus.settings:type_name -> tripod.agent.v1.SettingFacts
-	9,  // 16: tripod.agent.v1.GuardStatus.health:type_name -> tripod.agent.v1.DatabaseHealth
-	8,  // 17: tripod.agent.v1.GuardStatus.crash_check:type_name -> tripod.agent.v1.CrashCheck
-	32, // 18: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
-	39, // 19: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
-	15, // 20: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
-	16, // 21: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
-	17, // 22: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
-	18, // 23: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
-	19, // 24: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
-	21, // 25: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
-	22, // 26: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
-	23, // 27: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
-	24, // 28: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
-	20, // 29: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
-	25, // 30: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
-	40, // 31: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
-	28, // 32: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	28, // 33: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	33, // 34: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
-	28, // 35: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	26, // 36: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
-	26, // 37: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	26, // 38: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	34, // 39: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
-	27, // 40: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
-	35, // 41: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
-	36, // 42: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
-	41, // 43: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
-	7,  // 44: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
-	30, // 45: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
-	42, // 46: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
-	1,  // 47: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
-	2,  // 48: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
-	48, // [48:49] is the sub-list for method output_type
-	47, // [47:48] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	14, // 11: tripod.agent.v1.GuardStatus.known:type_name -> tripod.agent.v1.KnownSyncSet
+	33, // 12: tripod.agent.v1.GuardStatus.origins:type_name -> tripod.agent.v1.GuardStatus.OriginsEntry
+	13, // 13: tripod.agent.v1.GuardStatus.commits:type_name -> tripod.agent.v1.CommitFacts
+	11, // 14: tripod.agent.v1.GuardStatus.progress:type_name -> tripod.agent.v1.WorkProgress
+	12, // 15: tripod.agent.v1.GuardStatus.settings:type_name -> tripod.agent.v1.SettingFacts
+	10, // 16: tripod.agent.v1.GuardStatus.health:type_name -> tripod.agent.v1.DatabaseHealth
+	9,  // 17: tripod.agent.v1.GuardStatus.crash_check:type_name -> tripod.agent.v1.CrashCheck
+	8,  // 18: tripod.agent.v1.GuardStatus.unqueryable_standby:type_name -> tripod.agent.v1.UnqueryableStandby
+	34, // 19: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
+	41, // 20: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
+	16, // 21: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
+	17, // 22: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
+	18, // 23: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
+	19, // 24: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
+	20, // 25: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
+	23, // 26: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
+	24, // 27: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
+	25, // 28: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
+	26, // 29: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
+	22, // 30: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
+	27, // 31: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
+	21, // 32: tripod.agent.v1.GuardCommand.serve_wal:type_name -> tripod.agent.v1.ServeWal
+	42, // 33: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
+	30, // 34: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	30, // 35: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	35, // 36: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
+	30, // 37: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	28, // 38: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
+	28, // 39: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	28, // 40: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	36, // 41: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
+	29, // 42: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
+	37, // 43: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
+	38, // 44: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
+	43, // 45: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
+	7,  // 46: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
+	32, // 47: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
+	44, // 48: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	1,  // 49: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
+	2,  // 50: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
+	50, // [50:51] is the sub-list for method output_type
+	49, // [49:50] is the sub-list for method input_type
+	49, // [49:49] is the sub-list for extension type_name
+	49, // [49:49] is the sub-list for extension extendee
+	0,  // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_guard_proto_init() }
@@ -3150,7 +3299,7 @@ func file_agent_v1_guard_proto_init() {
 		(*GuardOrder_Proof)(nil),
 		(*GuardOrder_Command)(nil),
 	}
-	file_agent_v1_guard_proto_msgTypes[13].OneofWrappers = []any{
+	file_agent_v1_guard_proto_msgTypes[14].OneofWrappers = []any{
 		(*GuardCommand_StartPrimary)(nil),
 		(*GuardCommand_StartReplica)(nil),
 		(*GuardCommand_Promote)(nil),
@@ -3162,6 +3311,7 @@ func file_agent_v1_guard_proto_init() {
 		(*GuardCommand_WaitFor)(nil),
 		(*GuardCommand_Close)(nil),
 		(*GuardCommand_SetOptions)(nil),
+		(*GuardCommand_ServeWal)(nil),
 		(*GuardCommand_Verify)(nil),
 		(*GuardCommand_Cell)(nil),
 	}
@@ -3171,7 +3321,7 @@ func file_agent_v1_guard_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_v1_guard_proto_rawDesc), len(file_agent_v1_guard_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   36,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
