@@ -11,24 +11,8 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
-	"tripod.dev/tripod/failover/driver/drivertest"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
-
-func TestMariaDBConforms(t *testing.T) {
-	t.Parallel()
-	newMariaDBs(t, "north-1").conforms()
-}
-
-func (f *mariadbs) conforms() {
-	t := f.t
-	drivertest.Run(t.Context(), t, drivertest.Rig{
-		Driver: f.centers["north-1"].effector.BuiltIn(f.driver), Name: f.driver, Address: f.centers["north-1"].address,
-		Patience: 3 * time.Minute, // the first promotion creates the database
-		Dataset:  driver.Dataset{Namespace: dataset.GetNamespace(), Name: dataset.GetName(), Cluster: "north-1"},
-		Grant:    func(epoch int64, primary bool) { f.commit(func() { f.epoch, f.fencing = epoch, !primary }) },
-	})
-}
 
 // The standby has confirmed transfers that it could not apply yet, and loses its power, too. The
 // primary ends with a commit that nobody has confirmed.

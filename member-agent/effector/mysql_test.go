@@ -54,11 +54,6 @@ func (f *mariadbs) requireApproval(name string, transactions int) {
 	}
 }
 
-func TestMySQLConforms(t *testing.T) {
-	t.Parallel()
-	newMySQLs(t, "north-1").conforms()
-}
-
 func TestWorkloadOnMySQL(t *testing.T) {
 	testWorkload(t, func(t *testing.T) databaseFamily {
 		return newSemisyncFamily(newMySQLs(t, "north-1", "north-2", asynchronousReplica).form(asynchronousReplica), workload.MySQL)

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -24,37 +25,46 @@ const takes = 10 * time.Millisecond
 type racked struct {
 	*rack
 	driver *socket.Client
+	socket string
+	// stop ends the rack and its forwarder, and closes the rack's files and ports.
+	stop func()
 }
 
-func startRack(t *testing.T) racked {
+func startRack(t *testing.T) *racked {
 	t.Helper()
-	ctx, stop := context.WithCancel(context.Background())
-	k := newRack(t.TempDir(), takes)
+	k := &racked{socket: filepath.Join(t.TempDir(), "s")}
+	k.serve(t, t.TempDir())
+	var err error
+	if k.driver, err = socket.New("register", k.socket); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(k.driver.Close)
+	return k
+}
+
+// serve starts a new rack, which knows only what is stored in the directory.
+func (k *racked) serve(t *testing.T, directory string) {
+	t.Helper()
 	far, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(t.TempDir(), "s")
-	near, err := net.Listen("unix", path)
+	near, err := net.Listen("unix", k.socket)
 	if err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan error, 2)
-	go func() { ended <- serveDriver(ctx, far, k) }()
+	ctx, cancel := context.WithCancel(context.Background())
+	started, ended := newRack(directory, takes), make(chan error, 2)
+	go func() { ended <- serveDriver(ctx, far, started) }()
 	go func() { ended <- forward(ctx, near, far.Addr().String()) }()
-	client, err := socket.New("register", path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		client.Close()
-		stop()
+	k.rack, k.stop = started, sync.OnceFunc(func() {
+		cancel()
 		if err := errors.Join(<-ended, <-ended); err != nil {
 			t.Error(err)
 		}
-		k.close()
+		started.close()
 	})
-	return racked{k, client}
+	t.Cleanup(k.stop)
 }
 
 // bookAt is a dataset of a rack, with the address of its copy.
@@ -71,7 +81,10 @@ func bookAt(t *testing.T, name string) (driver.Dataset, string) {
 func TestACopyInARackConforms(t *testing.T) {
 	k := startRack(t)
 	book, address := bookAt(t, "one")
-	drivertest.Run(t.Context(), t, drivertest.Rig{Driver: k.driver, Name: "register", Dataset: book, Address: address})
+	drivertest.Run(t.Context(), t, drivertest.Rig{Driver: k.driver, Name: "register", Dataset: book, Address: address, Lapse: func() {
+		k.stop()
+		k.serve(t, k.folder)
+	}})
 }
 
 // accepts is true if somebody listens at address.

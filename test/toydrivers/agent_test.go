@@ -34,10 +34,15 @@ type agent struct {
 	t        *testing.T
 	ca       *authority.Authority
 	pair     tls.Certificate
-	driver   driver.Driver
+	driver   *currentDriver
 	revision atomic.Int64
 	drilled  drill.Order
+	config   effector.Config
+	stop     func()
 }
+
+// currentDriver forwards calls to the driver of the agent that runs now.
+type currentDriver struct{ driver.Driver }
 
 func (a *agent) ServingCertificate() (*tls.Certificate, error) { return &a.pair, nil }
 func (a *agent) Authority() *x509.CertPool                     { return a.ca.Pool() }
@@ -57,29 +62,43 @@ func (*agent) GuardCertificate(context.Context, string, string, []byte) (certifi
 }
 
 func newAgent(t *testing.T, entry catalog.Entry, settings map[string]string) *agent {
-	a := &agent{t: t, ca: authority.New(t, "hub")}
+	a := &agent{t: t, ca: authority.New(t, "hub"), driver: &currentDriver{}}
 	a.pair = a.ca.Issue(t, "tripod:agent:"+set.Cluster, "tripod:agents")
 	build := entry.New
 	entry.New = func(given catalog.Agent) (_ driver.Driver, err error) {
-		a.driver, err = build(given)
-		return a.driver, err
+		a.driver.Driver, err = build(given)
+		return a.driver.Driver, err
 	}
-	var err error
-	a.Effector, err = effector.New(effector.Config{Cluster: set.Cluster, Listen: "127.0.0.1:0", Identity: a, Certificates: a, Secrets: a, Drills: a,
-		Active: func() bool { return true }, Tick: tick, Catalog: catalog.List{entry}, Settings: map[string]map[string]string{entry.Name: settings}})
-	must(t, err)
-	a.background(a.Run)
+	a.config = effector.Config{Cluster: set.Cluster, Listen: "127.0.0.1:0", Identity: a, Certificates: a, Secrets: a, Drills: a,
+		Active: func() bool { return true }, Tick: tick, Catalog: catalog.List{entry}, Settings: map[string]map[string]string{entry.Name: settings}}
+	a.start()
 	return a
 }
 
-func (a *agent) background(run func(context.Context) error) {
+func (a *agent) start() {
+	var err error
+	a.Effector, err = effector.New(a.config)
+	must(a.t, err)
+	a.config.Listen, a.stop = a.Addr().String(), a.background(a.Run)
+}
+
+// restart replaces the effector and its driver with new ones at the same address. A guard keeps running.
+func (a *agent) restart() {
+	a.stop()
+	a.start()
+}
+
+func (a *agent) background(run func(context.Context) error) (stop func()) {
+	ctx, cancel := context.WithCancel(a.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
-		if err := run(a.t.Context()); err != nil {
+		if err := run(ctx); err != nil {
 			a.t.Error(err)
 		}
 	})
-	a.t.Cleanup(running.Wait)
+	stop = func() { cancel(); running.Wait() }
+	a.t.Cleanup(stop)
+	return stop
 }
 
 // guard runs a real guard of a kind, and returns its database's address and its volume.

@@ -20,7 +20,8 @@ import (
 func TestAToyDatabaseConformsUnderARealGuard(t *testing.T) {
 	a := newAgent(t, notebookEntry(), nil)
 	address, _ := a.guard(notebookKind())
-	drivertest.Run(t.Context(), t, drivertest.Rig{Driver: a.driver, Name: "notebook", Dataset: set, Address: address, Grant: a.grantAsTheSuiteAsks})
+	drivertest.Run(t.Context(), t, drivertest.Rig{Driver: a.driver, Name: "notebook", Dataset: set, Address: address, Grant: a.grantAsTheSuiteAsks,
+		Lapse: a.restart})
 }
 
 func TestAToyDatabaseIsKilledWhenItsProofRunsOut(t *testing.T) {
@@ -64,8 +65,8 @@ func TestAGuardOfAnotherDatabaseIsNamedAndGetsNoCommand(t *testing.T) {
 func TestAToyVolumeConformsRunsAndDrills(t *testing.T) {
 	folder := t.TempDir()
 	a := newAgent(t, shelfEntry(), map[string]string{"folder": folder})
-	a.await("the agent runs the driver", a.driver.(*shelf).running.Load)
-	drivertest.Run(t.Context(), t, drivertest.Rig{Driver: a.driver, Name: "shelf", Dataset: set, Grant: a.grantAsTheSuiteAsks})
+	a.await("the agent runs the driver", a.driver.Driver.(*shelf).running.Load)
+	drivertest.Run(t.Context(), t, drivertest.Rig{Driver: a.driver, Name: "shelf", Dataset: set, Grant: a.grantAsTheSuiteAsks, Lapse: a.restart})
 	role := a.role(3, agentv1.Role_ROLE_REPLICA, "north-2")
 	for _, verb := range []agentv1.Verb{agentv1.Verb_VERB_DRILL_START, agentv1.Verb_VERB_DRILL_STOP} {
 		a.do(verb, role)
