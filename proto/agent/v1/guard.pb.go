@@ -964,7 +964,10 @@ type UnqueryableStandby struct {
 	// streaming is true while the standby receives WAL.
 	Streaming bool `protobuf:"varint,3,opt,name=streaming,proto3" json:"streaming,omitempty"`
 	// serving_wal is true after ServeWal. The database is stopped, and position is final.
-	ServingWal    bool `protobuf:"varint,4,opt,name=serving_wal,json=servingWal,proto3" json:"serving_wal,omitempty"`
+	ServingWal bool `protobuf:"varint,4,opt,name=serving_wal,json=servingWal,proto3" json:"serving_wal,omitempty"`
+	// checks are the preflight checks that only the guard can run. A check that fails and is not
+	// advisory means that the guard refuses to promote the replica.
+	Checks        []*CopyCheck `protobuf:"bytes,60,rep,name=checks,proto3" json:"checks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1025,6 +1028,13 @@ func (x *UnqueryableStandby) GetServingWal() bool {
 		return x.ServingWal
 	}
 	return false
+}
+
+func (x *UnqueryableStandby) GetChecks() []*CopyCheck {
+	if x != nil {
+		return x.Checks
+	}
+	return nil
 }
 
 // CrashCheck is the state of the comparison that follows a crash. A crash can leave the changes
@@ -2767,6 +2777,10 @@ type Divergence struct {
 	Empty bool `protobuf:"varint,10,opt,name=empty,proto3" json:"empty,omitempty"`
 	// facts are whatever else the driver needs to decide.
 	Facts []byte `protobuf:"bytes,13,opt,name=facts,proto3" json:"facts,omitempty"`
+	// statements describe the first transactions after the fork. They contain no literal values.
+	Statements []string `protobuf:"bytes,20,rep,name=statements,proto3" json:"statements,omitempty"`
+	// harmless is true if no transaction after the fork has changed data, so a rewind loses nothing.
+	Harmless bool `protobuf:"varint,21,opt,name=harmless,proto3" json:"harmless,omitempty"`
 	// postgresql: the facts.
 	ForkTimeline int64 `protobuf:"varint,2,opt,name=fork_timeline,json=forkTimeline,proto3" json:"fork_timeline,omitempty"`
 	EndTimeline  int64 `protobuf:"varint,5,opt,name=end_timeline,json=endTimeline,proto3" json:"end_timeline,omitempty"`
@@ -2870,6 +2884,20 @@ func (x *Divergence) GetFacts() []byte {
 		return x.Facts
 	}
 	return nil
+}
+
+func (x *Divergence) GetStatements() []string {
+	if x != nil {
+		return x.Statements
+	}
+	return nil
+}
+
+func (x *Divergence) GetHarmless() bool {
+	if x != nil {
+		return x.Harmless
+	}
+	return false
 }
 
 func (x *Divergence) GetForkTimeline() int64 {
@@ -2984,13 +3012,14 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x13unqueryable_standby\x18< \x01(\v2#.tripod.agent.v1.UnqueryableStandbyR\x12unqueryableStandby\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8b\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbf\x01\n" +
 	"\x12UnqueryableStandby\x12\x1a\n" +
 	"\bposition\x18\x01 \x01(\tR\bposition\x12\x1a\n" +
 	"\btimeline\x18\x02 \x01(\x03R\btimeline\x12\x1c\n" +
 	"\tstreaming\x18\x03 \x01(\bR\tstreaming\x12\x1f\n" +
 	"\vserving_wal\x18\x04 \x01(\bR\n" +
-	"servingWal\"\xb0\x01\n" +
+	"servingWal\x122\n" +
+	"\x06checks\x18< \x03(\v2\x1a.tripod.agent.v1.CopyCheckR\x06checks\"\xb0\x01\n" +
 	"\n" +
 	"CrashCheck\x12\x18\n" +
 	"\acrashed\x18\x01 \x01(\bR\acrashed\x12+\n" +
@@ -3136,7 +3165,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"divergence\x18\x05 \x01(\v2\x1b.tripod.agent.v1.DivergenceR\n" +
 	"divergence\x127\n" +
 	"\x06verify\x18\x06 \x01(\v2\x1f.tripod.agent.v1.VerifyResponseR\x06verify\x12\x12\n" +
-	"\x04cell\x18\a \x01(\fR\x04cell\"\x95\x03\n" +
+	"\x04cell\x18\a \x01(\fR\x04cell\"\xd1\x03\n" +
 	"\n" +
 	"Divergence\x12\x1a\n" +
 	"\bmeasured\x18\x01 \x01(\bR\bmeasured\x12#\n" +
@@ -3148,7 +3177,11 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\aforeign\x18\t \x01(\bR\aforeign\x12\x14\n" +
 	"\x05empty\x18\n" +
 	" \x01(\bR\x05empty\x12\x14\n" +
-	"\x05facts\x18\r \x01(\fR\x05facts\x12#\n" +
+	"\x05facts\x18\r \x01(\fR\x05facts\x12\x1e\n" +
+	"\n" +
+	"statements\x18\x14 \x03(\tR\n" +
+	"statements\x12\x1a\n" +
+	"\bharmless\x18\x15 \x01(\bR\bharmless\x12#\n" +
 	"\rfork_timeline\x18\x02 \x01(\x03R\fforkTimeline\x12!\n" +
 	"\fend_timeline\x18\x05 \x01(\x03R\vendTimeline\x12\x1c\n" +
 	"\tbeginning\x18\v \x01(\fR\tbeginning\x12-\n" +
@@ -3217,10 +3250,11 @@ var file_agent_v1_guard_proto_goTypes = []any{
 	nil,                        // 38: tripod.agent.v1.DatabaseSettings.OptionsEntry
 	(*RoleGrant)(nil),          // 39: tripod.agent.v1.RoleGrant
 	(*Pace)(nil),               // 40: tripod.agent.v1.Pace
-	(Protection)(0),            // 41: tripod.agent.v1.Protection
-	(*VerifyRequest)(nil),      // 42: tripod.agent.v1.VerifyRequest
-	(Outcome)(0),               // 43: tripod.agent.v1.Outcome
-	(*VerifyResponse)(nil),     // 44: tripod.agent.v1.VerifyResponse
+	(*CopyCheck)(nil),          // 41: tripod.agent.v1.CopyCheck
+	(Protection)(0),            // 42: tripod.agent.v1.Protection
+	(*VerifyRequest)(nil),      // 43: tripod.agent.v1.VerifyRequest
+	(Outcome)(0),               // 44: tripod.agent.v1.Outcome
+	(*VerifyResponse)(nil),     // 45: tripod.agent.v1.VerifyResponse
 }
 var file_agent_v1_guard_proto_depIdxs = []int32{
 	3,  // 0: tripod.agent.v1.GuardMessage.hello:type_name -> tripod.agent.v1.GuardHello
@@ -3242,43 +3276,44 @@ var file_agent_v1_guard_proto_depIdxs = []int32{
 	10, // 16: tripod.agent.v1.GuardStatus.health:type_name -> tripod.agent.v1.DatabaseHealth
 	9,  // 17: tripod.agent.v1.GuardStatus.crash_check:type_name -> tripod.agent.v1.CrashCheck
 	8,  // 18: tripod.agent.v1.GuardStatus.unqueryable_standby:type_name -> tripod.agent.v1.UnqueryableStandby
-	34, // 19: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
-	41, // 20: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
-	16, // 21: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
-	17, // 22: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
-	18, // 23: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
-	19, // 24: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
-	20, // 25: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
-	23, // 26: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
-	24, // 27: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
-	25, // 28: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
-	26, // 29: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
-	22, // 30: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
-	27, // 31: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
-	21, // 32: tripod.agent.v1.GuardCommand.serve_wal:type_name -> tripod.agent.v1.ServeWal
-	42, // 33: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
-	30, // 34: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	30, // 35: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	35, // 36: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
-	30, // 37: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	28, // 38: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
-	28, // 39: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	28, // 40: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	36, // 41: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
-	29, // 42: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
-	37, // 43: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
-	38, // 44: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
-	43, // 45: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
-	7,  // 46: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
-	32, // 47: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
-	44, // 48: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
-	1,  // 49: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
-	2,  // 50: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
-	50, // [50:51] is the sub-list for method output_type
-	49, // [49:50] is the sub-list for method input_type
-	49, // [49:49] is the sub-list for extension type_name
-	49, // [49:49] is the sub-list for extension extendee
-	0,  // [0:49] is the sub-list for field type_name
+	41, // 19: tripod.agent.v1.UnqueryableStandby.checks:type_name -> tripod.agent.v1.CopyCheck
+	34, // 20: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
+	42, // 21: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
+	16, // 22: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
+	17, // 23: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
+	18, // 24: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
+	19, // 25: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
+	20, // 26: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
+	23, // 27: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
+	24, // 28: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
+	25, // 29: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
+	26, // 30: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
+	22, // 31: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
+	27, // 32: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
+	21, // 33: tripod.agent.v1.GuardCommand.serve_wal:type_name -> tripod.agent.v1.ServeWal
+	43, // 34: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
+	30, // 35: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	30, // 36: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	35, // 37: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
+	30, // 38: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	28, // 39: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
+	28, // 40: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	28, // 41: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	36, // 42: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
+	29, // 43: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
+	37, // 44: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
+	38, // 45: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
+	44, // 46: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
+	7,  // 47: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
+	32, // 48: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
+	45, // 49: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	1,  // 50: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
+	2,  // 51: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
+	51, // [51:52] is the sub-list for method output_type
+	50, // [50:51] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_guard_proto_init() }
