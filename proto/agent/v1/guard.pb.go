@@ -661,8 +661,11 @@ type GuardStatus struct {
 	CrashCheck *CrashCheck `protobuf:"bytes,48,opt,name=crash_check,json=crashCheck,proto3" json:"crash_check,omitempty"`
 	// unqueryable_standby is present while a standby accepts no connections, so that the driver cannot query it.
 	UnqueryableStandby *UnqueryableStandby `protobuf:"bytes,60,opt,name=unqueryable_standby,json=unqueryableStandby,proto3" json:"unqueryable_standby,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// checks are the preflight checks that only the guard can run. A check that fails and is not
+	// advisory means that the guard refuses to promote the replica.
+	Checks        []*CopyCheck `protobuf:"bytes,70,rep,name=checks,proto3" json:"checks,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GuardStatus) Reset() {
@@ -954,6 +957,13 @@ func (x *GuardStatus) GetUnqueryableStandby() *UnqueryableStandby {
 	return nil
 }
 
+func (x *GuardStatus) GetChecks() []*CopyCheck {
+	if x != nil {
+		return x.Checks
+	}
+	return nil
+}
+
 // UnqueryableStandby is what the guard sees of a standby that accepts no connections. A guard that
 // sends it understands ServeWal.
 type UnqueryableStandby struct {
@@ -964,10 +974,7 @@ type UnqueryableStandby struct {
 	// streaming is true while the standby receives WAL.
 	Streaming bool `protobuf:"varint,3,opt,name=streaming,proto3" json:"streaming,omitempty"`
 	// serving_wal is true after ServeWal. The database is stopped, and position is final.
-	ServingWal bool `protobuf:"varint,4,opt,name=serving_wal,json=servingWal,proto3" json:"serving_wal,omitempty"`
-	// checks are the preflight checks that only the guard can run. A check that fails and is not
-	// advisory means that the guard refuses to promote the replica.
-	Checks        []*CopyCheck `protobuf:"bytes,60,rep,name=checks,proto3" json:"checks,omitempty"`
+	ServingWal    bool `protobuf:"varint,4,opt,name=serving_wal,json=servingWal,proto3" json:"serving_wal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1028,13 +1035,6 @@ func (x *UnqueryableStandby) GetServingWal() bool {
 		return x.ServingWal
 	}
 	return false
-}
-
-func (x *UnqueryableStandby) GetChecks() []*CopyCheck {
-	if x != nil {
-		return x.Checks
-	}
-	return nil
 }
 
 // CrashCheck is the state of the comparison that follows a crash. A crash can leave the changes
@@ -2966,7 +2966,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12.\n" +
 	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\x12)\n" +
-	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\x9e\v\n" +
+	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\xd2\v\n" +
 	"\vGuardStatus\x121\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x1d.tripod.agent.v1.DatabaseModeR\x04mode\x12\x16\n" +
 	"\x06formed\x18\x02 \x01(\bR\x06formed\x12\x12\n" +
@@ -3009,17 +3009,17 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x18supports_semisync_quorum\x18/ \x01(\bR\x16supportsSemisyncQuorum\x12<\n" +
 	"\vcrash_check\x180 \x01(\v2\x1b.tripod.agent.v1.CrashCheckR\n" +
 	"crashCheck\x12T\n" +
-	"\x13unqueryable_standby\x18< \x01(\v2#.tripod.agent.v1.UnqueryableStandbyR\x12unqueryableStandby\x1a:\n" +
+	"\x13unqueryable_standby\x18< \x01(\v2#.tripod.agent.v1.UnqueryableStandbyR\x12unqueryableStandby\x122\n" +
+	"\x06checks\x18F \x03(\v2\x1a.tripod.agent.v1.CopyCheckR\x06checks\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbf\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8b\x01\n" +
 	"\x12UnqueryableStandby\x12\x1a\n" +
 	"\bposition\x18\x01 \x01(\tR\bposition\x12\x1a\n" +
 	"\btimeline\x18\x02 \x01(\x03R\btimeline\x12\x1c\n" +
 	"\tstreaming\x18\x03 \x01(\bR\tstreaming\x12\x1f\n" +
 	"\vserving_wal\x18\x04 \x01(\bR\n" +
-	"servingWal\x122\n" +
-	"\x06checks\x18< \x03(\v2\x1a.tripod.agent.v1.CopyCheckR\x06checks\"\xb0\x01\n" +
+	"servingWal\"\xb0\x01\n" +
 	"\n" +
 	"CrashCheck\x12\x18\n" +
 	"\acrashed\x18\x01 \x01(\bR\acrashed\x12+\n" +
@@ -3276,7 +3276,7 @@ var file_agent_v1_guard_proto_depIdxs = []int32{
 	10, // 16: tripod.agent.v1.GuardStatus.health:type_name -> tripod.agent.v1.DatabaseHealth
 	9,  // 17: tripod.agent.v1.GuardStatus.crash_check:type_name -> tripod.agent.v1.CrashCheck
 	8,  // 18: tripod.agent.v1.GuardStatus.unqueryable_standby:type_name -> tripod.agent.v1.UnqueryableStandby
-	41, // 19: tripod.agent.v1.UnqueryableStandby.checks:type_name -> tripod.agent.v1.CopyCheck
+	41, // 19: tripod.agent.v1.GuardStatus.checks:type_name -> tripod.agent.v1.CopyCheck
 	34, // 20: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
 	42, // 21: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
 	16, // 22: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
