@@ -17,7 +17,9 @@ import (
 // minVersion is the first version whose progress notifications Kubernetes also relies on. Earlier ones can overtake events.
 var minVersion = version.MustParseGeneric("3.5.13")
 
-const maxQuotaPercent = 80
+// errKeyVersions applies to every replica, because etcd's API cannot set the version or the create revision of a key.
+var errKeyVersions = errors.New("etcd cannot mirror key versions or the order of lock waiters. After a promotion, a transaction that compares an old " +
+	"version can overwrite a newer value. Make clients compare mod_revision, and acquire their locks again")
 
 // serverStatus does not wait for a connection, so its error names the cause, such as an untrusted certificate.
 func serverStatus(ctx context.Context, client *clientv3.Client) (*pb.StatusResponse, error) {
@@ -41,8 +43,8 @@ func checkSpace(status *pb.StatusResponse) error {
 	switch {
 	case len(status.Errors) > 0:
 		return errors.New("etcd reports: " + strings.Join(status.Errors, "; "))
-	case status.DbSizeQuota > 0 && status.DbSize*100 > status.DbSizeQuota*maxQuotaPercent:
-		return fmt.Errorf("etcd uses more than %d%% of its quota. Set --auto-compaction-retention, and run etcdctl defrag", maxQuotaPercent)
+	case !mirror.FitsQuota(status, status.DbSize):
+		return fmt.Errorf("etcd uses more than %d%% of its quota. Set --auto-compaction-retention, and run etcdctl defrag", mirror.MaxQuotaPercent)
 	}
 	return nil
 }
@@ -79,6 +81,10 @@ func (m member) preflight(ctx context.Context, state mirror.State) (checks []dri
 	add(driver.Check{Name: "StoreSpace", Advisory: true}, err)
 	if status != nil && !m.Scope.Kubernetes { // an API server uses no nested transactions
 		add(driver.Check{Name: "StoreVersion", Advisory: true}, checkNestedTransactions(status.Version))
+	}
+	if state.Phase == mirror.PhaseReplica && !m.Scope.Kubernetes {
+		add(driver.Check{Name: "Revisions", Advisory: true}, m.CheckRevisions(ctx, state))
+		add(driver.Check{Name: "KeyVersions", Advisory: true}, errKeyVersions)
 	}
 	return checks
 }

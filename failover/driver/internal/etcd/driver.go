@@ -18,6 +18,7 @@ import (
 type Driver struct {
 	agent             catalog.Agent
 	heartbeatInterval time.Duration
+	revisionMargin    int64
 	turns, connecting order.Turns
 
 	mu       sync.Mutex
@@ -34,7 +35,7 @@ var errLiveCluster = errors.New("this etcd cluster serves a Kubernetes control p
 	"To start the standby, power off the cluster, run tripodctl failover, and confirm with tripodctl attest")
 
 func newDriver(agent catalog.Agent) *Driver {
-	return &Driver{agent: agent, heartbeatInterval: time.Second, sessions: map[string]*session{}}
+	return &Driver{agent: agent, heartbeatInterval: time.Second, revisionMargin: mirror.DefaultRevisionMargin, sessions: map[string]*session{}}
 }
 
 // Identity implements driver.Driver.
@@ -112,14 +113,14 @@ func (d *Driver) Promote(ctx context.Context, c driver.Call) (driver.Observation
 				s.BeginHistory()
 			}
 			if s.Phase != mirror.PhasePrimary {
-				s.Phase, s.Awaits = mirror.PhasePromoted, standbysOf(c)
+				s.Phase, s.Awaits, s.RevokedAt = mirror.PhasePromoted, standbysOf(c), 0
 			}
 			return nil
 		})
 		if err != nil || len(state.Awaits) > 0 {
 			return err
 		}
-		return m.open(ctx, state)
+		return m.open(ctx, state, d.revisionMargin)
 	})
 }
 
@@ -148,8 +149,11 @@ func checkPromotion(s mirror.State, before mirror.Order, servesKubernetes bool) 
 }
 
 // open lets clients write. Leases start to run here, so that a switchover that is rolled back has changed no key.
-func (m member) open(ctx context.Context, state mirror.State) error {
+func (m member) open(ctx context.Context, state mirror.State, revisionMargin int64) error {
 	if !state.Origin {
+		if err := m.InvalidateRevisions(ctx, state, revisionMargin); err != nil {
+			return err
+		}
 		state.BeginHistory()
 		if err := m.Commit(ctx, &state); err != nil {
 			return err
@@ -187,7 +191,7 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 		if err != nil {
 			return err
 		}
-		return m.open(ctx, state)
+		return m.open(ctx, state, d.revisionMargin)
 	})
 }
 
@@ -223,20 +227,26 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 	})
 }
 
-// Fence implements driver.Driver. For a Kubernetes cluster it always fails, so only an attestation lets a failover continue.
+// Fence implements driver.Driver. It also revokes the clients' leases, because etcd lets a read-only client renew them. For a
+// Kubernetes cluster it always fails, so only an attestation lets a failover continue.
 func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, error) {
 	return d.change(ctx, c, func(m member) error {
-		_, err := m.takeOver(ctx, c, func(s *mirror.State, _ mirror.Order) error {
+		state, err := m.takeOver(ctx, c, func(s *mirror.State, _ mirror.Order) error {
 			if hostsLiveCluster(*s) || s.Scope.Kubernetes && s.Phase == "" {
 				return errLiveCluster
 			}
-			s.Phase = mirror.PhaseFenced
+			if s.Phase = mirror.PhaseFenced; s.RevokedAt != 0 {
+				s.Phase = mirror.PhaseRevoked
+			}
 			return nil
 		})
 		if err != nil {
 			return err
 		}
-		return m.gate.close(ctx)
+		if err := m.gate.close(ctx); err != nil {
+			return err
+		}
+		return m.RevokeLeases(ctx, &state)
 	})
 }
 

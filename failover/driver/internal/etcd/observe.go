@@ -89,7 +89,7 @@ func describe(s mirror.State, status mirror.Status) driver.Observation {
 		}
 	case mirror.PhaseClosed:
 		o.State = driver.StateClosed
-	case mirror.PhaseFenced:
+	case mirror.PhaseFenced, mirror.PhaseRevoked:
 		o.State = driver.StateFenced
 	case mirror.PhaseDiverged:
 		o.State, o.Message = driver.StateDiverged, s.Reason

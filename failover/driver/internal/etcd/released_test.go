@@ -54,10 +54,10 @@ func TestReleasedCheckpoint(t *testing.T) {
 		released.Equal(t, south.state().CopyID, replica.CopyID)
 		released.Equal(t, south.contents(testPrefix, clientv3.WithMinModRev(replica.StoreRevision+1)), []string{"b=pending"})
 
-		switchover(north, south, 2)
-		south.holds("a=leased", "b=pending")
 		original, err := north.root.Get(t.Context(), testPrefix+"a")
 		noError(t, err)
+		switchover(north, south, 2)
+		south.holds("a=leased", "b=pending")
 		lease, err := south.root.TimeToLive(t.Context(), clientv3.LeaseID(original.Kvs[0].Lease))
 		noError(t, err)
 		released.Equal(t, lease.GrantedTTL, leaseTTL)

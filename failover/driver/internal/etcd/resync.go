@@ -83,7 +83,7 @@ func (d *Driver) attach(ctx context.Context, m member, c driver.Call, discards d
 		return "", err
 	}
 	f := &follower{Mirror: mirror.New(source, m.Store, c.Dataset.Cluster, state.Owner), source: source, endpoint: e, owner: state.Owner}
-	f.Interval = d.heartbeatInterval
+	f.Interval, f.RevisionMargin = d.heartbeatInterval, d.revisionMargin
 	f.start(m.Client.Ctx())
 	m.setFollower(f)
 	if state.Whole() {
@@ -118,6 +118,9 @@ func (m member) becomeReplica(ctx context.Context, c driver.Call) (mirror.State,
 		return state, refuse(errRetired)
 	}
 	if err := m.gate.close(ctx); err != nil {
+		return state, err
+	}
+	if err := m.RevokeLeases(ctx, &state); err != nil {
 		return state, err
 	}
 	// Clients may have written until the gate was closed, so the revision at which divergence is measured must be later.

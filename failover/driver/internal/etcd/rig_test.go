@@ -134,7 +134,7 @@ func newSite(t testing.TB, ca *authority.Authority, cluster string, o siteOption
 
 func (s *site) newAgent() *Driver {
 	d := newDriver(catalog.Agent{Namespace: "tripod-system", Secrets: s.secret})
-	d.heartbeatInterval = 100 * time.Millisecond
+	d.heartbeatInterval, d.revisionMargin = 100*time.Millisecond, 10
 	s.t.Cleanup(d.Close)
 	return d
 }

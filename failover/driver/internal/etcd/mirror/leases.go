@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,14 +83,15 @@ func (t *leaseTable) ensure(ctx context.Context, state State, source Store, chan
 		if err != nil {
 			return err
 		}
-		granted, err := t.store.Client.Grant(ctx, placeholderTTL)
-		if err != nil {
-			return err
+		if original.GrantedTTL == placeholderTTL {
+			// The source is revoking its leases. A mirrored placeholder would become a lease that never expires.
+			if current, err := source.Load(ctx); err != nil || !current.IsSource() {
+				return cmp.Or(err, ErrNotSource)
+			}
 		}
 		// An expired lease has no TTL. A later revision deletes its keys.
-		p.id, p.ttl = granted.ID, max(1, original.GrantedTTL)
-		_, err = t.store.write(ctx, state, clientv3.OpPut(t.store.leaseKey(*p), fmt.Sprintf(leaseRecord, p.source, p.ttl), clientv3.WithLease(p.id)))
-		return err
+		p.ttl = max(1, original.GrantedTTL)
+		return t.store.createPlaceholder(ctx, state, p)
 	})
 	if err != nil {
 		return fmt.Errorf("cannot mirror a lease: %w", err)
@@ -99,6 +101,17 @@ func (t *leaseTable) ensure(ctx context.Context, state State, source Store, chan
 	}
 	t.created += len(missing)
 	return nil
+}
+
+// createPlaceholder grants the lease, sets p.id, and writes the record.
+func (s Store) createPlaceholder(ctx context.Context, state State, p *placeholder) error {
+	granted, err := s.Client.Grant(ctx, placeholderTTL)
+	if err != nil {
+		return err
+	}
+	p.id = granted.ID
+	_, err = s.write(ctx, state, clientv3.OpPut(s.leaseKey(*p), fmt.Sprintf(leaseRecord, p.source, p.ttl), clientv3.WithLease(p.id)))
+	return err
 }
 
 // sweep removes the placeholders without keys from a random sample, which grows with the rate of new leases.
@@ -175,6 +188,11 @@ func (s Store) activate(ctx context.Context, state State, p placeholder) error {
 	if err != nil {
 		return err
 	}
+	return s.attach(ctx, state, keys, id)
+}
+
+// attach moves keys to a lease, and keeps their values.
+func (s Store) attach(ctx context.Context, state State, keys [][]byte, id clientv3.LeaseID) error {
 	for chunk := range slices.Chunk(keys, 4*opsPerGroup) {
 		var ops []clientv3.Op
 		for _, key := range chunk {

@@ -69,38 +69,55 @@ func (s Store) checkUnchangedSince(ctx context.Context, state State, fork Checkp
 	} else if err != nil {
 		return err
 	}
-	written, unleased, err := s.at(state.StoreRevision).count(ctx, fork.Revision)
-	switch {
-	case err != nil:
+	closedAtFork := state.ClosedAt != 0 && state.ClosedAt <= fork.Revision
+	now, err := s.at(state.StoreRevision).count(ctx, fork.Revision)
+	if err != nil {
 		return err
-	case written > 0:
+	}
+	if state.RevokedAt != 0 {
+		// The revocation has rewritten the leased keys, so only an earlier revision shows whether clients had written them.
+		var earlier keyCounts
+		if !closedAtFork && state.RevokedAt > fork.Revision {
+			if earlier, err = s.at(state.RevokedAt).count(ctx, fork.Revision); errors.Is(err, rpctypes.ErrCompacted) {
+				return &Divergence{fork.Revision, "that revision has been compacted, so later writes cannot be ruled out"}
+			} else if err != nil {
+				return err
+			}
+		}
+		now.writtenLeased = earlier.writtenLeased
+	}
+	if written := now.writtenLeased + now.writtenUnleased; written > 0 {
 		return &Divergence{fork.Revision, fmt.Sprintf("clients wrote %d keys that were not mirrored", written)}
 	}
-	_, before, err := s.at(fork.Revision).count(ctx, fork.Revision)
+	before, err := s.at(fork.Revision).count(ctx, fork.Revision)
 	switch compacted := errors.Is(err, rpctypes.ErrCompacted); {
-	case compacted && state.ClosedAt != 0 && state.ClosedAt <= fork.Revision:
+	case compacted && closedAtFork:
 		return nil
 	case compacted:
 		return &Divergence{fork.Revision, "that revision has been compacted, so later deletions cannot be ruled out"}
-	case err == nil && before > unleased:
-		return &Divergence{fork.Revision, fmt.Sprintf("clients deleted %d keys, and the deletions were not mirrored", before-unleased)}
+	case err == nil && before.unleased > now.unleased:
+		return &Divergence{fork.Revision, fmt.Sprintf("clients deleted %d keys, and the deletions were not mirrored", before.unleased-now.unleased)}
 	}
 	return err
 }
 
-// count returns the number of keys that were written after a revision, and the number of keys without a lease.
-func (s *scanner) count(ctx context.Context, revision int64) (written, unleased int, _ error) {
+// keyCounts counts the keys without a lease, and the keys that were written after some revision.
+type keyCounts struct{ unleased, writtenUnleased, writtenLeased int }
+
+func (s *scanner) count(ctx context.Context, revision int64) (n keyCounts, _ error) {
 	start, end := s.Scope.Range()
 	for kv, err := range s.keys(ctx, start, end) {
 		if err != nil {
-			return 0, 0, err
+			return keyCounts{}, err
+		}
+		written := &n.writtenLeased
+		if kv.Lease == 0 {
+			n.unleased++
+			written = &n.writtenUnleased
 		}
 		if kv.ModRevision > revision {
-			written++
-		}
-		if kv.Lease == 0 {
-			unleased++
+			*written++
 		}
 	}
-	return written, unleased, nil
+	return n, nil
 }

@@ -27,6 +27,8 @@ var retryDelay = backoff.Exponential{Initial: 20 * time.Millisecond, Max: 2 * ti
 type Mirror struct {
 	// Interval is the time between two heartbeats. It may be changed before Run.
 	Interval time.Duration
+	// RevisionMargin is the margin of Store.InvalidateRevisions, for which the mirror prepares its target. It may be changed before Run.
+	RevisionMargin int64
 
 	source, target Store
 	name, owner    string
@@ -37,7 +39,7 @@ type Mirror struct {
 
 // New returns the mirror that the target's State.Owner names. name distinguishes the targets of one source.
 func New(source, target Store, name, owner string) *Mirror {
-	return &Mirror{Interval: time.Second, source: source, target: target, name: name, owner: owner}
+	return &Mirror{Interval: time.Second, RevisionMargin: DefaultRevisionMargin, source: source, target: target, name: name, owner: owner}
 }
 
 // Run mirrors until ctx ends or the mirror is superseded. It retries after every other failure, which Status reports.
@@ -99,7 +101,7 @@ func (m *Mirror) resume(ctx context.Context) (*sink, error) {
 	}
 	if state.Checkpoint.History != primary.Checkpoint.History {
 		// The target stays a whole copy of its old history until the first change is committed with this state.
-		state.Origin, state.ClosedAt, state.Forks = false, 0, primary.Forks
+		state.Origin, state.ClosedAt, state.RevokedAt, state.Forks = false, 0, 0, primary.Forks
 		state.Checkpoint = Checkpoint{History: primary.Checkpoint.History, Timeline: primary.Checkpoint.Timeline, ClusterID: primary.clusterID}
 		m.update(func(s *Status) { *s = Status{Err: s.Err} })
 	}
@@ -132,6 +134,7 @@ func (m *Mirror) follow(ctx context.Context, s *sink) error {
 	m.update(func(s *Status) { s.Watching, s.Comparing = true, false })
 	group.Go(func() error { return w.receive(ctx) })
 	group.Go(func() error { return m.keepBeating(ctx, w) })
+	group.Go(func() error { m.keepRevisionAhead(ctx); return nil })
 	group.Go(func() error {
 		put := sinkFunc(func(batch syncer.Batch) error {
 			s.state.Checkpoint.Heartbeat.Revision = m.Status().latest.revision

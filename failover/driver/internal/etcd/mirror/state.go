@@ -16,6 +16,8 @@ const (
 	PhasePrimary  Phase = "Primary"
 	PhaseClosed   Phase = "Closed"
 	PhaseFenced   Phase = "Fenced"
+	// PhaseRevoked is a fenced primary whose leases are revoked. No mirror may read it, because its keys have placeholder leases.
+	PhaseRevoked  Phase = "Revoked"
 	PhaseDiverged Phase = "Diverged"
 	// PhaseRetired is the store of a Kubernetes cluster that a failover has replaced.
 	PhaseRetired Phase = "Retired"
@@ -74,6 +76,8 @@ type State struct {
 	DiscardedAt int64 `json:"discardedAt,omitempty"`
 	// ClosedAt is this store's revision after its last client write, in PhaseClosed and in the phases that follow it.
 	ClosedAt int64 `json:"closedAt,omitempty"`
+	// RevokedAt is a former primary's revision before its leased keys were moved to placeholders.
+	RevokedAt int64 `json:"revokedAt,omitempty"`
 	// Awaits names the source of the switchover in PhasePromoted.
 	Awaits []string `json:"awaits,omitempty"`
 	// Reason explains PhaseDiverged.
@@ -109,5 +113,5 @@ func (s *State) Discard() {
 	if s.DiscardedAt == 0 {
 		s.DiscardedAt = s.StoreRevision
 	}
-	s.Origin, s.Checkpoint, s.Forks, s.Partial, s.CopyID = false, Checkpoint{}, nil, true, rand.Text()
+	s.Origin, s.RevokedAt, s.Checkpoint, s.Forks, s.Partial, s.CopyID = false, 0, Checkpoint{}, nil, true, rand.Text()
 }
