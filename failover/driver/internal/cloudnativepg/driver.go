@@ -15,7 +15,7 @@ import (
 type Driver struct {
 	api            *claims.Cluster
 	agentNamespace string
-	primaries      *positionCache
+	sources        *sourceCache
 }
 
 var _ interface {

@@ -22,7 +22,7 @@ func Entry() catalog.Entry {
 				return nil, errors.New("driver cloudnativepg has no settings; remove them from --driver-settings")
 			}
 			api, err := claims.Connect(agent.RESTConfig)
-			return &Driver{api: api, agentNamespace: agent.Namespace, primaries: newPositionCache()}, err
+			return &Driver{api: api, agentNamespace: agent.Namespace, sources: newSourceCache()}, err
 		}}
 }
 

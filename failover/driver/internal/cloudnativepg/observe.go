@@ -32,8 +32,7 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) driver.Observa
 	if s, err := m.inspect(ctx); err == nil {
 		describeServer(&o, m.state, s)
 		if o.State == driver.StateStreaming {
-			key := fmt.Sprintf("%s/%d/%s", m.GetUID(), m.state.Epoch, m.state.Source)
-			m.describeLag(&o, s, d.primaries.get(ctx, key, m.sourcePosition))
+			d.observeSource(ctx, &o, m, s)
 		}
 	} else if !m.IsFenced() {
 		o.Message = err.Error()

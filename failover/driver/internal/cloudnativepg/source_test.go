@@ -33,18 +33,18 @@ func TestLagCountsWALThatIsNotReceivedOrNotReplayed(t *testing.T) {
 
 func TestAnUnreachablePrimaryDelaysNoObservation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		positions := newPositionCache()
-		positions.get(t.Context(), "north", func(context.Context) (wal.LSN, error) { return 7, nil })
+		sources := newSourceCache()
+		sources.get(t.Context(), "north", func(context.Context) (sourceStatus, error) { return sourceStatus{flushed: 7}, nil })
 		for range 2 { // The second round follows a failed query.
 			synctest.Wait()
 			start, timedOut := time.Now(), make(chan struct{})
-			got := positions.get(t.Context(), "north", func(ctx context.Context) (wal.LSN, error) {
+			got := sources.get(t.Context(), "north", func(ctx context.Context) (sourceStatus, error) {
 				defer close(timedOut)
 				<-ctx.Done()
-				return 0, ctx.Err()
+				return sourceStatus{}, ctx.Err()
 			})
-			if got != 7 || time.Since(start) > 0 {
-				t.Errorf("got position %d after %v", got, time.Since(start))
+			if got.flushed != 7 || time.Since(start) > 0 {
+				t.Errorf("got position %d after %v", got.flushed, time.Since(start))
 			}
 			<-timedOut
 		}
