@@ -13,7 +13,7 @@ import (
 
 // endEndlessWaits watches a primary until ctx ends, for the two cases in which the standby could
 // never acknowledge the commits that wait.
-func (p *place) endEndlessWaits(ctx context.Context, l *life) {
+func (p *place) endEndlessWaits(ctx context.Context, l *instance) {
 	var clone cloneWatch
 	mysqlfamily.KeepUp(ctx, mysqlfamily.PollInterval, "unblock commits that are stuck waiting for a standby", func() error {
 		waiting, err := l.Status(ctx, "Rpl_semi_sync_master_wait_sessions")
@@ -21,8 +21,8 @@ func (p *place) endEndlessWaits(ctx context.Context, l *life) {
 			clone = cloneWatch{}
 			return err
 		}
-		if l.gate.Load() == nil { // behind the gate no client holds a lock
-			err = clone.restartIfBlocked(ctx, l.daemon)
+		if l.AdmitsClients() { // behind the gate no client holds a lock
+			err = clone.restartIfBlocked(ctx, l.Daemon)
 		}
 		return errors.Join(err, p.acknowledgeReceived(ctx, l.Client))
 	})
@@ -45,7 +45,7 @@ type cloneWatch struct {
 // dump that runs is seen writing to the network, because its reader is slower. A session that opens
 // a view is listed under the view's definer, so the user alone does not identify the clone's sessions.
 // Another replica's crash check has the same user, and may be silent while it reads a large table.
-func (w *cloneWatch) restartIfBlocked(ctx context.Context, d *daemon) error {
+func (w *cloneWatch) restartIfBlocked(ctx context.Context, d *mysqlfamily.Daemon) error {
 	silent, err := d.Row(ctx, `SELECT cluster, query_id, info FROM information_schema.PROCESSLIST,
 		(SELECT cluster, IS_USED_LOCK(concat(?, md5(CONVERT(cluster USING utf8mb4)))) AS guard FROM tripod.awaited) AS cloning
 		WHERE guard AND (user = ? OR id = guard OR info LIKE 'SHOW %') AND command NOT IN ('Sleep', 'Binlog Dump')

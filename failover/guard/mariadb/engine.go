@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"sync"
-	"sync/atomic"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/mysql/gtid"
@@ -15,32 +13,24 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-const letClientsIn = "SET GLOBAL init_connect = ''"
+var flavor = mysqlfamily.Flavor{
+	SourcePrefix: "rpl_semi_sync_master_", ProcessList: "information_schema.PROCESSLIST", EventCatalog: "mysql.event",
+	AdmitClients: "SET GLOBAL init_connect = ''", Managed: managed, CountReceived: countReceived,
+	CanCommit: func(context.Context, *server.Client) bool { return true }, // a waiting commit does not block a dump
+}
 
-// engine implements guard.Engine and guard.Gate.
+// engine implements guard.Engine.
 type engine struct {
 	*place
-	early      *mysqlfamily.EarlyAnswers
-	options    *mysqlfamily.Tuner
-	goroutines sync.WaitGroup
-	// current is nil before the first start.
-	current atomic.Pointer[life]
+	*mysqlfamily.Lifecycle
 }
 
-// life is one start of the database.
-type life struct {
-	*daemon
-	writable atomic.Bool
-	// gate names the standby that clients wait for; nil when they are let in.
-	gate atomic.Pointer[[]string]
-	// unfollow returns when the guard no longer steers the replica, and stopEvents when it no longer
-	// records the primary's events. They are the worker's alone.
-	unfollow, stopEvents func()
-}
+// instance is one start of the server.
+type instance = mysqlfamily.Instance
 
 func newEngine(p *place) *engine {
 	early := mysqlfamily.NewEarlyAnswers("Rpl_semi_sync_master_no_tx", "MariaDB's KILL statement can complete a commit before the synchronous standby has it")
-	return &engine{place: p, early: early, options: &mysqlfamily.Tuner{Try: p.tryOptions}}
+	return &engine{place: p, Lifecycle: mysqlfamily.NewLifecycle(p.Place, flavor, early, &mysqlfamily.Tuner{Try: p.tryOptions})}
 }
 
 // Start runs the copy as mode and returns when it accepts connections.
@@ -58,7 +48,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err != nil {
 		return err
 	}
-	args, err := e.arrange(received.Domain, e.options.Start(ctx, s.GetOptions()))
+	args, err := e.arrange(received.Domain, e.Options.Start(ctx, s.GetOptions()))
 	if err != nil {
 		return err
 	}
@@ -66,15 +56,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err != nil {
 		return err
 	}
-	l := &life{daemon: d, unfollow: func() {}, stopEvents: func() {}}
-	e.current.Store(l)
-	e.early.Reset()
-	e.goroutines.Go(func() {
-		<-d.Child.Done()
-		exited(d.Child.Err())
-		d.Close()
-	})
-	l.Go(&e.goroutines, func(ctx context.Context) { e.watch(ctx, l) })
+	l := e.Begin(d.Daemon, exited)
 	if err := e.prepareSystemTables(ctx, d, upgrade); err != nil {
 		return err
 	}
@@ -82,7 +64,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 		return fmt.Errorf("cannot record the state of the database after its crash: %w", err)
 	}
 	if !e.Apart {
-		l.Go(&e.goroutines, (&passwordKeeper{place: e.place, db: l.Client}).run)
+		l.Run((&passwordKeeper{place: e.place, db: l.Client}).run)
 	}
 	if primary {
 		return e.startPrimary(ctx, l, s.GetWaitFor())
@@ -91,10 +73,10 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 }
 
 // startReplica applies the staged relay log, and then follows the primary at address, if there is one.
-func (e *engine) startReplica(ctx context.Context, l *life, address string, applied, received gtid.ID) error {
+func (e *engine) startReplica(ctx context.Context, l *instance, address string, applied, received gtid.ID) error {
 	err := openMemoryTables(ctx, l.Client)
 	if err == nil && received != applied {
-		err = e.applyRelayLog(ctx, l.daemon, received, address == "")
+		err = e.applyRelayLog(ctx, l.Client, received, address == "")
 	}
 	if err == nil {
 		err = os.RemoveAll(e.Data(mysqlfamily.ApplyFailureFile))
@@ -103,7 +85,7 @@ func (e *engine) startReplica(ctx context.Context, l *life, address string, appl
 		return err
 	}
 	e.follow(l, address)
-	return l.Exec(ctx, letClientsIn)
+	return l.StartReplica(ctx)
 }
 
 // arrange readies the stopped copy, and returns the arguments of its server.
@@ -138,19 +120,9 @@ func (e *engine) prepareSystemTables(ctx context.Context, d *daemon, upgrade boo
 	return ctx.Err()
 }
 
-func (e *engine) watch(ctx context.Context, l *life) {
-	_ = mysqlfamily.Every(ctx, mysqlfamily.PollInterval, func() (bool, error) { // until ctx ends
-		if writable, err := l.Writable(ctx); err == nil {
-			l.writable.Store(writable)
-		}
-		e.early.Look(ctx, l.Client)
-		return false, nil
-	})
-}
-
 // startPrimary keeps clients away until the standby has the log up to here: the recovery has made
 // every logged commit visible, those that waited, too.
-func (e *engine) startPrimary(ctx context.Context, l *life, standbys []string) error {
+func (e *engine) startPrimary(ctx context.Context, l *instance, standbys []string) error {
 	// The TRUNCATE of each MEMORY table is logged before commits wait. Otherwise the dump for the
 	// standby's clone could be the session that logs it, and would wait for that standby forever.
 	logged := server.Open(e.Logged())
@@ -161,59 +133,36 @@ func (e *engine) startPrimary(ctx context.Context, l *life, standbys []string) e
 	if err != nil {
 		return err
 	}
-	if len(standbys) == 0 {
-		return errors.Join(l.Exec(ctx, letClientsIn), e.acceptWrites(ctx, l))
-	}
-	l.gate.Store(&standbys)
-	if err := e.acceptWrites(ctx, l); err != nil {
-		return err
-	}
-	l.Go(&e.goroutines, func(ctx context.Context) {
-		c := server.Open(e.Logged())
-		defer c.Close()
-		if mysqlfamily.Every(ctx, mysqlfamily.PollInterval, func() (bool, error) { return c.All(ctx, server.Mark, letClientsIn) == nil, nil }) == nil {
-			l.gate.Store(nil)
-		}
-	})
-	return nil
+	return l.StartPrimary(ctx, standbys, func() error { return e.acceptWrites(ctx, l) })
 }
 
 // Promote applies all that the replica has received, and then makes it writable.
 func (e *engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error {
-	l := e.current.Load()
-	l.unfollow()
-	defer e.Replay.Preempt()()
-	if err := errors.Join(detach(ctx, l.Client), e.checkTrusted(), e.checkPromotable()); err != nil {
-		return err
-	}
-	if err := e.waitFor(ctx, l, s.GetWaitFor(), 0); err != nil {
-		return err
-	}
-	return e.acceptWrites(ctx, l)
+	l := e.Current()
+	return l.Promote(ctx, func() error { return errors.Join(detach(ctx, l.Client), e.checkTrusted(), e.checkPromotable()) }, func() error {
+		if err := e.waitFor(ctx, l, s.GetWaitFor(), 0); err != nil {
+			return err
+		}
+		return e.acceptWrites(ctx, l)
+	})
 }
 
 // acceptWrites makes the copy writable, and starts the work that only a primary has.
-func (e *engine) acceptWrites(ctx context.Context, l *life) error {
+func (e *engine) acceptWrites(ctx context.Context, l *instance) error {
 	if err := e.markWritable(); err != nil {
 		return err
 	}
 	if err := l.Exec(ctx, "SET GLOBAL read_only = OFF"); err != nil || e.Apart {
 		return err
 	}
-	l.Go(&e.goroutines, func(ctx context.Context) { e.endEndlessWaits(ctx, l) })
-	events := &mysqlfamily.EventKeeper{Place: e.Place, DB: l.Client, Catalog: "mysql.event", Scheduler: e.options.RunsEvents()}
-	l.stopEvents = l.Go(&e.goroutines, func(ctx context.Context) {
-		// Events are clients, too.
-		if mysqlfamily.Every(ctx, mysqlfamily.PollInterval, func() (bool, error) { return l.gate.Load() == nil, nil }) == nil {
-			events.Run(ctx)
-		}
-	})
+	l.Run(func(ctx context.Context) { e.endEndlessWaits(ctx, l) })
+	l.StartPrimaryTasks()
 	return nil
 }
 
 // Configure makes a replica follow another address, or a primary wait for another standby.
 func (e *engine) Configure(ctx context.Context, s *agentv1.DatabaseSettings) error {
-	l := e.current.Load()
+	l := e.Current()
 	if s.GetPrimaryAddress() != "" {
 		e.follow(l, s.GetPrimaryAddress())
 		return nil
@@ -223,17 +172,18 @@ func (e *engine) Configure(ctx context.Context, s *agentv1.DatabaseSettings) err
 
 // Stop ends the database in order, and fails if it has ended otherwise.
 func (e *engine) Stop(ctx context.Context) error {
-	if l := e.current.Load(); l != nil && !l.Ended() {
-		l.unfollow()
-		l.stopEvents()
-		if l.writable.Load() {
-			release, err := l.blockCommits(ctx)
+	if l := e.Current(); l != nil && !l.Ended() {
+		l.StopFollowing()
+		l.StopEvents()
+		d := &daemon{l.Daemon}
+		if writable, _ := e.Writable(); writable {
+			release, err := d.blockCommits(ctx)
 			defer release()
 			if err != nil {
 				slog.Warn("the primary is shutting down while commits may still be in progress", "error", err)
 			}
 		}
-		if err := l.shutDown(ctx); err != nil {
+		if err := d.shutDown(ctx); err != nil {
 			return err
 		}
 	}
@@ -242,20 +192,4 @@ func (e *engine) Stop(ctx context.Context) error {
 		err = fmt.Errorf("MariaDB exited after GTID %s without closing its binlog", log.history.End())
 	}
 	return err
-}
-
-// Writable is as of the last look.
-func (e *engine) Writable() (bool, error) {
-	l := e.current.Load()
-	return l != nil && !l.Ended() && l.writable.Load(), nil
-}
-
-// Awaits names the standby that must have the log before clients are let in.
-func (e *engine) Awaits() []string {
-	if l := e.current.Load(); l != nil && !l.Ended() {
-		if standbys := l.gate.Load(); standbys != nil {
-			return *standbys
-		}
-	}
-	return nil
 }

@@ -14,19 +14,19 @@ import (
 )
 
 // follow has the replica steered towards the primary at address from now on, if there is one.
-func (e *engine) follow(l *life, address string) {
-	if l.unfollow(); address != "" {
-		f := &mysqlfamily.Follower{Place: e.Place, Replica: follower{e.place, l.Client}, Address: address, StandbyAccount: server.StandbyPrefix + e.Cluster}
-		checker := &crashChecker{place: e.place, replica: l.Client, address: address}
-		stopFollower, stopChecker := l.Go(&e.goroutines, f.Run), l.Go(&e.goroutines, checker.run)
-		l.unfollow = func() { stopChecker(); stopFollower() }
+func (e *engine) follow(l *instance, address string) {
+	if l.StopFollowing(); address != "" {
+		f := &mysqlfamily.Follower{Place: e.Place, Replica: follower{e.place, l.Client, l.Settings}, Instance: l,
+			Address: address, StandbyAccount: server.StandbyPrefix + e.Cluster}
+		l.Follow((&crashChecker{place: e.place, replica: l.Client, address: address}).run, f.Run)
 	}
 }
 
 // follower implements mysqlfamily.Replica.
 type follower struct {
 	*place
-	replica *server.Client
+	replica  *server.Client
+	settings *mysqlfamily.ManagedSettings
 }
 
 func (f follower) OnDisk(ctx context.Context, primary *server.Client) (transactions int64, receiving bool, err error) {
@@ -72,8 +72,14 @@ func (f follower) Connect(ctx context.Context, _ *server.Client, login server.Lo
 	if err := changeSource(ctx, f.replica, login); err != nil {
 		return err
 	}
-	return f.replica.All(ctx, fmt.Sprintf("SET GLOBAL sync_relay_log = %[1]t, rpl_semi_sync_slave_enabled = %[1]t", login.User != server.ReplicationUser),
-		"SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos", "START SLAVE")
+	acknowledges, flush := login.User != server.ReplicationUser, mysqlfamily.Setting{Name: "sync_relay_log", Value: "0"}
+	if acknowledges {
+		flush.Value = "1"
+	}
+	if err := errors.Join(f.settings.Set(ctx, flush, acknowledges), f.settings.SetAcknowledging(ctx, "rpl_semi_sync_slave_enabled", acknowledges)); err != nil {
+		return err
+	}
+	return f.replica.All(ctx, "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos", "START SLAVE")
 }
 
 // changeSource tells a replica, whose replication is stopped, where it gets the binlog from.
@@ -92,6 +98,9 @@ func changeSource(ctx context.Context, replica *server.Client, source server.Log
 // detach ends replication after everything that was received is applied. MariaDB would throw the
 // rest away, although the replica has confirmed it.
 func detach(ctx context.Context, c *server.Client) error {
+	if err := resumeApplier(ctx, c); err != nil {
+		return err
+	}
 	if err := c.Exec(context.WithoutCancel(ctx), "STOP SLAVE IO_THREAD"); err != nil {
 		return fmt.Errorf("cannot stop receiving the binlog: %w", err)
 	}
@@ -103,6 +112,35 @@ func detach(ctx context.Context, c *server.Client) error {
 		return err
 	}
 	return resetReplication(ctx, c)
+}
+
+// resumeApplier starts a SQL thread that an administrator has stopped. If the IO thread has stopped too,
+// MariaDB would delete the relay log, so only the next start of the server can apply it.
+func resumeApplier(ctx context.Context, c *server.Client) error {
+	row, err := c.Row(ctx, "SHOW SLAVE STATUS")
+	if err != nil || row["Slave_SQL_Running"] != "No" || row["Slave_IO_Running"] == "No" || row.Int("Last_SQL_Errno") != 0 {
+		return err
+	}
+	return c.Exec(context.WithoutCancel(ctx), "START SLAVE SQL_THREAD")
+}
+
+// countReceived implements mysqlfamily.Flavor.CountReceived.
+func countReceived(ctx context.Context, c *server.Client) (int64, error) {
+	r, err := c.Replication(ctx)
+	if err != nil {
+		return 0, err
+	}
+	applied, err := readApplied(ctx, c)
+	return r.OnDisk(applied).End().Sequence, err
+}
+
+// readApplied includes the transactions that changed nothing on the replica, which its binlog lacks.
+func readApplied(ctx context.Context, c *server.Client) (gtid.History, error) {
+	row, err := c.Row(ctx, "SELECT concat_ws(',', @@gtid_binlog_state, @@gtid_slave_pos) AS applied")
+	if err != nil {
+		return nil, err
+	}
+	return gtid.Parse(row["applied"])
 }
 
 // resetReplication stops replication, and deletes its settings and the relay log.
@@ -121,12 +159,7 @@ func awaitApplied(ctx context.Context, c *server.Client, last gtid.ID) error {
 		if err != nil {
 			return false, err
 		}
-		// A transaction that changes nothing on the replica is not written to its binlog.
-		row, err := c.Row(ctx, "SELECT concat_ws(',', @@gtid_binlog_state, @@gtid_slave_pos) AS applied")
-		if err != nil {
-			return false, err
-		}
-		applied, err := gtid.Parse(row["applied"])
+		applied, err := readApplied(ctx, c)
 		switch {
 		case err != nil || last == gtid.ID{} || applied.Holds(last):
 			return true, err

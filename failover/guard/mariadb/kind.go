@@ -32,9 +32,9 @@ func open(at guard.Place) (guard.Database, error) {
 	p.publishCrashCheck(nil)
 	return guard.Database{
 		Releaser: adopter,
-		Parts: guard.Parts{Engine: e, Copier: adopter, Probe: p.Listening, Waits: e.early, Gate: e, Tuner: e.options, Gauge: &mysqlfamily.Gauge{Place: p.Place},
-			Vacant: adopter.Vacant, Verifier: newVerifier(p), CrashCheck: p.crashCheck.Load},
-		Wait: e.goroutines.Wait, Rehearse: mysqlfamily.Rehearsal{Place: p.Place, Engine: e, Copier: adopter}.Run,
+		Parts: guard.Parts{Engine: e, Copier: adopter, Probe: p.Listening, Waits: e.Early, Gate: e, Tuner: e.Options, Gauge: &mysqlfamily.Gauge{Place: p.Place},
+			Vacant: adopter.Vacant, Verifier: newVerifier(p), CrashCheck: p.crashCheck.Load, Dialect: e.Checks},
+		Wait: e.Wait, Rehearse: mysqlfamily.Rehearsal{Place: p.Place, Engine: e, Copier: adopter}.Run,
 	}, nil
 }
 

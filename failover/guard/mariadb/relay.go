@@ -121,7 +121,7 @@ func (p *place) salvage(ctx context.Context, applied gtid.History) (gtid.ID, err
 //
 // The restart has emptied every MEMORY table, so the applier fails on a change to their rows. A
 // replica is then cloned again. One that is about to be promoted has no source, and skips such rows.
-func (p *place) applyRelayLog(ctx context.Context, d *daemon, last gtid.ID, promoting bool) error {
+func (p *place) applyRelayLog(ctx context.Context, d *server.Client, last gtid.ID, promoting bool) error {
 	before, err := d.Row(ctx, "SELECT @@slave_parallel_threads AS threads, EXISTS (SELECT 1"+server.UserTables+" AND engine = 'MEMORY') AS memory")
 	if err == nil && promoting && before.Int("memory") == 1 {
 		err = d.Exec(ctx, "SET GLOBAL slave_exec_mode = IDEMPOTENT")
@@ -132,7 +132,7 @@ func (p *place) applyRelayLog(ctx context.Context, d *daemon, last gtid.ID, prom
 			"START SLAVE SQL_THREAD")
 	}
 	if err == nil {
-		err = awaitApplied(ctx, d.Client, last)
+		err = awaitApplied(ctx, d, last)
 	}
 	if errors.Is(err, errApplierStopped) {
 		err = p.RememberApplyFailure(err)
@@ -140,7 +140,7 @@ func (p *place) applyRelayLog(ctx context.Context, d *daemon, last gtid.ID, prom
 	if err != nil {
 		return fmt.Errorf("cannot apply the transactions that the replica received before it stopped: %w", err)
 	}
-	if err := resetReplication(ctx, d.Client); err != nil {
+	if err := resetReplication(ctx, d); err != nil {
 		return err
 	}
 	return d.Exec(ctx, "SET GLOBAL slave_exec_mode = STRICT, slave_parallel_threads = ?", before.Int("threads"))

@@ -38,6 +38,14 @@ var owned = []string{
 	"--skip-name-resolve", "--log-warnings=1",
 }
 
+// managed are the owned settings that an administrator can change at run time.
+var managed = []mysqlfamily.Setting{
+	{Name: "sync_binlog", Value: "1"}, {Name: "innodb_flush_log_at_trx_commit", Value: "3"},
+	{Name: "binlog_format", Value: "'ROW'"}, {Name: "binlog_checksum", Value: "'CRC32'"}, {Name: "gtid_strict_mode", Value: "1"},
+	{Name: "rpl_semi_sync_master_wait_point", Value: "'AFTER_SYNC'"}, {Name: "rpl_semi_sync_master_wait_no_slave", Value: "1"},
+	{Name: "rpl_semi_sync_master_timeout", Value: "315360000000"},
+}
+
 // freshID is a server's or a domain's ID that no other has, but for a chance of one in 2^32.
 func freshID() uint32 { return 1 + mathrand.Uint32N(math.MaxUint32) }
 

@@ -18,11 +18,14 @@ import (
 const standbyGrace = 2 * time.Second
 
 // waitFor makes every later commit wait for the standby, or for none.
-func (e *engine) waitFor(ctx context.Context, l *life, standbys []string, grace time.Duration) error {
+func (e *engine) waitFor(ctx context.Context, l *instance, standbys []string, grace time.Duration) error {
 	switch len(standbys) {
 	case 0:
-		e.early.Pause(ctx, l.Client)
-		if err := l.All(ctx, "SET GLOBAL rpl_semi_sync_master_enabled = OFF", "DELETE FROM tripod.awaited"); err != nil {
+		e.Early.Pause(ctx, l.Client)
+		if err := l.SetSemisync(ctx, false); err != nil {
+			return err
+		}
+		if err := l.Exec(ctx, "DELETE FROM tripod.awaited"); err != nil {
 			return err
 		}
 		return dropStandbys(ctx, l.Client, "")
@@ -32,7 +35,7 @@ func (e *engine) waitFor(ctx context.Context, l *life, standbys []string, grace 
 	return fmt.Errorf("MariaDB supports only one synchronous standby, but the standbys %v were requested", standbys)
 }
 
-func (e *engine) waitForOne(ctx context.Context, l *life, standby string, grace time.Duration) error {
+func (e *engine) waitForOne(ctx context.Context, l *instance, standby string, grace time.Duration) error {
 	awaited, err := l.Row(ctx, "SELECT cluster FROM tripod.awaited WHERE @@rpl_semi_sync_master_enabled")
 	if err != nil || awaited["cluster"] == standby {
 		return err
@@ -57,10 +60,10 @@ func (e *engine) waitForOne(ctx context.Context, l *life, standby string, grace 
 		row, err := l.Row(ctx, "SELECT id FROM information_schema.PROCESSLIST WHERE user = ? AND command = 'Binlog Dump'", account)
 		return row != nil, err
 	})
-	if err := e.early.Resume(ctx, l.Client); err != nil {
+	if err := e.Early.Resume(ctx, l.Client); err != nil {
 		return err
 	}
-	return l.Exec(ctx, "SET GLOBAL rpl_semi_sync_master_enabled = ON")
+	return l.SetSemisync(ctx, true)
 }
 
 // dropStandbys removes the standbys' accounts but one, and ends their sessions. A copy has those

@@ -80,8 +80,15 @@ func (c copier) clone(ctx context.Context, address string) error {
 		return err
 	}
 	err = mysqlfamily.Every(ctx, time.Second, func() (bool, error) {
+		if restoring, err := isRestoringDump(ctx, donor); err != nil || restoring {
+			return false, err
+		}
 		err := recipient.Exec(ctx, "CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY = ? REQUIRE SSL", server.ReplicationUser, host, port, password, cloned)
-		if donorIsBusy(err) {
+		restoring := false
+		if err == nil {
+			restoring, err = isRestoringDump(ctx, donor)
+		}
+		if donorIsBusy(err) || restoring {
 			return false, os.RemoveAll(cloned)
 		}
 		return true, err

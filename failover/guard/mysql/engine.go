@@ -11,7 +11,6 @@ import (
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/durable"
-	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -23,12 +22,15 @@ const (
 	sendTimeout = 3 * time.Second
 )
 
-// engine implements guard.Engine and guard.Gate.
+var flavor = mysqlfamily.Flavor{
+	SourcePrefix: "rpl_semi_sync_source_", ProcessList: "performance_schema.processlist", EventCatalog: eventCatalog,
+	AdmitClients: admitClients, Managed: managed, CanCommit: canCommit, CountReceived: countReceived,
+}
+
+// engine implements guard.Engine.
 type engine struct {
 	place
-	early      *mysqlfamily.EarlyAnswers
-	options    *mysqlfamily.Tuner
-	goroutines sync.WaitGroup
+	*mysqlfamily.Lifecycle
 	// semisync serializes changes of a primary's semi-synchronous settings.
 	semisync sync.Mutex
 	// current is nil before the first start.
@@ -37,16 +39,13 @@ type engine struct {
 
 // instance is one start of the server.
 type instance struct {
-	*mysqlfamily.Daemon
-	writable atomic.Bool
+	*mysqlfamily.Instance
 	// primary is set once the server was told to accept writes. Only the guard's worker uses it.
 	primary bool
 	// admitted are the standbys that have accounts, or nil after an interrupted change. The engine's semisync lock protects it.
 	admitted []string
-	// gate names the standbys of which clients wait for one. It is nil when they are admitted.
-	gate atomic.Pointer[[]string]
 	// These functions stop a background task and wait for it. Only the guard's worker uses them.
-	stopFollowing, stopPasswords, stopEvents func()
+	stopPasswords, stopRecordingGTIDs func()
 }
 
 // Start runs the server as mode and returns when it accepts connections.
@@ -55,7 +54,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err != nil {
 		return err
 	}
-	options := e.options.Start(ctx, s.GetOptions())
+	options := e.Options.Start(ctx, s.GetOptions())
 	network, err := e.Network(options)
 	if err != nil {
 		return err
@@ -69,15 +68,11 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err != nil {
 		return err
 	}
-	in := &instance{Daemon: d, stopFollowing: func() {}, stopPasswords: func() {}, stopEvents: func() {}}
-	e.current.Store(in)
-	e.early.Reset()
-	e.goroutines.Go(func() {
-		<-d.Child.Done()
-		exited(d.Child.Err())
-		d.Close()
+	in := &instance{Instance: e.Begin(d, exited), stopPasswords: func() {}}
+	in.stopRecordingGTIDs = in.Run(func(ctx context.Context) {
+		mysqlfamily.KeepUp(ctx, time.Second, "record gtid_purged", func() error { return e.recordPurgedGTIDs(ctx, in.Client) })
 	})
-	in.Go(&e.goroutines, func(ctx context.Context) { e.watch(ctx, in) })
+	e.current.Store(in)
 	if err = (replica{in.Client}).drain(ctx, own.all); errors.Is(err, errApplierStopped) {
 		return e.RememberApplyFailure(err)
 	}
@@ -88,11 +83,11 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 		return err
 	}
 	if mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY {
-		return e.startPrimary(ctx, in, s)
+		return in.StartPrimary(ctx, acknowledgers(s), func() error { return e.acceptWrites(ctx, in, s) })
 	}
 	e.keepPasswords(in, true)
 	e.follow(in, s.GetPrimaryAddress())
-	return in.Exec(ctx, admitClients)
+	return in.StartReplica(ctx)
 }
 
 // prepareFiles cuts a torn event off the relay log, on which the applier would fail, and marks the data as used.
@@ -107,21 +102,11 @@ func (e *engine) prepareFiles(ctx context.Context) (contents, error) {
 	return own, errors.Join(err, os.RemoveAll(e.Data(mysqlfamily.UnusedMarker)), durable.SyncDir(e.Data()))
 }
 
-func (e *engine) watch(ctx context.Context, in *instance) {
-	_ = mysqlfamily.Every(ctx, mysqlfamily.PollInterval, func() (bool, error) { // until ctx ends
-		if writable, err := in.Writable(ctx); err == nil {
-			in.writable.Store(writable)
-		}
-		e.early.Look(ctx, in.Client)
-		return false, nil
-	})
-}
-
 func (e *engine) follow(in *instance, address string) {
-	if in.stopFollowing(); address != "" {
-		l := &link{replica: replica{in.Client}, place: e.place}
-		f := &mysqlfamily.Follower{Place: e.Place, Replica: l, Address: address, StandbyAccount: standbyAccount(e.Cluster)}
-		in.stopFollowing = in.Go(&e.goroutines, func(ctx context.Context) {
+	if in.StopFollowing(); address != "" {
+		l := &link{replica: replica{in.Client}, place: e.place, settings: in.Settings}
+		f := &mysqlfamily.Follower{Place: e.Place, Replica: l, Instance: in.Instance, Address: address, StandbyAccount: standbyAccount(e.Cluster)}
+		in.Follow(func(ctx context.Context) {
 			defer l.closeProxy()
 			f.Run(ctx)
 		})
@@ -130,47 +115,18 @@ func (e *engine) follow(in *instance, address string) {
 
 func (e *engine) keepPasswords(in *instance, readOnly bool) {
 	if !e.Apart {
-		in.stopPasswords = in.Go(&e.goroutines, (&passwordKeeper{place: e.place, db: in.Client, readOnly: readOnly, applied: map[string]string{}}).run)
+		in.stopPasswords = in.Run((&passwordKeeper{place: e.place, db: in.Client, readOnly: readOnly, applied: map[string]string{}}).run)
 	}
-}
-
-// startPrimary refuses clients until the standby has the whole binlog, because crash recovery has
-// also committed the transactions that were waiting.
-func (e *engine) startPrimary(ctx context.Context, in *instance, s *agentv1.DatabaseSettings) error {
-	standbys := acknowledgers(s)
-	if len(standbys) > 0 {
-		in.gate.Store(&standbys)
-	}
-	if err := e.acceptWrites(ctx, in, s); err != nil {
-		return err
-	}
-	if len(standbys) == 0 {
-		return in.Exec(ctx, admitClients)
-	}
-	in.Go(&e.goroutines, func(ctx context.Context) {
-		logged := server.Open(e.Logged())
-		defer logged.Close()
-		// A commit that waited for an absent standby would block that standby's clone.
-		if mysqlfamily.Every(ctx, mysqlfamily.PollInterval, func() (bool, error) {
-			return canCommit(ctx, logged) && logged.All(ctx, server.Mark, admitClients) == nil, nil
-		}) == nil {
-			in.gate.Store(nil)
-		}
-	})
-	return nil
 }
 
 // Promote applies all that the replica has received, and then makes it writable.
 func (e *engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	in := e.current.Load()
-	defer in.Go(&e.goroutines, in.interruptConnecting)()
-	in.stopFollowing()
-	in.stopPasswords()
-	defer e.Replay.Preempt()()
-	if err := (replica{in.Client}).detach(ctx); err != nil {
-		return err
-	}
-	return e.acceptWrites(ctx, in, s)
+	defer in.Run(in.interruptConnecting)()
+	return in.Promote(ctx, func() error {
+		in.stopPasswords()
+		return replica{in.Client}.detach(ctx)
+	}, func() error { return e.acceptWrites(ctx, in, s) })
 }
 
 // acceptWrites sets the standby before clients can write, and starts the tasks of a primary.
@@ -183,18 +139,13 @@ func (e *engine) acceptWrites(ctx context.Context, in *instance, s *agentv1.Data
 	if err := e.waitFor(ctx, in, s, 0); err != nil {
 		return err
 	}
-	in.Go(&e.goroutines, func(ctx context.Context) { e.resolveDeadlocks(ctx, in.Child) })
-	in.Go(&e.goroutines, func(ctx context.Context) { e.acknowledgeSkipped(ctx, in.Client) })
+	in.Run(func(ctx context.Context) { e.resolveDeadlocks(ctx, in.Child) })
+	in.Run(func(ctx context.Context) { e.acknowledgeSkipped(ctx, in.Client) })
 	if err := in.Exec(ctx, "SET GLOBAL read_only = OFF"); err != nil || e.Apart {
 		return err
 	}
 	e.keepPasswords(in, false)
-	events := &mysqlfamily.EventKeeper{Place: e.Place, DB: in.Client, Catalog: eventCatalog, Scheduler: e.options.RunsEvents()}
-	in.stopEvents = in.Go(&e.goroutines, func(ctx context.Context) {
-		if mysqlfamily.Every(ctx, mysqlfamily.PollInterval, func() (bool, error) { return in.gate.Load() == nil, nil }) == nil {
-			events.Run(ctx)
-		}
-	})
+	in.StartPrimaryTasks()
 	return nil
 }
 
@@ -207,7 +158,9 @@ func (e *engine) Configure(ctx context.Context, s *agentv1.DatabaseSettings) err
 	if e.follow(in, s.GetPrimaryAddress()); s.GetPrimaryAddress() != "" {
 		return nil
 	}
-	defer in.Go(&e.goroutines, in.interruptConnecting)()
+	defer in.Run(in.interruptConnecting)()
+	// Only a failover detaches a replica, and another standby may have to fetch what this one applies.
+	in.Follow(func(ctx context.Context) { in.UnblockApplier(ctx) })
 	defer e.Replay.Preempt()()
 	return errors.Join(replica{in.Client}.stopReceiver(ctx), e.newRelayLog().Flush())
 }
@@ -215,10 +168,14 @@ func (e *engine) Configure(ctx context.Context, s *agentv1.DatabaseSettings) err
 // Stop shuts the server down cleanly, and fails if it has exited in another way.
 func (e *engine) Stop(ctx context.Context) error {
 	if in := e.current.Load(); in != nil && !in.Ended() {
-		in.stopFollowing()
-		in.stopEvents()
+		in.StopFollowing()
+		in.StopEvents()
 		if err := in.finishCommits(ctx); err != nil {
 			return fmt.Errorf("cannot finish the commits in progress: %w", err)
+		}
+		in.stopRecordingGTIDs()
+		if err := e.recordPurgedGTIDs(ctx, in.Client); err != nil {
+			return fmt.Errorf("cannot record gtid_purged: %w", err)
 		}
 		if err := shutDown(ctx, in.Daemon); err != nil {
 			return err
@@ -271,25 +228,9 @@ func (in *instance) stopPrivilegedWriters(ctx context.Context) error {
 		case err := <-readOnly:
 			return err
 		case <-time.After(mysqlfamily.PollInterval):
-			if err := killSessions(ctx, in.Client, writers); err != nil {
+			if err := mysqlfamily.EndSessions(ctx, in.Client, 0, writers); err != nil {
 				return err
 			}
 		}
 	}
-}
-
-// Writable returns the result of the last poll.
-func (e *engine) Writable() (bool, error) {
-	in := e.current.Load()
-	return in != nil && !in.Ended() && in.writable.Load(), nil
-}
-
-// Awaits names the standbys of which one must have the binlog before clients are admitted.
-func (e *engine) Awaits() []string {
-	if in := e.current.Load(); in != nil && !in.Ended() {
-		if standbys := in.gate.Load(); standbys != nil {
-			return *standbys
-		}
-	}
-	return nil
 }

@@ -30,16 +30,17 @@ func open(at guard.Place) (guard.Database, error) {
 	p := place{shared}
 	// A commit skips its wait only after semi-synchronous replication was switched off. The counter of
 	// such commits is of no use: it includes those in flight when waiting begins, and stops with the plugin.
-	e := &engine{place: p, early: mysqlfamily.NewEarlyAnswers("Rpl_semi_sync_source_no_times", ""), options: &mysqlfamily.Tuner{Try: p.tryOptions}}
+	early := mysqlfamily.NewEarlyAnswers("Rpl_semi_sync_source_no_times", "")
+	e := &engine{place: p, Lifecycle: mysqlfamily.NewLifecycle(shared, flavor, early, &mysqlfamily.Tuner{Try: p.tryOptions})}
 	adopter, err := mysqlfamily.NewAdopter(shared, copier{p})
 	if err != nil {
 		return guard.Database{}, err
 	}
 	return guard.Database{
 		Releaser: adopter,
-		Parts: guard.Parts{Engine: e, Copier: adopter, Probe: p.Listening, Waits: e.early, Gate: e, Tuner: e.options,
+		Parts: guard.Parts{Engine: e, Copier: adopter, Probe: p.Listening, Waits: e.Early, Gate: e, Tuner: e.Options, Dialect: e.Checks,
 			Gauge: &mysqlfamily.Gauge{Place: shared}, Vacant: adopter.Vacant, Verifier: newVerifier(e), SemisyncQuorum: true},
-		Wait: e.goroutines.Wait, Rehearse: mysqlfamily.Rehearsal{Place: shared, Engine: e, Copier: adopter}.Run,
+		Wait: e.Wait, Rehearse: mysqlfamily.Rehearsal{Place: shared, Engine: e, Copier: adopter}.Run,
 	}, nil
 }
 

@@ -15,7 +15,8 @@ import (
 // link is a replica's connection to its source. It implements mysqlfamily.Replica.
 type link struct {
 	replica
-	place place
+	place    place
+	settings *mysqlfamily.ManagedSettings
 	// proxy and relayLog are set while the replica acknowledges transactions.
 	proxy    *ackproxy.Proxy
 	relayLog *ackproxy.RelayLog
@@ -49,7 +50,10 @@ func (l *link) Connect(ctx context.Context, primary *server.Client, login server
 	if err != nil {
 		return err
 	}
-	return l.db.All(ctx, fmt.Sprint("SET GLOBAL sync_relay_log = 0, GLOBAL rpl_semi_sync_replica_enabled = ", l.proxy != nil), "START REPLICA")
+	if err := l.settings.SetAcknowledging(ctx, "rpl_semi_sync_replica_enabled", l.proxy != nil); err != nil {
+		return err
+	}
+	return l.db.All(ctx, "SET GLOBAL sync_relay_log = 0", "START REPLICA")
 }
 
 // OnDisk flushes the relay log of a standby, because the primary's guard treats a report as an acknowledgement.
@@ -57,6 +61,9 @@ func (l *link) OnDisk(ctx context.Context, primary *server.Client) (transactions
 	state, err := l.checkedState(ctx, primary)
 	if state.Threads.Denied {
 		err = fmt.Errorf("%w: %s", mysqlfamily.ErrDenied, state.Threads.Error)
+	}
+	if err == nil && state.Threads.Receives {
+		err = l.checkPurgedGTIDs(ctx, primary, state)
 	}
 	held := state.OnDisk()
 	if err == nil && l.proxy != nil && !held.Contains(state.Retrieved) {

@@ -2,7 +2,6 @@ package mysql
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -21,7 +20,7 @@ import (
 const (
 	binaryLogs = "binlog"
 	relayLogs  = "relay"
-	// initialGTIDs holds the transactions that came with the clone, which no binlog file mentions.
+	// initialGTIDs holds the transactions that no binlog file mentions: those of the clone, and those that were added to gtid_purged.
 	initialGTIDs = "tripod.initial-gtids"
 )
 
@@ -62,9 +61,8 @@ func (p place) readRelayLog(ctx context.Context, visit func(binlog.Transaction))
 }
 
 func (p place) readContents(ctx context.Context) (contents, error) {
-	text, readErr := os.ReadFile(p.Data(initialGTIDs))
-	found, err := gtidset.Parse(string(text))
-	if err := errors.Join(readErr, err); err != nil {
+	found, err := p.readInitialGTIDs()
+	if err != nil {
 		return contents{}, err
 	}
 	collect := func(t binlog.Transaction) { found.Add(t.Source, t.Number, t.Number) }

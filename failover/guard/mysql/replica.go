@@ -89,7 +89,8 @@ func (r replica) drain(ctx context.Context, received gtidset.Set) error {
 // killApplier rolls back what is not yet committed, and keeps the relay log. That log may end inside
 // a transaction, and STOP REPLICA would wait a minute for the rest.
 func (r replica) killApplier(ctx context.Context) error {
-	return killSessions(ctx, r.db, "SELECT processlist_id AS id FROM performance_schema.threads WHERE name = 'thread/sql/replica_sql' AND processlist_id > 0")
+	return mysqlfamily.EndSessions(ctx, r.db, 0,
+		"SELECT processlist_id AS id FROM performance_schema.threads WHERE name = 'thread/sql/replica_sql' AND processlist_id > 0")
 }
 
 func (r replica) awaitApplied(ctx context.Context, wanted gtidset.Set) error {
@@ -103,26 +104,11 @@ func (r replica) awaitApplied(ctx context.Context, wanted gtidset.Set) error {
 	})
 }
 
-// killSessions kills the sessions whose id a query selects, and returns when they have ended.
-func killSessions(ctx context.Context, db *server.Client, query string, args ...any) error {
-	return endSessions(ctx, db, 0, query, args...)
-}
-
-// endSessions is like killSessions, but only interrupts the sessions' commands during a grace period.
-func endSessions(ctx context.Context, db *server.Client, grace time.Duration, query string, args ...any) error {
-	const noSuchThread = 1094
-	began := time.Now()
-	return mysqlfamily.Every(ctx, statePoll, func() (bool, error) {
-		kill := "KILL CONNECTION ?"
-		if time.Since(began) < grace {
-			kill = "KILL QUERY ?"
-		}
-		sessions, err := db.Rows(ctx, query, args...)
-		for _, session := range sessions {
-			if err := db.Exec(ctx, kill, session.Int("id")); err != nil && server.ErrorNumber(err) != noSuchThread {
-				return false, err
-			}
-		}
-		return len(sessions) == 0, err
-	})
+// countReceived implements mysqlfamily.Flavor.CountReceived.
+func countReceived(ctx context.Context, db *server.Client) (int64, error) {
+	state, err := mysqlserver.ReadReplica(ctx, db)
+	if state.Threads.Confirms {
+		return state.OnDisk().Union(state.Retrieved).Count(), err
+	}
+	return state.OnDisk().Count(), err
 }

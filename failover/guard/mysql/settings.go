@@ -49,6 +49,13 @@ var required = []string{
 	"--skip-name-resolve", "--loose-mysqlx=OFF", "--secure-file-priv=NULL",
 }
 
+// managed are the required settings that an administrator can change at run time.
+var managed = []mysqlfamily.Setting{
+	{Name: "sync_binlog", Value: "1"}, {Name: "innodb_flush_log_at_trx_commit", Value: "1"}, {Name: "binlog_checksum", Value: "'CRC32'"},
+	{Name: "rpl_semi_sync_source_wait_point", Value: "'AFTER_SYNC'"}, {Name: "rpl_semi_sync_source_wait_no_replica", Value: "1"},
+	{Name: "rpl_semi_sync_source_timeout", Value: "315360000000"},
+}
+
 // serverBinary is relative to the installation.
 func serverBinary(installation string) string {
 	if mysqlfamily.Exists(filepath.Join(installation, "sbin/mysqld")) {

@@ -26,8 +26,6 @@ import (
 const (
 	// standbyGrace is how long a new standby may take to log in before commits wait for it.
 	standbyGrace = 2 * time.Second
-	// dumpGrace is how long a former standby's dump thread may take to exit. One that is blocked in a write needs KILL CONNECTION.
-	dumpGrace = time.Second
 	// deadlockTimeout is how long a waiting commit may block the standby that it waits for.
 	deadlockTimeout = 5 * time.Second
 )
@@ -55,8 +53,8 @@ func (e *engine) waitFor(ctx context.Context, in *instance, s *agentv1.DatabaseS
 	defer e.semisync.Unlock()
 	switch len(s.GetWaitFor()) {
 	case 0:
-		e.early.Pause(ctx, in.Client)
-		if err := in.Exec(ctx, "SET GLOBAL rpl_semi_sync_source_enabled = OFF"); err != nil {
+		e.Early.Pause(ctx, in.Client)
+		if err := in.SetSemisync(ctx, false); err != nil {
 			return err
 		}
 		return in.admitStandbys(ctx, nil)
@@ -81,10 +79,10 @@ func (e *engine) waitForAny(ctx context.Context, in *instance, standbys []string
 		row, err := in.Row(ctx, "SELECT 1 FROM performance_schema.processlist WHERE LOCATE(?, user) = 1 AND command LIKE 'Binlog Dump%'", server.StandbyPrefix)
 		return row != nil, err
 	})
-	if err := e.early.Resume(ctx, in.Client); err != nil {
+	if err := e.Early.Resume(ctx, in.Client); err != nil {
 		return err
 	}
-	return in.Exec(ctx, "SET GLOBAL rpl_semi_sync_source_enabled = ON")
+	return in.SetSemisync(ctx, true)
 }
 
 // withCommitsHeld runs work while each commit stops between its binlog write and its InnoDB commit,
@@ -152,9 +150,7 @@ func dropStandbys(ctx context.Context, db *server.Client, keep []string) error {
 	if err != nil {
 		return fmt.Errorf("cannot remove the account of a former standby: %w", err)
 	}
-	// KILL CONNECTION shuts TLS down at once. If the ACK receiver has read only part of an acknowledgement, it then
-	// spins forever, and no commit completes. After KILL QUERY, a dump thread first deregisters from the receiver.
-	return endSessions(ctx, db, dumpGrace, "SELECT id AS id FROM performance_schema.processlist"+others, server.StandbyPrefix, except)
+	return mysqlfamily.EndSessions(ctx, db, mysqlfamily.DumpGrace, "SELECT id AS id FROM performance_schema.processlist"+others, server.StandbyPrefix, except)
 }
 
 // canCommit is true if a synchronous standby is connected, or if there is none.

@@ -55,7 +55,12 @@ type Login struct {
 	User, Password string
 	// Logged lets writes into the log. Others stay on this copy, and wait for no standby.
 	Logged bool
+	// Guard marks the sessions as the guard's own. Each holds the named lock GuardSessionLock followed by its ID.
+	Guard bool
 }
+
+// GuardSessionLock distinguishes the guard's sessions from those of an administrator who uses the same account.
+const GuardSessionLock = "tripod.guard."
 
 // Client asks one server. It connects when it needs to, and is safe for concurrent use.
 type Client struct{ db *sql.DB }
@@ -77,6 +82,9 @@ func (l Login) config() *mysql.Config {
 	cfg.Params = map[string]string{"autocommit": "1"} // my.cnf may turn it off
 	if !l.Logged {
 		cfg.Params["sql_log_bin"] = "0"
+	}
+	if l.Guard {
+		cfg.Params["@tripod_guard"] = "GET_LOCK(CONCAT('" + GuardSessionLock + "', CONNECTION_ID()), 0)"
 	}
 	return cfg
 }

@@ -56,7 +56,7 @@ func (d *Driver) checks(set driver.Dataset, status *agentv1.GuardStatus) []drive
 	if d.flavor.ChecksCrashes {
 		checks = append(checks, crashRecoveryCheck(status.GetCrashCheck()))
 	}
-	return slices.Concat(checks, found.server, found.schema)
+	return slices.Concat(checks, guardChecks(status), found.server, found.schema)
 }
 
 // inspect renews the checks that need SQL. Only the replication user can see the whole schema.

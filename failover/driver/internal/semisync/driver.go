@@ -74,7 +74,10 @@ func (d *Driver) Promote(ctx context.Context, c driver.Call) (driver.Observation
 		return driver.Observation{}, err
 	}
 	g.Call.SyncSet = choose(g.Standbys(), g.Status.GetWaitsFor(), g.Standbys())
-	if err = g.BecomePrimary(ctx); err == nil {
+	if err = checkPromotable(ctx, g); err == nil {
+		err = g.BecomePrimary(ctx)
+	}
+	if err == nil {
 		err = d.prove(ctx, g)
 	}
 	d.note(ctx, c.Dataset, finding{}, err)

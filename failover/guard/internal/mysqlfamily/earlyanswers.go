@@ -15,6 +15,8 @@ type EarlyAnswers struct {
 	seen   atomic.Int64
 	unread atomic.Int64
 	grown  chan struct{}
+	// incident says why commits of the running server may have skipped their wait. It may be nil.
+	incident atomic.Pointer[string]
 }
 
 const paused = -1
@@ -30,12 +32,15 @@ func (a *EarlyAnswers) unconfirmed(ctx context.Context, c *server.Client) (int64
 }
 
 // Reset stops counting, for a server that has just started.
-func (a *EarlyAnswers) Reset() { a.seen.Store(paused) }
+func (a *EarlyAnswers) Reset() {
+	a.seen.Store(paused)
+	a.incident.Store(nil)
+}
 
 // Pause counts once more, and then stops counting.
 func (a *EarlyAnswers) Pause(ctx context.Context, c *server.Client) {
 	a.Look(ctx, c)
-	a.Reset()
+	a.seen.Store(paused)
 }
 
 // Resume starts counting from the server's present value.
@@ -55,11 +60,21 @@ func (a *EarlyAnswers) Look(ctx context.Context, c *server.Client) {
 	}
 	// FLUSH STATUS sets the server's count back.
 	if n, err := a.unconfirmed(ctx, c); err == nil && a.seen.CompareAndSwap(before, n) && n > before {
-		a.unread.Add(n - before)
-		select {
-		case a.grown <- struct{}{}:
-		default:
-		}
+		a.add(n - before)
+	}
+}
+
+// Suspect counts one early acknowledgement that the server's counter cannot show.
+func (a *EarlyAnswers) Suspect(reason string) {
+	a.incident.Store(&reason)
+	a.add(1)
+}
+
+func (a *EarlyAnswers) add(n int64) {
+	a.unread.Add(n)
+	select {
+	case a.grown <- struct{}{}:
+	default:
 	}
 }
 
@@ -68,6 +83,9 @@ func (*EarlyAnswers) Prepare(context.Context) {}
 
 // Enforced reports whether clients are unable to end a commit's wait.
 func (a *EarlyAnswers) Enforced() (bool, string) {
+	if incident := a.incident.Load(); incident != nil {
+		return a.unenforced == "", *incident
+	}
 	return a.unenforced == "", a.unenforced
 }
 

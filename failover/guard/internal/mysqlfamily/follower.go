@@ -29,6 +29,8 @@ type Replica interface {
 type Follower struct {
 	*Place
 	Replica Replica
+	// Instance is the replica's running server.
+	Instance *Instance
 	// Address is the primary's. StandbyAccount is the replica's login while the primary waits for it.
 	Address, StandbyAccount string
 
@@ -102,6 +104,9 @@ func (f *Follower) report(ctx context.Context) error {
 
 func (f *Follower) connect(ctx context.Context, account string) error {
 	f.account = ""
+	if account != server.ReplicationUser { // commits wait until the replica has applied its old relay log
+		defer f.Instance.EndClientSessionsAfter(reconnectGrace)()
+	}
 	defer f.Replay.Preempt()()
 	err := f.Replica.Connect(ctx, f.primary, server.Login{Address: f.Address, User: account, Password: f.password})
 	if err == nil {

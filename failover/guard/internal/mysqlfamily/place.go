@@ -66,9 +66,9 @@ func (p *Place) Socket() string { return p.Volume.Path("run", strings.ToLower(p.
 // Local is the guard's login; its writes stay out of the log.
 func (p *Place) Local() server.Login {
 	if p.guardPassword != "" {
-		return server.Login{Address: p.Socket(), Local: true, User: guardUser, Password: p.guardPassword}
+		return server.Login{Address: p.Socket(), Local: true, Guard: true, User: guardUser, Password: p.guardPassword}
 	}
-	return server.Login{Address: p.Socket(), Local: true, User: p.Admin}
+	return server.Login{Address: p.Socket(), Local: true, Guard: true, User: p.Admin}
 }
 
 // Logged is the guard's login for writes that every copy shall get.

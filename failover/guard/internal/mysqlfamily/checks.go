@@ -1,0 +1,60 @@
+package mysqlfamily
+
+import (
+	"sync"
+	"time"
+
+	"tripod.dev/tripod/failover/internal/mysqlserver"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// warningLifetime is how long a check reports something that the guard has already corrected.
+const warningLifetime = time.Hour
+
+// Checks holds the results of the preflight checks that the guard runs. It implements guard.Dialect,
+// through which it adds them to the guard's status.
+type Checks struct {
+	mu       sync.Mutex
+	refusal  string
+	warnings map[string]warning
+}
+
+type warning struct {
+	text  string
+	until time.Time
+}
+
+// setRefusal publishes why the replica must not be promoted. The error may be nil.
+func (c *Checks) setRefusal(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.refusal = ""; err != nil {
+		c.refusal = err.Error()
+	}
+}
+
+func (c *Checks) warn(check, text string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.warnings == nil {
+		c.warnings = map[string]warning{}
+	}
+	c.warnings[check] = warning{text, time.Now().Add(warningLifetime)}
+}
+
+// Hear changes nothing.
+func (*Checks) Hear(*agentv1.GuardCommand) {}
+
+// Tell adds the checks to a status.
+func (c *Checks) Tell(status *agentv1.GuardStatus) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	status.Checks = append(status.Checks, &agentv1.CopyCheck{Name: mysqlserver.MissingTransactionsCheck, Problem: c.refusal})
+	for _, name := range []string{mysqlserver.ForeignReplicasCheck, mysqlserver.ManagedSettingsCheck} {
+		check := &agentv1.CopyCheck{Name: name, Advisory: true}
+		if w := c.warnings[name]; time.Now().Before(w.until) {
+			check.Problem = w.text
+		}
+		status.Checks = append(status.Checks, check)
+	}
+}

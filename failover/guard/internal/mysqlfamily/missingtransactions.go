@@ -1,0 +1,116 @@
+package mysqlfamily
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+
+	"tripod.dev/tripod/internal/durable"
+)
+
+// Each of these files in the data directory holds a gap, and blocks the replica's promotion. The guard deletes it when
+// the replica has the transactions, and an operator deletes it to accept their loss.
+const (
+	// lostTransactionsFile exists while the replica's position is below one that it had before.
+	lostTransactionsFile = "tripod.lost-transactions"
+	// UnloggedTransactionsFile exists while the replica lacks transactions that its primary cannot send.
+	UnloggedTransactionsFile = "tripod.unlogged-transactions"
+)
+
+// gap describes transactions that a replica lacks.
+type gap struct {
+	Reason string `json:"reason"`
+	// Position is the number of transactions at which a gap in lostTransactionsFile is closed.
+	Position int64 `json:"position,omitempty"`
+}
+
+// readGap returns nil if the file does not exist.
+func (p *Place) readGap(file string) (*gap, error) {
+	content, err := os.ReadFile(p.Data(file))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	var found gap
+	if err == nil {
+		err = json.Unmarshal(content, &found)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot read %s: %w", p.Data(file), err)
+	}
+	return &found, nil
+}
+
+func (p *Place) writeGap(file string, g gap) error {
+	slog.Warn("the replica lacks transactions, and is not promoted until it has them", "reason", g.Reason)
+	content, _ := json.Marshal(g) // a string and a number
+	return durable.WriteFile(p.Data(file), content, 0o600)
+}
+
+// RecordUnloggedTransactions blocks the replica's promotion until UnloggedTransactionsFile is gone.
+func (p *Place) RecordUnloggedTransactions(reason string) error {
+	if Exists(p.Data(UnloggedTransactionsFile)) {
+		return nil
+	}
+	return p.writeGap(UnloggedTransactionsFile, gap{Reason: reason})
+}
+
+// checkComplete fails if the replica is known to lack transactions.
+func (p *Place) checkComplete() error {
+	for _, file := range []string{lostTransactionsFile, UnloggedTransactionsFile} {
+		found, err := p.readGap(file)
+		if err != nil {
+			return err
+		}
+		if found != nil {
+			return fmt.Errorf("the replica cannot be promoted, because %s. Tripod repairs this while the primary is running. "+
+				"If the primary is lost and no other replica can take over, accept the data loss: delete the file %s in the replica's pod",
+				found.Reason, p.Data(file))
+		}
+	}
+	return nil
+}
+
+// highWaterMark is the highest position of a running replica.
+type highWaterMark struct {
+	position int64
+	// recorded is true if lostTransactionsFile existed at the last poll.
+	recorded bool
+}
+
+// trackPosition notices when a replica's position goes back. MariaDB deletes the relay log when an administrator
+// restarts both replication threads, and both products do on RESET REPLICA and on a change of the source.
+// Calls must not overlap.
+func (in *Instance) trackPosition(ctx context.Context) error {
+	p, mark := in.lifecycle.place, &in.received
+	defer func() { in.lifecycle.Checks.setRefusal(p.checkComplete()) }()
+	position, err := in.lifecycle.flavor.CountReceived(ctx, in.Client)
+	if err != nil {
+		return fmt.Errorf("cannot read the replica's position: %w", err)
+	}
+	recorded, err := p.readGap(lostTransactionsFile)
+	switch {
+	case err != nil:
+		return err
+	case recorded != nil:
+		mark.position = max(mark.position, recorded.Position)
+	case mark.recorded:
+		slog.Warn("an operator has accepted the loss of transactions that the replica had received", "transactions", mark.position-position)
+		mark.position = position
+	}
+	if position >= mark.position {
+		if *mark = (highWaterMark{position: position}); recorded == nil {
+			return nil
+		}
+		return os.RemoveAll(p.Data(lostTransactionsFile))
+	}
+	if recorded == nil {
+		err = p.writeGap(lostTransactionsFile, gap{Position: mark.position, Reason: fmt.Sprintf("it has lost %d transactions that it had received, "+
+			"probably when an administrator restarted or reset replication (its position fell from %d to %d)", mark.position-position, mark.position, position)})
+	}
+	mark.recorded = err == nil
+	return err
+}

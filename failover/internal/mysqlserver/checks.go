@@ -1,0 +1,11 @@
+package mysqlserver
+
+// These are the names of the preflight checks that the guards of MySQL and MariaDB run.
+const (
+	// MissingTransactionsCheck fails while a replica is known to lack transactions. The guard then refuses to promote it.
+	MissingTransactionsCheck = "MissingTransactions"
+	// ForeignReplicasCheck warns that the guard has disconnected a semi-synchronous replica that Tripod does not manage.
+	ForeignReplicasCheck = "ForeignReplicas"
+	// ManagedSettingsCheck warns that the guard has restored a setting.
+	ManagedSettingsCheck = "ManagedSettings"
+)

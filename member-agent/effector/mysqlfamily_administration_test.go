@@ -1,0 +1,225 @@
+package effector_test
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"tripod.dev/tripod/internal/mysql/server"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// These tests do what database administrators do, behind the guard's back.
+
+// newAdministeredPair returns a primary and a synchronous standby, with a lease that outlasts a busy machine.
+func newAdministeredPair(t *testing.T, driver string) *mariadbs {
+	var f *mariadbs
+	if driver == server.Name {
+		beyondCI(t)
+		f = newMariaDBs(t, "north-1", "north-2")
+	} else {
+		f = newMySQLs(t, "north-1", "north-2")
+	}
+	f.commit(func() { f.lease = time.Minute })
+	return f.form()
+}
+
+// forProduct adapts a statement in MariaDB's words to MySQL.
+func (f *mariadbs) forProduct(statement string) string {
+	if f.driver == server.Name {
+		return statement
+	}
+	return strings.NewReplacer("MASTER TO", "REPLICATION SOURCE TO", "MASTER_", "SOURCE_", "_master_", "_source_").Replace(statement)
+}
+
+// requireRefusedPromotion gives north-2 the primary role, and fails unless its guard names the file that blocks the promotion.
+func (f *mariadbs) requireRefusedPromotion(file string) {
+	f.t.Helper()
+	f.awaitCheck("north-2", "MissingTransactions", file)
+	f.commit(func() { f.primary, f.epoch, f.syncSet = "north-2", 2, []string{"north-2"} })
+	r := f.direct("north-2", agentv1.Verb_VERB_PROMOTE, 2*time.Minute, nil)
+	if r.GetOutcome() == agentv1.Outcome_OUTCOME_DONE || !strings.Contains(r.GetMessage(), file) {
+		f.t.Fatalf("the promotion of a replica that lacks transactions ended with %v: %s", r.GetOutcome(), r.GetMessage())
+	}
+}
+
+func TestMariaDBLetsOnlyItsStandbyAcknowledge(t *testing.T) { testForeignReplica(t, server.Name) }
+func TestMySQLLetsOnlyItsStandbyAcknowledge(t *testing.T)   { testForeignReplica(t, "mysql") }
+
+func testForeignReplica(t *testing.T, driver string) {
+	f, ctx := newAdministeredPair(t, driver), t.Context()
+	root := f.root("north-1")
+	t.Log("the guard restores the settings that durability depends on")
+	durability := f.forProduct("concat_ws(' ', @@sync_binlog, @@innodb_flush_log_at_trx_commit, @@rpl_semi_sync_master_timeout)")
+	want := f.value("north-1", durability)
+	must(t, root.Exec(ctx, f.forProduct("SET GLOBAL sync_binlog = 0, GLOBAL innodb_flush_log_at_trx_commit = 0, GLOBAL rpl_semi_sync_master_timeout = 60000")))
+	f.awaitValue("north-1", durability, want)
+	f.awaitCheck("north-1", "ManagedSettings", "sync_binlog")
+
+	t.Log("an asynchronous replica of the user's is left alone")
+	myCnf := "server-id=77\ninnodb-buffer-pool-size=32M\nreplicate-wild-do-table=ledger.%\n"
+	acknowledge := "SET GLOBAL rpl_semi_sync_slave_enabled = "
+	if driver != server.Name {
+		myCnf += "gtid-mode=ON\nenforce-gtid-consistency=ON\nplugin-load-add=semisync_replica.so"
+		acknowledge = "SET GLOBAL rpl_semi_sync_replica_enabled = "
+	}
+	own := newTakeoverRig(t, driver, imageLayout{"official", "data", myCnf}).startOriginal("north-1").root
+	must(t, root.All(ctx, "CREATE USER reports IDENTIFIED BY 'reports'", "GRANT REPLICATION SLAVE ON *.* TO reports"))
+	binlogs, err := root.Rows(ctx, "SHOW BINARY LOGS")
+	must(t, err)
+	end := binlogs[len(binlogs)-1]
+	host, port, _ := net.SplitHostPort(f.centers["north-1"].address)
+	must(t, own.All(ctx, "CREATE TABLE ledger.transfer (id int PRIMARY KEY)", f.forProduct(fmt.Sprintf(`CHANGE MASTER TO MASTER_HOST = '%s', MASTER_PORT = %s,
+		MASTER_USER = 'reports', MASTER_PASSWORD = 'reports', MASTER_SSL = 1, MASTER_CONNECT_RETRY = 1, MASTER_LOG_FILE = '%s', MASTER_LOG_POS = %s`,
+		host, port, end["Log_name"], end["File_size"])), "START REPLICA"))
+	ownHas := func(transfers int64) {
+		wait(t, time.Minute, "the user's replica has the transfers", func() bool {
+			row, _ := own.Row(ctx, "SELECT count(*) AS n FROM ledger.transfer")
+			return row.Int("n") == transfers
+		})
+	}
+	f.transfers("north-1", 2)
+	ownHas(2)
+	if answers := f.observed("north-1").GetAnswers(); answers.GetEarly() > 0 {
+		t.Fatalf("an asynchronous replica was reported as %v", answers)
+	}
+
+	t.Log("a semi-synchronous one is locked out, on every server")
+	must(t, own.All(ctx, "STOP REPLICA", acknowledge+"ON", "START REPLICA"))
+	f.awaitCheck("north-1", "ForeignReplicas", "reports@")
+	f.until("north-1", "the zero-loss claim is withdrawn", func(o *agentv1.DatasetObservation) bool { return o.GetAnswers().GetEarly() > 0 })
+	f.awaitValue("north-2", "SELECT repl_slave_priv FROM mysql.user WHERE user = 'reports'", "N")
+	must(t, own.All(ctx, "STOP REPLICA", acknowledge+"OFF"))
+	must(t, root.Exec(ctx, "GRANT REPLICATION SLAVE ON *.* TO reports"))
+	must(t, own.Exec(ctx, "START REPLICA"))
+
+	t.Log("commits wait for the standby, also after an administrator has switched that off")
+	must(t, root.Exec(ctx, f.forProduct("SET GLOBAL rpl_semi_sync_master_enabled = OFF")))
+	f.awaitValue("north-1", f.forProduct("@@rpl_semi_sync_master_enabled + 0"), "1")
+	f.powerOff("north-2")
+	answer := f.stuck("north-1", "")
+	ownHas(3)
+	if len(answer) > 0 {
+		t.Fatalf("the commit ended without the standby: %v", <-answer)
+	}
+	f.powerOff("north-1")
+	<-answer
+}
+
+// blockApplier leaves a reader's transaction open on the standby, alters a table that it has read, and makes 20 transfers.
+func (f *mariadbs) blockApplier(primary, standby string, reader *server.Client) {
+	c, table := f.client(primary), fmt.Sprint("ledger.report", f.epoch)
+	must(f.t, c.Exec(f.t.Context(), "CREATE TABLE "+table+" (id int PRIMARY KEY)"))
+	f.awaitValue(standby, "SELECT count(*) FROM "+table, "0")
+	must(f.t, reader.All(f.t.Context(), "BEGIN", "SELECT * FROM "+table))
+	must(f.t, c.Exec(f.t.Context(), "ALTER TABLE "+table+" ADD n int"))
+	f.transfers(primary, 20)
+}
+
+func TestMariaDBPromotesDespiteReadersAndAStoppedApplier(t *testing.T) {
+	testBlockedApplier(t, server.Name)
+}
+func TestMySQLPromotesDespiteReadersAndAStoppedApplier(t *testing.T) { testBlockedApplier(t, "mysql") }
+
+func testBlockedApplier(t *testing.T, driver string) {
+	f, ctx := newAdministeredPair(t, driver), t.Context()
+	t.Log("an application's idle transaction holds a metadata lock")
+	f.blockApplier("north-1", "north-2", f.client("north-2"))
+	f.must("north-1", agentv1.Verb_VERB_CLOSE, nil)
+	f.failOver("north-2")
+	f.agree("north-2")
+
+	t.Log("an administrator has stopped the SQL thread, and holds a global read lock")
+	f.waitState("north-1", "Streaming")
+	f.awaits("north-1")
+	f.commit(func() { f.mayReturnTo = "nobody" }) // the agent does not restart a replica that has no primary
+	must(t, f.root("north-1").All(ctx, "STOP REPLICA SQL_THREAD", "FLUSH TABLES WITH READ LOCK"))
+	f.transfers("north-2", 5)
+	f.powerOff("north-2")
+	f.failOver("north-1")
+	f.agree("north-1")
+	if log := f.guardLog("north-1"); strings.Contains(log, "database killed") {
+		t.Errorf("the promotion needed a restart:\n%s", log)
+	}
+}
+
+func TestMariaDBRefusesToPromoteAStandbyWhosePositionWentBack(t *testing.T) {
+	testPositionGoesBack(t, server.Name, "STOP SLAVE", "START SLAVE")
+}
+
+func TestMySQLRefusesToPromoteAStandbyWhosePositionWentBack(t *testing.T) {
+	testPositionGoesBack(t, "mysql", "STOP REPLICA", "RESET REPLICA")
+}
+
+func testPositionGoesBack(t *testing.T, driver string, statements ...string) {
+	f, ctx := newAdministeredPair(t, driver), t.Context()
+	f.transfers("north-1", 1)
+	f.agree("north-1", "north-2")
+	f.commit(func() { f.mayReturnTo = "nobody" }) // the agent does not restart a replica that has no primary
+	root := f.root("north-2")
+	must(t, root.Exec(ctx, "STOP REPLICA SQL_THREAD"))
+	f.transfers("north-1", 20)
+	// The guard polls the position as often as it reports to the primary.
+	for range 2 {
+		f.awaitValue("north-1", "SELECT at > '"+f.value("north-1", "UTC_TIMESTAMP(6)")+"' FROM tripod.standbys WHERE cluster = 'north-2'", "1")
+	}
+	f.powerOff("north-1")
+	must(t, root.All(ctx, statements...))
+	file := f.volume("north-2", "data", "tripod.lost-transactions")
+	f.requireRefusedPromotion(file)
+	t.Log("the refusal survives a restart, and an operator can accept the loss")
+	f.cutPower("north-2")
+	f.comeBack("north-2")
+	f.requireRefusedPromotion(file)
+	must(t, os.Remove(file))
+	f.must("north-2", agentv1.Verb_VERB_PROMOTE, nil)
+	f.transfers("north-2", 1)
+	f.awaitCheck("north-2", "MissingTransactions", "")
+}
+
+func TestMySQLReclonesItsStandbyAfterADumpWasRestored(t *testing.T) {
+	f, ctx := newAdministeredPair(t, "mysql"), t.Context()
+	rig := newTakeoverRig(t, "mysql", imageLayout{"official", "data", "gtid-mode=ON\nenforce-gtid-consistency=ON\ninnodb-buffer-pool-size=32M"})
+	old := rig.startOriginal("north-1")
+	must(t, old.root.All(ctx, "CREATE TABLE ledger.archive (id int PRIMARY KEY)", "INSERT INTO ledger.archive VALUES (1), (2), (3)"))
+	dump, err := exec.Command(filepath.Join(f.programs, "bin", "mysqldump"), "--no-defaults", "-uroot", "-p"+originalRootPassword,
+		"-S", filepath.Join(rig.centers["north-1"].dir, "run", "mysqld.sock"), "ledger").Output()
+	must(t, err)
+	old.kill()
+
+	t.Log("while the dump is being loaded, the standby acknowledges commits but is no failover target")
+	load := exec.Command(filepath.Join(f.programs, "bin", "mysql"), "--no-defaults", "-uroot", "-S", f.volume("north-1", "run", "mysql.sock"), "ledger")
+	input, err := load.StdinPipe()
+	must(t, err)
+	must(t, load.Start())
+	defer input.Close()
+	rows := strings.Index(string(dump), "INSERT INTO")
+	_, err = input.Write(dump[:rows])
+	must(t, err)
+	f.awaitCheck("north-2", "MissingTransactions", "tripod.unlogged-transactions")
+	f.transfers("north-1", 3)
+	_, err = input.Write(dump[rows:])
+	must(t, err)
+	must(t, input.Close())
+	must(t, load.Wait())
+
+	t.Log("the standby is re-cloned, and a switchover closes at gtid_executed")
+	wait(t, 5*time.Minute, "north-2 has the dump", func() bool {
+		return f.value("north-2", "SELECT count(*) FROM ledger.archive") == "3" && slices.Contains(f.observed("north-1").GetCaughtUp(), "north-2") &&
+			f.observed("north-2").GetState() == "Streaming"
+	})
+	f.awaitCheck("north-2", "MissingTransactions", "")
+	f.awaitWrites("north-1")
+	f.agree("north-1", "north-2")
+	executed := f.observed("north-2").GetPositionBytes()
+	must(t, f.root("north-1").Exec(ctx, "SET GLOBAL gtid_purged = '+11111111-1111-1111-1111-111111111111:1-1000'"))
+	if closed := f.must("north-1", agentv1.Verb_VERB_CLOSE, nil).GetObservation().GetPositionBytes(); closed < executed+1000 {
+		t.Errorf("the primary closed at %d, which lacks the 1000 GTIDs that were added at %d", closed, executed)
+	}
+}
