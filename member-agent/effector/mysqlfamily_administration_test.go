@@ -223,3 +223,55 @@ func TestMySQLReclonesItsStandbyAfterADumpWasRestored(t *testing.T) {
 		t.Errorf("the primary closed at %d, which lacks the 1000 GTIDs that were added at %d", closed, executed)
 	}
 }
+
+// Administrators run long DDL in another domain, so that replicas apply it in parallel.
+func TestMariaDBRestartsFailsOverAndClonesWithSeveralGTIDDomains(t *testing.T) {
+	f, ctx := newAdministeredPair(t, server.Name), t.Context()
+	domain := f.value("north-1", "@@gtid_domain_id")
+	must(t, f.root("north-1").All(ctx, "SET SESSION gtid_domain_id = 1", "ALTER TABLE ledger.transfer ADD INDEX again (id)", "CREATE TABLE ledger.side (id int)"))
+	f.transfers("north-1", 1)
+	f.cutPower("north-1")
+	f.comeBack("north-1")
+	f.awaitWrites("north-1")
+	f.awaitChecked("north-2")
+
+	t.Log("the standby crashes with unapplied transactions of two domains")
+	f.agree("north-1", "north-2")
+	must(t, f.root("north-2").Exec(ctx, "FLUSH TABLES WITH READ LOCK"))
+	f.transfers("north-1", 2)
+	must(t, f.root("north-1").All(ctx, "SET SESSION gtid_domain_id = 2", "INSERT INTO ledger.side VALUES (1)"))
+	position := f.value("north-1", "@@gtid_binlog_pos")
+	f.cutPower("north-2")
+	f.cutPower("north-1")
+	f.comeBack("north-2")
+	f.failOver("north-2")
+	f.agree("north-2")
+	if got, want := f.value("north-2", "concat(@@gtid_domain_id, ' ', @@gtid_binlog_pos)"), domain+" "+position; got != want {
+		t.Fatalf("the new primary's domain and position are %s, want %s", got, want)
+	}
+
+	t.Log("a clone and a switchover")
+	f.replaceVolume("north-1")
+	f.awaits("north-1")
+	f.switchOver("north-2", "north-1")
+	f.awaitValue("north-1", "SELECT count(*) FROM ledger.side", "1")
+
+	t.Log("a write on the standby is errant in any domain")
+	must(t, f.root("north-2").All(ctx, "SET SESSION gtid_domain_id = 3", "INSERT INTO ledger.side VALUES (2)"))
+	f.requireApproval("north-2", 1)
+}
+
+// replaceVolume gives a replica an empty volume, and returns when its clone streams.
+func (f *mariadbs) replaceVolume(name string) {
+	f.t.Helper()
+	f.emptyVolume(name)
+	f.comeBack(name)
+	f.until(name, "its clone streams", func(o *agentv1.DatasetObservation) bool { return o.GetState() == "Streaming" })
+}
+
+func (f *mariadbs) emptyVolume(name string) {
+	f.t.Helper()
+	f.cutPower(name)
+	must(f.t, os.RemoveAll(f.volume(name)))
+	must(f.t, os.Mkdir(f.volume(name), 0o755))
+}

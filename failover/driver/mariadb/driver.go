@@ -52,12 +52,12 @@ func transactions(position string) int64 {
 	if err != nil {
 		return 0
 	}
-	return history.End().Sequence
+	return history.Count()
 }
 
 // positionOf counts in transactions. Each start of a primary begins a branch.
 func positionOf(h gtid.History) driver.Position {
-	return driver.Position{Text: h.End().String(), Bytes: h.End().Sequence, Timeline: int64(len(h))}
+	return driver.Position{Text: h.Position().String(), Bytes: h.Count(), Timeline: int64(len(h))}
 }
 
 func versionCheck(text string) driver.Check {

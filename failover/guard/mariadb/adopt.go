@@ -22,7 +22,7 @@ func (c copies) PlainServer(directory string) process.Spec {
 	return c.Tool("sbin/mariadbd", "--basedir="+c.Programs, "--datadir="+directory, "--skip-slave-start", "--relay-log="+relayLogs)
 }
 
-// PrepareAdopted begins a new GTID domain, because a dataset's history must have exactly one.
+// PrepareAdopted begins a new GTID domain, so that the dataset's history is unrelated to any other.
 func (c copies) PrepareAdopted(ctx context.Context, options map[string]string) error {
 	args, err := c.arguments(c.Data(), freshID(), options)
 	if err != nil {

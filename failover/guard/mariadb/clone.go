@@ -183,7 +183,7 @@ func (c clone) converge(ctx context.Context) error {
 	if err := changeSource(ctx, c.fresh, c.login); err != nil {
 		return err
 	}
-	end := state.History.End()
+	end := state.History.Position()
 	if err := c.fresh.All(ctx, "SET GLOBAL slave_exec_mode = IDEMPOTENT", fmt.Sprintf("START SLAVE UNTIL master_gtid_pos = '%s'", end)); err != nil {
 		return err
 	}
@@ -203,14 +203,22 @@ func (c clone) inherit(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot read the source's GTID history: %w", err)
 	}
-	row, err := c.fresh.Row(ctx, "SELECT @@gtid_slave_pos AS dumped")
+	dumped, err := c.position(ctx)
 	if err != nil {
 		return err
 	}
-	dumped, err := gtid.Parse(row["dumped"])
-	if err != nil || !state.History.Holds(dumped.End()) {
+	if len(dumped) == 0 || !state.History.Contains(dumped) {
 		return fmt.Errorf("the clone is unusable, because the source database does not have the dump's last transaction (dump at GTID %q, source at %s)",
-			row["dumped"], state.History)
+			dumped, state.History)
 	}
-	return c.fresh.Exec(ctx, "SET GLOBAL gtid_binlog_state = ?", state.History.Until(dumped.End()).String())
+	return c.fresh.Exec(ctx, "SET GLOBAL gtid_binlog_state = ?", state.History.Common(dumped).String())
+}
+
+// position returns the source's last transaction of each domain that the new database has.
+func (c clone) position(ctx context.Context) (gtid.History, error) {
+	row, err := c.fresh.Row(ctx, "SELECT @@gtid_slave_pos AS dumped")
+	if err != nil {
+		return nil, err
+	}
+	return gtid.Parse(row["dumped"])
 }

@@ -122,7 +122,7 @@ func (r *round) catchUp(ctx context.Context) error {
 			return false, errors.New("the replica is not receiving the binlog")
 		}
 		own, err := r.replica.Admin.State(ctx)
-		return own.History.Holds(state.History.End()), err
+		return own.History.Contains(state.History), err
 	})
 }
 

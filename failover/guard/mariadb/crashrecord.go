@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/durable"
@@ -40,12 +41,14 @@ const createCrashTable = `CREATE TABLE IF NOT EXISTS tripod.crashes (id varbinar
 type crashMarker struct {
 	// ID names the crash in tripod.crashes.
 	ID string `json:"id"`
-	// LastDDL is ownLog.lastDDL.
-	LastDDL int64 `json:"lastDDL"`
+	// LastDDL is the sequence number of ownLog.lastDDL in the main domain, and OtherDDL has those in the other domains.
+	LastDDL  int64            `json:"lastDDL"`
+	OtherDDL map[uint32]int64 `json:"otherDDL,omitempty"`
 }
 
-// readCrashMarker returns the zero marker if the file does not exist.
+// readCrashMarker returns a marker without an ID if the file does not exist.
 func (p *place) readCrashMarker() (marker crashMarker, err error) {
+	marker.OtherDDL = map[uint32]int64{}
 	content, err := os.ReadFile(p.Data(crashedFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return marker, nil
@@ -69,12 +72,24 @@ func (p *place) checkLastStop(ctx context.Context, promoting bool) (own ownLog, 
 	if own, err = p.readLog(ctx); err != nil || !own.unclean {
 		return own, err
 	}
-	earlier, err := p.readCrashMarker()
+	marker, err := p.readCrashMarker() // an earlier crash may not have been checked yet
 	if err != nil {
 		return own, err
 	}
-	content, _ := json.Marshal(crashMarker{ID: rand.Text(), LastDDL: max(own.lastDDL, earlier.LastDDL)}) // a string and a number
-	return own, durable.WriteFile(p.Data(crashedFile), content, 0o600)
+	marker.ID = rand.Text()
+	for _, id := range own.lastDDL {
+		if id.Domain == own.history.MainDomain() {
+			marker.LastDDL = max(marker.LastDDL, id.Sequence)
+		} else {
+			marker.OtherDDL[id.Domain] = max(marker.OtherDDL[id.Domain], id.Sequence)
+		}
+	}
+	return own, p.writeCrashMarker(marker)
+}
+
+func (p *place) writeCrashMarker(marker crashMarker) error {
+	content, _ := json.Marshal(marker) // strings and numbers
+	return durable.WriteFile(p.Data(crashedFile), content, 0o600)
 }
 
 // recordCrash adds a marked crash to tripod.crashes. It must run before the started server applies or
@@ -97,14 +112,17 @@ func (p *place) recordCrash(ctx context.Context, db *server.Client, primary bool
 	if err := errors.Join(err, unparsed); err != nil {
 		return err
 	}
-	marker.LastDDL = min(marker.LastDDL, logged.End().Sequence) // a rewind may have shortened the binlog
-	if reason := whyPromotionIsUnsafe(marker, mysqlfamily.Exists(p.Data(writableFile)), completed.End()); reason != "" {
-		if err := p.blockPromotion(reason); err != nil {
-			return err
+	marker.OtherDDL[logged.MainDomain()] = max(marker.LastDDL, marker.OtherDDL[logged.MainDomain()])
+	for _, end := range logged {
+		marker.LastDDL = min(marker.OtherDDL[end.Domain], end.Sequence) // a rewind may have shortened the binlog
+		if reason := whyPromotionIsUnsafe(marker, mysqlfamily.Exists(p.Data(writableFile)), completed.In(end.Domain).End()); reason != "" {
+			if err := p.blockPromotion(reason); err != nil {
+				return err
+			}
 		}
 	}
 	// Both signs are cleared, so that they do not count against the server after a later crash.
-	if completed.End() != logged.End() {
+	if !slices.Equal(completed, logged) {
 		err = db.Exec(ctx, "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos")
 	}
 	return errors.Join(err, os.RemoveAll(p.Data(writableFile)))

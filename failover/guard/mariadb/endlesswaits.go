@@ -69,6 +69,6 @@ func (w *cloneWatch) restartIfBlocked(ctx context.Context, d *mysqlfamily.Daemon
 func (p *place) acknowledgeReceived(ctx context.Context, c *server.Client) error {
 	return p.AcknowledgeReceived(ctx, c, binaryLogs, func() (int64, error) {
 		state, err := c.State(ctx)
-		return state.History.End().Sequence, err
+		return state.History.Count(), err
 	})
 }

@@ -48,7 +48,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err != nil {
 		return err
 	}
-	args, err := e.arrange(received.Domain, e.Options.Start(ctx, s.GetOptions()))
+	args, err := e.arrange(received.MainDomain(), e.Options.Start(ctx, s.GetOptions()))
 	if err != nil {
 		return err
 	}
@@ -73,9 +73,9 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 }
 
 // startReplica applies the staged relay log, and then follows the primary at address, if there is one.
-func (e *engine) startReplica(ctx context.Context, l *instance, address string, applied, received gtid.ID) error {
+func (e *engine) startReplica(ctx context.Context, l *instance, address string, applied, received gtid.History) error {
 	err := openMemoryTables(ctx, l.Client)
-	if err == nil && received != applied {
+	if err == nil && !applied.Contains(received) {
 		err = e.applyRelayLog(ctx, l.Client, received, address == "")
 	}
 	if err == nil {
@@ -189,7 +189,7 @@ func (e *engine) Stop(ctx context.Context) error {
 	}
 	log, err := e.readLog(ctx)
 	if err == nil && log.unclean {
-		err = fmt.Errorf("MariaDB exited after GTID %s without closing its binlog", log.history.End())
+		err = fmt.Errorf("MariaDB exited after GTID %s without closing its binlog", log.history.Position())
 	}
 	return err
 }

@@ -44,8 +44,29 @@ func (f follower) OnDisk(ctx context.Context, primary *server.Client) (transacti
 		return 0, false, err
 	}
 	state, err := f.replica.State(ctx)
+	if err == nil {
+		err = f.checkOtherDomains(ctx, state.History)
+	}
 	// A transaction that somebody has made on the replica does not count as one of the primary's.
-	return min(r.OnDisk(state.History).End().Sequence, r.Received.Sequence), true, err
+	for _, received := range r.ReceivedPosition {
+		transactions += min(r.OnDisk(state.History).In(received.Domain).End().Sequence, received.Sequence)
+	}
+	return transactions, true, err
+}
+
+// checkOtherDomains stops a replica that has an errant transaction outside the main domain, so that the driver measures it.
+// In the main domain, the primary's next transaction stops the applier.
+func (f follower) checkOtherDomains(ctx context.Context, history gtid.History) error {
+	if len(history.Domains()) < 2 {
+		return nil
+	}
+	row, err := f.replica.Row(ctx, "SELECT @@GLOBAL.server_id AS server, @@GLOBAL.gtid_domain_id AS domain")
+	for _, id := range history {
+		if err == nil && int64(id.Server) == row.Int("server") && int64(id.Domain) != row.Int("domain") {
+			return errors.Join(fmt.Errorf("the replica has the errant transaction %s", id), f.replica.Exec(context.WithoutCancel(ctx), "STOP SLAVE IO_THREAD"))
+		}
+	}
+	return err
 }
 
 // mayReport keeps a crashed replica from becoming the synchronous standby before its crash check has passed,
@@ -108,7 +129,7 @@ func detach(ctx context.Context, c *server.Client) error {
 	if err != nil {
 		return err
 	}
-	if err := awaitApplied(ctx, c, r.Received); err != nil {
+	if err := awaitApplied(ctx, c, r.ReceivedPosition); err != nil {
 		return err
 	}
 	return resetReplication(ctx, c)
@@ -131,7 +152,7 @@ func countReceived(ctx context.Context, c *server.Client) (int64, error) {
 		return 0, err
 	}
 	applied, err := readApplied(ctx, c)
-	return r.OnDisk(applied).End().Sequence, err
+	return r.OnDisk(applied).Count(), err
 }
 
 // readApplied includes the transactions that changed nothing on the replica, which its binlog lacks.
@@ -151,9 +172,9 @@ func resetReplication(ctx context.Context, c *server.Client) error {
 // errApplierStopped means that the replica's applier has stopped before it had applied everything.
 var errApplierStopped = errors.New("the replication SQL thread has stopped")
 
-// awaitApplied returns when the replica has applied the transaction last, which may be zero. It
+// awaitApplied returns when the replica has applied the transactions up to last, which may be empty. It
 // compares whole GTIDs: a transaction made on the replica may have the same sequence number.
-func awaitApplied(ctx context.Context, c *server.Client, last gtid.ID) error {
+func awaitApplied(ctx context.Context, c *server.Client, last gtid.History) error {
 	return mysqlfamily.Every(ctx, 10*time.Millisecond, func() (bool, error) {
 		r, err := c.Replication(ctx)
 		if err != nil {
@@ -161,10 +182,10 @@ func awaitApplied(ctx context.Context, c *server.Client, last gtid.ID) error {
 		}
 		applied, err := readApplied(ctx, c)
 		switch {
-		case err != nil || last == gtid.ID{} || applied.Holds(last):
+		case err != nil || applied.Contains(last):
 			return true, err
 		case !r.Applies:
-			return false, fmt.Errorf("%w at GTID %s, before it reached GTID %s: %s", errApplierStopped, applied.End(), last, r.Error)
+			return false, fmt.Errorf("%w at GTID %s, before it reached GTID %s: %s", errApplierStopped, applied.Position(), last.Position(), r.Error)
 		}
 		return false, nil
 	})

@@ -19,8 +19,8 @@ const (
 type ownLog struct {
 	history gtid.History
 	unclean bool
-	// lastDDL is the sequence number of the last DDL statement that may have been running when the server stopped, or 0.
-	lastDDL int64
+	// lastDDL has, for each domain, the last DDL statement that may have been running when the server stopped.
+	lastDDL gtid.History
 }
 
 // readLog reads the last file that has a beginning.
@@ -33,7 +33,7 @@ func (p *place) readLog(ctx context.Context) (own ownLog, err error) {
 		var last gtid.ID
 		var written gtid.History
 		log := binlog.Log{Whole: func(id gtid.ID, _ []byte) error {
-			if id.Server != last.Server {
+			if id.Server != last.Server || id.Domain != last.Domain {
 				written = written.With(last)
 			}
 			last = id
@@ -42,15 +42,12 @@ func (p *place) readLog(ctx context.Context) (own ownLog, err error) {
 		if err := log.Read(ctx, file); err != nil {
 			return own, err
 		}
-		own.history, own.unclean = log.Before, own.unclean || log.InUse
-		for _, id := range written.With(last) {
-			own.history = own.history.With(id)
-		}
-		if own.lastDDL = log.LastDDL.Sequence; last == (gtid.ID{}) {
-			own.lastDDL = own.history.End().Sequence // a statement rotates the binlog before it commits
+		own.history, own.unclean = log.Before.Union(written.With(last)), own.unclean || log.InUse
+		if own.lastDDL = log.DDL.Position(); last == (gtid.ID{}) {
+			own.lastDDL = own.history.Position() // a statement rotates the binlog before it commits
 		}
 		if log.Begun && len(own.history) > 0 {
-			return own, own.history.Validate()
+			return own, nil
 		}
 	}
 	return own, fmt.Errorf("the replica's GTID position is unknown, because the data directory %s has no binlog", p.Data())

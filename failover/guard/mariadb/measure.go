@@ -33,7 +33,7 @@ func (c copies) holds(ctx context.Context) (own ownLog, unapplied int64, err err
 // Position is the last transaction of the stopped copy.
 func (c copies) Position(ctx context.Context) (position string, branch int64, err error) {
 	own, _, err := c.holds(ctx)
-	return own.history.End().String(), int64(len(own.history)), err
+	return own.history.Position().String(), int64(len(own.history)), err
 }
 
 // Measure compares the copy's logs with the source's history, and starts no server.
@@ -52,13 +52,12 @@ func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found
 	if err != nil {
 		return nil, nil, err
 	}
-	end := own.history.End()
-	fork, related := own.history.Fork(theirs)
-	found = &agentv1.Divergence{Measured: true, Foreign: !related, ForkPosition: fork.String(), EndPosition: end.String()}
-	if !related {
+	fork := own.history.Common(theirs)
+	found = &agentv1.Divergence{Measured: true, Foreign: len(fork) == 0, ForkPosition: fork.Position().String(), EndPosition: own.history.Position().String()}
+	if found.Foreign {
 		return found, nil, nil
 	}
-	if fork == end {
+	if fork.Contains(own.history.Position()) {
 		if reason, err := os.ReadFile(c.Data(mysqlfamily.ApplyFailureFile)); err == nil {
 			found.Facts = append([]byte(server.CannotApply), reason...)
 		}
@@ -68,14 +67,14 @@ func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found
 		found.Facts = []byte(server.Unclean)
 	}
 	files, found.Bytes, err = c.after(ctx, fork)
-	found.Commits, found.Bytes = end.Sequence-fork.Sequence, found.Bytes+unapplied
+	found.Commits, found.Bytes = own.history.Count()-fork.Count(), found.Bytes+unapplied
 	return found, files, err
 }
 
 // after lists the binary logs from the fork on, and counts the bytes of its transactions there.
-func (c copies) after(ctx context.Context, fork gtid.ID) (files []string, bytes int64, err error) {
+func (c copies) after(ctx context.Context, fork gtid.History) (files []string, bytes int64, err error) {
 	log := binlog.Log{Whole: func(id gtid.ID, events []byte) error {
-		if id.Sequence > fork.Sequence {
+		if !fork.Holds(id) {
 			bytes += int64(len(events))
 		}
 		return nil
@@ -83,7 +82,7 @@ func (c copies) after(ctx context.Context, fork gtid.ID) (files []string, bytes 
 	all, err := c.Series(binaryLogs)
 	for _, file := range slices.Backward(all) {
 		files = append(files, file)
-		if err = log.Read(ctx, file); err != nil || log.Begun && log.Before.End().Sequence <= fork.Sequence {
+		if err = log.Read(ctx, file); err != nil || log.Begun && fork.Contains(log.Before) {
 			break
 		}
 	}

@@ -93,7 +93,7 @@ func (p *place) recoverAsReplica(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	args, err := p.arguments(p.Data(), own.history.End().Domain, nil)
+	args, err := p.arguments(p.Data(), own.history.MainDomain(), nil)
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,7 @@ func (p *place) readUnapplied(ctx context.Context, applied gtid.History, show fu
 	found, forked := relayLog{history: applied}, false
 	var log binlog.Log
 	log.Whole = func(id gtid.ID, events []byte) error {
-		end := found.history.End()
+		end := found.history.In(id.Domain).End()
 		switch {
 		case forked || found.history.Holds(id):
 			return nil
@@ -68,10 +68,10 @@ func (p *place) readUnapplied(ctx context.Context, applied gtid.History, show fu
 }
 
 // stageRelayLog leaves the stopped copy with a relay log of exactly its unapplied transactions, or
-// with none. It returns the last transaction of the binlog and that of the relay log, which are
+// with none. It returns the history of the binlog and that with the relay log, which are
 // equal if nothing is unapplied. A crash at any step loses nothing.
-func (p *place) stageRelayLog(ctx context.Context, own ownLog) (applied, received gtid.ID, err error) {
-	applied = own.history.End()
+func (p *place) stageRelayLog(ctx context.Context, own ownLog) (applied, received gtid.History, err error) {
+	applied = own.history
 	if received, err = p.salvage(ctx, own.history); err != nil {
 		return applied, received, fmt.Errorf("cannot recover the transactions in the relay log: %w", err)
 	}
@@ -84,18 +84,18 @@ func (p *place) stageRelayLog(ctx context.Context, own ownLog) (applied, receive
 	if err := errors.Join(err, durable.SyncDir(p.Data())); err != nil {
 		return applied, received, err
 	}
-	if received == applied {
+	if applied.Contains(received) {
 		return applied, received, os.Remove(p.Data(salvaged))
 	}
 	return applied, received, errors.Join(durable.Rename(p.Data(salvaged), p.Data(stagedRelayLog)),
 		durable.WriteFile(index, []byte("./"+stagedRelayLog+"\n"), 0o600), p.Own(index))
 }
 
-// salvage writes the unapplied transactions into the file salvaged, and returns the last one.
-func (p *place) salvage(ctx context.Context, applied gtid.History) (gtid.ID, error) {
+// salvage writes the unapplied transactions into the file salvaged, and returns the history that includes them.
+func (p *place) salvage(ctx context.Context, applied gtid.History) (gtid.History, error) {
 	file, err := os.Create(p.Data(salvaged + ".new"))
 	if err != nil {
-		return gtid.ID{}, err
+		return nil, err
 	}
 	defer os.Remove(file.Name())
 	begun := false
@@ -107,12 +107,12 @@ func (p *place) salvage(ctx context.Context, applied gtid.History) (gtid.ID, err
 		return err
 	})
 	if err := errors.Join(err, file.Sync(), file.Close(), p.Own(file.Name())); err != nil {
-		return gtid.ID{}, err
+		return nil, err
 	}
 	if found.defect != nil {
-		return gtid.ID{}, p.RememberApplyFailure(found.defect)
+		return nil, p.RememberApplyFailure(found.defect)
 	}
-	return found.history.End(), durable.Rename(file.Name(), p.Data(salvaged))
+	return found.history, durable.Rename(file.Name(), p.Data(salvaged))
 }
 
 // applyRelayLog has the running copy apply the staged relay log, which ends with last. Only the
@@ -121,7 +121,7 @@ func (p *place) salvage(ctx context.Context, applied gtid.History) (gtid.ID, err
 //
 // The restart has emptied every MEMORY table, so the applier fails on a change to their rows. A
 // replica is then cloned again. One that is about to be promoted has no source, and skips such rows.
-func (p *place) applyRelayLog(ctx context.Context, d *server.Client, last gtid.ID, promoting bool) error {
+func (p *place) applyRelayLog(ctx context.Context, d *server.Client, last gtid.History, promoting bool) error {
 	before, err := d.Row(ctx, "SELECT @@slave_parallel_threads AS threads, EXISTS (SELECT 1"+server.UserTables+" AND engine = 'MEMORY') AS memory")
 	if err == nil && promoting && before.Int("memory") == 1 {
 		err = d.Exec(ctx, "SET GLOBAL slave_exec_mode = IDEMPOTENT")

@@ -60,7 +60,7 @@ func Logged(ctx context.Context, c *server.Client) (gtidset.Set, error) {
 // Replica is the state of a server's replication.
 type Replica struct {
 	State
-	// Threads is zero if the server has no source. Its fields Received and OutOfOrder are not used.
+	// Threads is zero if the server has no source. Its received GTIDs and OutOfOrder are not used.
 	Threads server.Replication
 	// Retrieved holds the complete transactions in the relay log.
 	Retrieved gtidset.Set

@@ -1,7 +1,7 @@
 // Package gtid is the pure arithmetic of MariaDB's global transaction IDs, which driver and guard
-// share. It rests on two rules of the guard's: a dataset has one domain, chosen by chance when it
-// is formed, and each start of a database takes a new server ID. So a server ID names one unbroken
-// stretch of writes, and two copies that hold one ID hold the same up to it.
+// share. It rests on a rule of the guard's: each start of a database takes a new server ID. So within
+// a domain, a server ID names one unbroken stretch of writes, and two copies that hold one ID hold
+// the same up to it. The transactions of different domains have no common order.
 package gtid
 
 import (
@@ -20,7 +20,7 @@ type ID struct {
 // String is MariaDB's form.
 func (i ID) String() string { return fmt.Sprintf("%d-%d-%d", i.Domain, i.Server, i.Sequence) }
 
-// History holds the last transaction of each server that has written, the oldest first. It is
+// History holds the last transaction of each server in each domain, by sequence number. It is
 // what MariaDB calls gtid_binlog_state.
 type History []ID
 
@@ -34,13 +34,13 @@ func Parse(text string) (History, error) {
 		}
 		h = h.With(id)
 	}
-	return h, h.Validate()
+	return h, nil
 }
 
-// Validate refuses a history of several domains, whose transactions have no one order.
+// Validate fails for a history of several domains, for which End, Until and Fork are not defined.
 func (h History) Validate() error {
-	if slices.ContainsFunc(h, func(id ID) bool { return id.Domain != h[0].Domain }) {
-		return fmt.Errorf("the binlog has several GTID domains (%s), but Tripod supports only one. Clients must not set gtid_domain_id", h)
+	if len(h.Domains()) > 1 {
+		return fmt.Errorf("the history %s has several GTID domains", h)
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func (h History) String() string {
 	return strings.Join(words, ",")
 }
 
-// End is the last transaction, or the zero ID.
+// End is the last transaction of a history of one domain, or the zero ID.
 func (h History) End() ID {
 	if len(h) == 0 {
 		return ID{}
@@ -83,16 +83,16 @@ func (h History) With(id ID) History {
 	} else {
 		longer = append(longer, id)
 	}
-	slices.SortFunc(longer, func(a, b ID) int { return cmp.Compare(a.Sequence, b.Sequence) })
+	slices.SortFunc(longer, func(a, b ID) int { return cmp.Or(cmp.Compare(a.Sequence, b.Sequence), cmp.Compare(a.Domain, b.Domain)) })
 	return longer
 }
 
-// Until returns the history as it was after id, which it must hold.
+// Until returns a history of one domain as it was after id, which it must hold.
 func (h History) Until(id ID) History {
 	return slices.DeleteFunc(slices.Clone(h), func(other ID) bool { return other.Sequence >= id.Sequence }).With(id)
 }
 
-// Fork is the last transaction that both histories hold; related is false if there is none.
+// Fork is the last transaction of a history of one domain that both hold; related is false if there is none.
 func (h History) Fork(other History) (fork ID, related bool) {
 	for _, id := range slices.Backward(h) {
 		if i := other.of(id); i >= 0 {
@@ -101,4 +101,61 @@ func (h History) Fork(other History) (fork ID, related bool) {
 		}
 	}
 	return ID{}, false
+}
+
+// Domains returns the sorted domains.
+func (h History) Domains() (domains []uint32) {
+	for _, id := range h {
+		domains = append(domains, id.Domain)
+	}
+	slices.Sort(domains)
+	return slices.Compact(domains)
+}
+
+// MainDomain is the domain in which a server writes by default. The guard draws it from all 32-bit numbers
+// when it creates a database, and people choose small numbers for further domains.
+func (h History) MainDomain() uint32 { return slices.Max(append(h.Domains(), 0)) }
+
+// In returns the history of one domain.
+func (h History) In(domain uint32) History {
+	return slices.DeleteFunc(slices.Clone(h), func(id ID) bool { return id.Domain != domain })
+}
+
+// Position holds the last transaction of each domain, like gtid_binlog_pos.
+func (h History) Position() (position History) {
+	for _, domain := range h.Domains() {
+		position = position.With(h.In(domain).End())
+	}
+	return position
+}
+
+// Count returns the number of transactions in all domains.
+func (h History) Count() (count int64) {
+	for _, id := range h.Position() {
+		count += id.Sequence
+	}
+	return count
+}
+
+// Contains reports whether h holds every transaction of other.
+func (h History) Contains(other History) bool {
+	return !slices.ContainsFunc(other, func(id ID) bool { return !h.Holds(id) })
+}
+
+// Union returns the history that holds the transactions of both.
+func (h History) Union(other History) History {
+	for _, id := range other {
+		h = h.With(id)
+	}
+	return h
+}
+
+// Common returns h up to its fork from other, in each domain. It is empty if the histories are unrelated.
+func (h History) Common(other History) (common History) {
+	for _, domain := range h.Domains() {
+		if fork, related := h.In(domain).Fork(other); related {
+			common = common.Union(h.In(domain).Until(fork))
+		}
+	}
+	return common
 }

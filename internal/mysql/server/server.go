@@ -244,8 +244,9 @@ func writable(readOnly string) bool { return readOnly == "0" || readOnly == "OFF
 // Replication is how a replica does; zero if it follows nobody.
 type Replication struct {
 	Receives, Applies bool
-	// Received is the last whole transaction in the relay log.
-	Received gtid.ID
+	// ReceivedPosition has the last whole transaction of each domain in the relay log, and Received is that of the main domain.
+	ReceivedPosition gtid.History
+	Received         gtid.ID
 	// Confirms is true for the standby that the primary waits for. No other flushes its relay log.
 	Confirms bool
 	// Behind is in seconds, nil if not known.
@@ -262,7 +263,7 @@ type Replication struct {
 // OnDisk is the history that the replica would hold after a loss of power.
 func (r Replication) OnDisk(applied gtid.History) gtid.History {
 	if r.Confirms {
-		return applied.With(r.Received)
+		return applied.Union(r.ReceivedPosition).With(r.Received)
 	}
 	return applied
 }
@@ -275,7 +276,8 @@ func (c *Client) Replication(ctx context.Context) (Replication, error) {
 		return Replication{}, err
 	}
 	received, err := gtid.Parse(row["Gtid_IO_Pos"])
-	r := Replication{Receives: row["Slave_IO_Running"] == "Yes", Applies: row["Slave_SQL_Running"] == "Yes", Received: received.End(),
+	r := Replication{Receives: row["Slave_IO_Running"] == "Yes", Applies: row["Slave_SQL_Running"] == "Yes",
+		ReceivedPosition: received, Received: received.In(received.MainDomain()).End(),
 		Confirms: strings.HasPrefix(row["Master_User"], StandbyPrefix), LogGone: row.Int("Last_IO_Errno") == fatalErrorReadingBinlog, Error: row["Last_SQL_Error"]}
 	r.Denied, r.OutOfOrder = row.Int("Last_IO_Errno") == accessDenied, row.Int("Last_SQL_Errno") == strictOutOfOrder
 	if r.Error == "" {

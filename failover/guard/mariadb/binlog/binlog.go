@@ -51,6 +51,8 @@ type Log struct {
 	Format []byte
 	// LastDDL is the last complete transaction that is more than row changes. Statements on accounts count as DDL.
 	LastDDL gtid.ID
+	// DDL holds the last such transaction of each server in each domain.
+	DDL gtid.History
 
 	open       gtid.ID // the transaction under way, or zero
 	standalone bool
@@ -140,7 +142,7 @@ func (l *Log) take(event []byte) error {
 	}
 	id := l.open
 	if l.ddl {
-		l.LastDDL = id
+		l.LastDDL, l.DDL = id, l.DDL.With(id)
 	}
 	if l.open = (gtid.ID{}); l.Whole == nil {
 		return nil
