@@ -59,6 +59,15 @@ func (c clone) fill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	generated, err := c.beginGeneratedCheck(ctx)
+	defer generated.close()
+	if err != nil {
+		return err
+	}
+	xa, err := c.readXAState(ctx)
+	if err != nil {
+		return err
+	}
 	if err := c.loadDump(ctx, before); err != nil {
 		return err
 	}
@@ -74,6 +83,12 @@ func (c clone) fill(ctx context.Context) error {
 	}
 	// A MEMORY table would be empty after the next start, and the applier would fail on its rows again.
 	if err := eachMemoryTable(ctx, c.fresh, "ALTER TABLE %s ENGINE = InnoDB"); err != nil {
+		return err
+	}
+	if err := c.restoreGeneratedValues(ctx, &generated); err != nil {
+		return err
+	}
+	if err := c.copyPreparedXA(ctx, xa); err != nil { // it comes after every ALTER TABLE, which prepared transactions would block
 		return err
 	}
 	if err := c.converge(ctx); err != nil {

@@ -45,6 +45,8 @@ const (
 	comparedSchema = "table_schema <> 'tripod' AND table_schema NOT LIKE '#mysql50#%'"
 	// comparedAccount leaves out Tripod's accounts, which each guard maintains outside the binlog.
 	comparedAccount = "LOCATE('tripod_', user) <> 1"
+	// listPreparedXA is the only probe without a digest. Its last column names a transaction.
+	listPreparedXA = "XA RECOVER FORMAT = 'SQL'"
 	// partitionName is empty for a table without partitions.
 	partitionName = "coalesce(subpartition_name, partition_name, '')"
 	// lockedPosition is FILE/OFFSET. A writer updates it before it unlocks its table.
@@ -97,6 +99,7 @@ func catalogProbes(skipPasswordsOf []string) []probe {
 	}
 	const privilegesOf1011 = "CAST(JSON_VALUE(priv, '$.access') AS UNSIGNED) & ((1 << 39) - 1)"
 	return []probe{
+		{kind: catalogProbe, subject: "the prepared XA transactions", nameFormat: "the prepared XA transaction %s", query: listPreparedXA},
 		catalog("the accounts", "account %s@%s", "user, host", grants("global_priv"), append(accountAttributes(`is_role default_role account_locked
 			password_lifetime ssl_type ssl_cipher x509_issuer x509_subject max_questions max_updates max_connections max_user_connections max_statement_time`),
 			privilegesOf1011)...),
@@ -266,6 +269,9 @@ func (p probe) read(ctx context.Context, r *mysqlfamily.Reader) (_ reading, posi
 	for _, row := range rows {
 		if p.kind == lockingProbe {
 			row, position = row[:len(row)-1], row[len(row)-1]
+		}
+		if p.query == listPreparedXA {
+			row = []string{row[len(row)-1], "prepared"}
 		}
 		name, parts := p.subject, make([]any, len(row)-1)
 		for i := range parts {

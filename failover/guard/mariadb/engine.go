@@ -57,6 +57,9 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 		return err
 	}
 	l := e.Begin(d.Daemon, exited)
+	if err := e.reconcileXA(ctx, l.Client); err != nil {
+		return fmt.Errorf("cannot recover the XA transactions after a crash: %w", err)
+	}
 	if err := e.prepareSystemTables(ctx, d, upgrade); err != nil {
 		return err
 	}

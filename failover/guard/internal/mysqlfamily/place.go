@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -35,6 +36,8 @@ type Place struct {
 	Replay ReplayLock
 	// guardPassword is set if the guard logs in to its own account instead of Admin.
 	guardPassword string
+	// acknowledging is incremented before and after the guard connects to its primary as a semi-synchronous replica.
+	acknowledging atomic.Int64
 }
 
 // NewPlace prepares the volume. Admin is initially the name of the guard's OS user.
@@ -124,12 +127,15 @@ func Exists(path string) bool {
 }
 
 // Series lists the files of a log, the oldest first.
-func (p *Place) Series(name string) ([]string, error) {
-	entries, err := os.ReadDir(p.Data())
+func (p *Place) Series(name string) ([]string, error) { return SeriesIn(p.Data(), name) }
+
+// SeriesIn is Series for another data directory.
+func SeriesIn(directory, name string) ([]string, error) {
+	entries, err := os.ReadDir(directory)
 	var files []string
 	for _, entry := range entries {
 		if numbered, _ := filepath.Match(name+".[0-9]*[0-9]", entry.Name()); numbered && entry.Type().IsRegular() {
-			files = append(files, p.Data(entry.Name()))
+			files = append(files, filepath.Join(directory, entry.Name()))
 		}
 	}
 	slices.SortFunc(files, func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) })

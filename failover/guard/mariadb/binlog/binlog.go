@@ -1,5 +1,5 @@
-// Package binlog reads where the transactions are in MariaDB's binary logs and relay logs, and
-// nothing of their content. The format is in "Replication Protocol" of MariaDB's documentation;
+// Package binlog reads the transactions in MariaDB's binary logs and relay logs, but does not
+// decode their rows. The format is in "Replication Protocol" of MariaDB's documentation;
 // events must have checksums.
 package binlog
 
@@ -49,7 +49,7 @@ type Log struct {
 	InUse bool
 	// Format is the event that describes the first file.
 	Format []byte
-	// LastDDL is the last complete transaction that is more than row changes. Statements on accounts count as DDL.
+	// LastDDL is the last complete transaction that is more than row changes. Statements on accounts count as DDL, and XA statements do not.
 	LastDDL gtid.ID
 	// DDL holds the last such transaction of each server in each domain.
 	DDL gtid.History
@@ -130,7 +130,7 @@ func (l *Log) take(event []byte) error {
 	case kind == gtidEvent && len(body) > 12:
 		l.open = gtid.ID{Sequence: int64(binary.LittleEndian.Uint64(body)), Domain: binary.LittleEndian.Uint32(body[8:]),
 			Server: binary.LittleEndian.Uint32(event[5:])}
-		l.standalone, l.ddl, l.events = body[12]&standalone != 0, body[12]&(standalone|ddl) != 0, l.events[:0]
+		l.standalone, l.ddl, l.events = body[12]&standalone != 0, body[12]&(standalone|ddl) != 0 && body[12]&completedXA == 0, l.events[:0]
 	case l.open == gtid.ID{}, kind == rotate, kind == stop, kind == checkpoint, kind == gtidList:
 		return nil // a relay log may have these in the middle of a transaction
 	}

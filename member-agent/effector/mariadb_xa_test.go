@@ -1,0 +1,131 @@
+package effector_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"tripod.dev/tripod/internal/mysql/server"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// prepareXA prepares a transaction that inserts two transfers, -id and -id - 100, and returns its session.
+func (f *mariadbs) prepareXA(name string, id int) *server.Client {
+	f.t.Helper()
+	c, xid := f.client(name), fmt.Sprintf("'x%d', 'ü', 7", id)
+	must(f.t, c.All(f.t.Context(), "XA START "+xid, fmt.Sprintf("INSERT INTO ledger.transfer VALUES (%d)", -id), "SAVEPOINT half",
+		fmt.Sprintf("INSERT INTO ledger.transfer VALUES (%d)", -id-100), "XA END "+xid, "XA PREPARE "+xid))
+	return c
+}
+
+func completeXA(verb string, id int) string { return fmt.Sprintf("XA %s 'x%d', 'ü', 7", verb, id) }
+
+func (f *mariadbs) requirePrepared(name string, want ...string) {
+	f.t.Helper()
+	rows, err := f.root(name).Rows(f.t.Context(), "XA RECOVER")
+	must(f.t, err)
+	var got []string
+	for _, row := range rows {
+		got = append(got, row["data"][:row.Int("gtrid_length")])
+	}
+	if slices.Sort(got); !slices.Equal(got, want) {
+		f.t.Fatalf("%s has the prepared transactions %q, want %q", name, got, want)
+	}
+}
+
+const xaTransfers = "SELECT group_concat(id ORDER BY id DESC) FROM ledger.transfer WHERE id < 0"
+
+// The standby crashes when its binlog has an acknowledged XA statement that InnoDB has not executed, and the primary is lost.
+func TestMariaDBKeepsAcknowledgedXAStatementsThroughACrashOfTheStandby(t *testing.T) {
+	beyondCI(t)
+	for _, verb := range []string{"PREPARE", "COMMIT", "ROLLBACK"} {
+		t.Run(verb, func(t *testing.T) {
+			f := newAdministeredPair(t, server.Name)
+			session := f.prepareXA("north-1", 1)
+			f.awaitValue("north-2", "@@gtid_slave_pos", f.value("north-1", "@@gtid_binlog_pos"))
+			must(t, f.root("north-2").Exec(t.Context(), "SET GLOBAL rpl_semi_sync_master_enabled = ON")) // it has no replica to wait for
+			if verb == "PREPARE" {
+				f.prepareXA("north-1", 2)
+			} else {
+				must(t, session.Exec(t.Context(), completeXA(verb, 1)))
+			}
+			f.awaitValue("north-2", awaitingAck, "1")
+			f.cutPower("north-2")
+			f.cutPower("north-1")
+			f.comeBack("north-2")
+			f.failOver("north-2")
+			if verb == "PREPARE" {
+				f.requirePrepared("north-2", "x1", "x2")
+				must(t, f.client("north-2").All(t.Context(), completeXA("ROLLBACK", 1), completeXA("COMMIT", 2)))
+			}
+			f.requirePrepared("north-2")
+			want := map[string]string{"PREPARE": "-2,-102", "COMMIT": "-1,-101"}[verb]
+			if got := f.value("north-2", xaTransfers); got != want {
+				t.Fatalf("the new primary has the transfers %q, want %q", got, want)
+			}
+			f.comeBack("north-1")
+			f.awaitChecked("north-1")
+			f.awaitValue("north-1", xaTransfers, want)
+			if clones := f.clones("north-1"); clones > 0 {
+				t.Errorf("the former primary needed %d clones", clones)
+			}
+		})
+	}
+}
+
+func TestMariaDBClonesPreparedXATransactions(t *testing.T) {
+	f, ctx := newAdministeredPair(t, server.Name), t.Context()
+	f.prepareXA("north-1", 1)
+	for range 4 {
+		must(t, f.root("north-1").Exec(ctx, "FLUSH LOCAL BINARY LOGS"))
+	}
+	must(t, f.prepareXA("north-1", 2).Exec(ctx, completeXA("COMMIT", 2)))
+	session := f.prepareXA("north-1", 3)
+	t.Log("the standby is cloned while one XA COMMIT waits for it")
+	f.emptyVolume("north-2")
+	answer := make(chan error, 1)
+	go func() { answer <- session.Exec(ctx, completeXA("COMMIT", 3)) }()
+	f.awaitValue("north-1", awaitingAck, "1")
+	f.comeBack("north-2")
+	f.until("north-2", "its clone streams", func(o *agentv1.DatasetObservation) bool { return o.GetState() == "Streaming" })
+	must(t, <-answer)
+
+	t.Log("the crash check finds a prepared transaction that the replica lacks")
+	f.awaitValue("north-2", xaTransfers, "-2,-3,-102,-103")
+	must(t, f.root("north-2").All(ctx, "SET sql_log_bin = 0", completeXA("ROLLBACK", 1), "FLUSH LOCAL ENGINE LOGS"))
+	f.cutPower("north-2")
+	f.comeBack("north-2")
+	f.awaitClone("north-2")
+	if clones := f.clones("north-2"); clones != 3 {
+		t.Errorf("north-2 was cloned %d times, want 3", clones)
+	}
+
+	f.powerOff("north-1")
+	f.failOver("north-2")
+	f.requirePrepared("north-2", "x1")
+	must(t, f.client("north-2").Exec(ctx, completeXA("COMMIT", 1)))
+	f.awaitValue("north-2", xaTransfers, "-1,-2,-3,-101,-102,-103")
+}
+
+func TestMariaDBClonesStoredGeneratedValuesOrRefuses(t *testing.T) {
+	f, ctx := newAdministeredPair(t, server.Name), t.Context()
+	f.awaits()
+	must(t, f.root("north-1").Exec(ctx, "SET GLOBAL time_zone = '+08:00'"))
+	c := f.client("north-1")
+	for _, table := range []string{"local", "utc", "mixed"} {
+		must(t, c.Exec(ctx, "CREATE TABLE ledger."+table+" (at timestamp NOT NULL, day date AS (DATE(at)) STORED, rate float DEFAULT 1.23456789)"))
+	}
+	book := func(table string) string {
+		return "INSERT INTO ledger." + table + " (at) VALUES (FROM_UNIXTIME(1767207600))"
+	}
+	must(t, c.All(ctx, book("local"), book("mixed"), "SET time_zone = '+00:00'", book("utc"), book("mixed")))
+	f.emptyVolume("north-2")
+	f.comeBack("north-2")
+	f.until("north-2", "the clone is refused", func(o *agentv1.DatasetObservation) bool { return strings.Contains(o.GetWaits(), "`ledger`.`mixed`") })
+	must(t, c.Exec(ctx, "ALTER TABLE ledger.mixed MODIFY day date"))
+	f.until("north-2", "its clone streams", func(o *agentv1.DatasetObservation) bool { return o.GetState() == "Streaming" })
+	for table, want := range map[string]string{"local": "2026-01-01", "utc": "2025-12-31", "mixed": "2025-12-31,2026-01-01"} {
+		f.awaitValue("north-2", "SELECT group_concat(day ORDER BY day) FROM ledger."+table, want)
+	}
+}
