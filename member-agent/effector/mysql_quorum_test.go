@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -61,7 +62,7 @@ func TestMySQLQuorumEndsOnlyWithAStandbyThatHasEveryCommit(t *testing.T) {
 func TestMySQLQuorumFailsOverWithWhatOnlyTheRemoteStandbyHas(t *testing.T) {
 	f := formedMySQLQuorum(t)
 	t.Log("only the remote standby acknowledges the transfers, and it does not apply them")
-	blocker := f.root("south-1")
+	blocker := f.open(server.Login{Address: f.volume("south-1", "run", "mysql.sock"), Local: true, Guard: true, User: "root"}) // the guard spares its own sessions
 	must(t, blocker.Exec(t.Context(), "LOCK TABLES ledger.transfer READ"))
 	f.transfers("north-1", 3)
 	f.agree("north-1", "north-2")
@@ -91,7 +92,7 @@ func TestMySQLQuorumFailsOverWithWhatOnlyTheRemoteStandbyHas(t *testing.T) {
 	if r := f.direct("north-2", agentv1.Verb_VERB_FETCH, 2*time.Second, fetch); r.GetOutcome() == agentv1.Outcome_OUTCOME_DONE {
 		t.Fatalf("the fetch ended before its source had applied the transfers: %v", r)
 	}
-	blocker.Close()
+	must(t, blocker.Exec(t.Context(), "DO RELEASE_ALL_LOCKS()")) // the session is now a client's, so the guard ends it
 	t.Logf("fetched in %d ms", f.must("north-2", agentv1.Verb_VERB_FETCH, fetch).GetElapsedMillis())
 
 	t.Log("the remote standby follows the new primary without a restart")

@@ -63,6 +63,10 @@ func TestWorkloadOnMySQL(t *testing.T) {
 func TestMySQLFailsOverAndKeepsErrantTransactions(t *testing.T) {
 	t.Parallel()
 	f := newMySQLs(t, "north-1", "north-2").form()
+	t.Log("commits have not always waited, so nothing proves that the primary's last transactions were never acknowledged")
+	must(t, f.root("north-1").Exec(t.Context(), "SET GLOBAL rpl_semi_sync_source_enabled = OFF"))
+	f.awaitValue("north-1", "@@rpl_semi_sync_source_enabled", "1")
+	f.until("north-1", "early acknowledgements", func(o *agentv1.DatasetObservation) bool { return o.GetAnswers().GetEarly() > 0 })
 	t.Log("the standby acknowledges transfers without applying them, and its relay log ends inside a transaction")
 	must(t, f.root("north-2").Exec(t.Context(), "FLUSH TABLES WITH READ LOCK"))
 	f.transfers("north-1", 20)

@@ -17,17 +17,13 @@ import (
 
 // These tests do what database administrators do, behind the guard's back.
 
-// newAdministeredPair returns a primary and a synchronous standby, with a lease that outlasts a busy machine.
+// newAdministeredPair returns a primary and its synchronous standby.
 func newAdministeredPair(t *testing.T, driver string) *mariadbs {
-	var f *mariadbs
-	if driver == server.Name {
-		beyondCI(t)
-		f = newMariaDBs(t, "north-1", "north-2")
-	} else {
-		f = newMySQLs(t, "north-1", "north-2")
+	if driver != server.Name {
+		return newMySQLs(t, "north-1", "north-2").form()
 	}
-	f.commit(func() { f.lease = time.Minute })
-	return f.form()
+	beyondCI(t)
+	return formedMariaDBs(t)
 }
 
 // forProduct adapts a statement in MariaDB's words to MySQL.
@@ -141,11 +137,12 @@ func testBlockedApplier(t *testing.T, driver string) {
 	f.commit(func() { f.mayReturnTo = "nobody" }) // the agent does not restart a replica that has no primary
 	must(t, f.root("north-1").All(ctx, "STOP REPLICA SQL_THREAD", "FLUSH TABLES WITH READ LOCK"))
 	f.transfers("north-2", 5)
+	start := f.value("north-1", "@@GLOBAL.server_id")
 	f.powerOff("north-2")
 	f.failOver("north-1")
 	f.agree("north-1")
-	if log := f.guardLog("north-1"); strings.Contains(log, "database killed") {
-		t.Errorf("the promotion needed a restart:\n%s", log)
+	if f.value("north-1", "@@GLOBAL.server_id") != start { // each start has a new ID
+		t.Error("the promotion needed a restart")
 	}
 }
 
@@ -181,6 +178,29 @@ func testPositionGoesBack(t *testing.T, driver string, statements ...string) {
 	f.must("north-2", agentv1.Verb_VERB_PROMOTE, nil)
 	f.transfers("north-2", 1)
 	f.awaitCheck("north-2", "MissingTransactions", "")
+	t.Log("the former primary keeps the acknowledged transfers")
+	f.commit(func() { f.mayReturnTo = "" })
+	f.comeBack("north-1")
+	f.requireApproval("north-1", 20)
+}
+
+func TestMySQLRejoinsAFormerPrimaryWhoseExtraCommitWasNeverAcknowledged(t *testing.T) {
+	f := newAdministeredPair(t, "mysql")
+	f.transfers("north-1", 3)
+	f.cutPower("north-2")
+	answer := f.stuck("north-1", "")
+	f.cutPower("north-1")
+	if <-answer == nil {
+		t.Fatal("a commit was acknowledged without its standby")
+	}
+	binlogs, _ := filepath.Glob(f.volume("north-1", "data", "binlog.0*"))
+	f.comeBack("north-2")
+	f.failOver("north-2")
+	f.transfers("north-2", 1)
+	f.comeBack("north-1")
+	f.until("north-1", "it streams", func(o *agentv1.DatasetObservation) bool { return o.GetState() == "Streaming" })
+	f.agree("north-2", "north-1")
+	f.keptAside("north-1", filepath.Base(slices.Max(binlogs)))
 }
 
 func TestMySQLReclonesItsStandbyAfterADumpWasRestored(t *testing.T) {
@@ -274,4 +294,42 @@ func (f *mariadbs) emptyVolume(name string) {
 	f.cutPower(name)
 	must(f.t, os.RemoveAll(f.volume(name)))
 	must(f.t, os.Mkdir(f.volume(name), 0o755))
+}
+
+func TestMariaDBRepairsAHarmlessErrantTransaction(t *testing.T) {
+	testErrantTransactions(t, server.Name)
+}
+func TestMySQLRepairsAHarmlessErrantTransaction(t *testing.T) { testErrantTransactions(t, "mysql") }
+
+func testErrantTransactions(t *testing.T, driver string) {
+	f, ctx := newAdministeredPair(t, driver), t.Context()
+	f.transfers("north-1", 1)
+	f.agree("north-1", "north-2")
+	must(t, f.root("north-2").Exec(ctx, "FLUSH STATUS"))
+	answer, client := make(chan error, 1), f.client("north-1")
+	go func() { answer <- f.transfer(ctx, client, "") }()
+	f.until("north-2", "it streams again, and names the statement", func(o *agentv1.DatasetObservation) bool {
+		return o.GetState() == "Streaming" && strings.Contains(o.GetMessage(), "FLUSH STATUS")
+	})
+	must(t, <-answer)
+	f.transfers("north-1", 1)
+	f.agree("north-1", "north-2")
+	if clones := f.clones("north-2"); clones != 1 {
+		t.Errorf("north-2 was cloned %d times, want only its first clone", clones)
+	}
+	f.switchOver("north-1", "north-2")
+	f.transfers("north-2", 1)
+	f.agree("north-2", "north-1")
+
+	t.Log("any other statement is named, and needs an approval")
+	f.awaits()
+	if driver != server.Name {
+		must(t, f.root("north-1").Exec(ctx, "SET GLOBAL super_read_only = OFF"))
+	}
+	must(t, f.root("north-1").Exec(ctx, "CREATE USER backup IDENTIFIED BY 'secret'"))
+	f.transfers("north-2", 1)
+	f.requireApproval("north-1", 1)
+	if message := f.observed("north-1").GetMessage(); !strings.Contains(message, "CREATE USER") || strings.Contains(message, "secret") {
+		t.Errorf("the status says: %s", message)
+	}
 }

@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/mariadb/binlog"
-	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/gtid"
 	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -66,16 +63,21 @@ func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found
 	if own.unclean {
 		found.Facts = []byte(server.Unclean)
 	}
-	files, found.Bytes, err = c.after(ctx, fork)
+	var errant mysqlfamily.Errant
+	files, found.Bytes, err = c.after(ctx, fork, &errant)
 	found.Commits, found.Bytes = own.history.Count()-fork.Count(), found.Bytes+unapplied
+	errant.Describe(found)
+	// The repair deletes the binlog, which the recovery from a crash needs.
+	found.Harmless = found.Harmless && theirs.Contains(fork) && !own.unclean && !mysqlfamily.Exists(c.Data(crashedFile))
 	return found, files, err
 }
 
 // after lists the binary logs from the fork on, and counts the bytes of its transactions there.
-func (c copies) after(ctx context.Context, fork gtid.History) (files []string, bytes int64, err error) {
+func (c copies) after(ctx context.Context, fork gtid.History, errant *mysqlfamily.Errant) (files []string, bytes int64, err error) {
 	log := binlog.Log{Whole: func(id gtid.ID, events []byte) error {
 		if !fork.Holds(id) {
 			bytes += int64(len(events))
+			errant.Add(binlog.Statements(events))
 		}
 		return nil
 	}}
@@ -92,11 +94,15 @@ func (c copies) after(ctx context.Context, fork gtid.History) (files []string, b
 // Rewind keeps the logs after the fork aside, and lets MariaDB recover as a replica: that takes
 // back the transactions that InnoDB had only prepared, and no others. It fails if more is left
 // after the fork. A recovery that is cut short can be repeated, so the copy is never torn.
+// Harmless errant transactions are removed from the history instead.
 func (c copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch int64) (torn bool, err error) {
-	_, files, err := c.measure(ctx, source)
+	found, files, err := c.measure(ctx, source)
+	if err == nil && found.GetHarmless() {
+		return c.forgetErrantTransactions(ctx, source)
+	}
 	for _, file := range files {
 		if err == nil {
-			err = keep(file, c.Aside(epoch))
+			err = mysqlfamily.KeepCopy(file, c.Aside(epoch))
 		}
 	}
 	if err != nil {
@@ -112,24 +118,26 @@ func (c copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch i
 	return false, err
 }
 
-// keep copies a file into folder, unless an earlier attempt has: that copy may hold more.
-func keep(file, folder string) error {
-	kept := filepath.Join(folder, filepath.Base(file))
-	if err := os.MkdirAll(folder, 0o700); err != nil || mysqlfamily.Exists(kept) {
-		return err
+// forgetErrantTransactions replaces the binlog by an empty one that begins at the fork. The relay log stays.
+func (c copies) forgetErrantTransactions(ctx context.Context, source *agentv1.SourceFacts) (torn bool, err error) {
+	theirs, parseErr := gtid.Parse(string(source.GetFacts()))
+	own, readErr := c.readLog(ctx)
+	_, versionErr := c.needsUpgrade(ctx)
+	args, err := c.arguments(c.Data(), own.history.MainDomain(), nil)
+	if err := errors.Join(parseErr, readErr, versionErr, err); err != nil {
+		return false, err
 	}
-	in, err := os.Open(file)
+	fork := own.history.Common(theirs)
+	err = c.apart(ctx, args, func(d *daemon) error {
+		torn = true
+		return d.All(ctx, "RESET MASTER", fmt.Sprintf("SET GLOBAL gtid_binlog_state = '%s'", fork), "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos")
+	})
 	if err != nil {
-		return err
+		return torn, err
 	}
-	defer in.Close()
-	out, err := os.Create(kept + ".new")
-	if err != nil {
-		return err
+	// The applier has stopped at the errant GTID. A file that names GTIDs has another cause.
+	if recovered, _ := os.ReadFile(c.Data(untrusted)); len(recovered) > 0 {
+		return false, nil
 	}
-	_, err = io.Copy(out, in)
-	if err := errors.Join(err, out.Sync(), out.Close()); err != nil {
-		return err
-	}
-	return errors.Join(durable.Rename(out.Name(), kept), durable.SyncDir(filepath.Dir(folder)))
+	return false, errors.Join(os.RemoveAll(c.Data(untrusted)), os.RemoveAll(c.Data(mysqlfamily.ApplyFailureFile)))
 }

@@ -2,12 +2,12 @@ package mysql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"slices"
 
-	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/mysql/internal/binlog"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
@@ -87,39 +87,42 @@ func (c copier) Measure(ctx context.Context, source *agentv1.SourceFacts) (*agen
 	if err != nil {
 		return nil, fmt.Errorf("cannot parse the source's GTID set: %w", err)
 	}
-	own, err := c.readContents(ctx)
-	if err != nil {
+	own, contentsErr := c.readContents(ctx)
+	discarded, err := c.readDiscardedGTIDs()
+	if err := errors.Join(contentsErr, err); err != nil {
 		slog.Warn("cannot read the replica's GTID set", "error", err)
 		return &agentv1.Divergence{}, ctx.Err()
 	}
-	errant := own.all.Subtract(theirs)
-	common := own.all.Subtract(errant)
+	common := own.all.Subtract(own.all.Subtract(theirs))
+	errant := own.all.Subtract(theirs).Subtract(discarded)
 	found := &agentv1.Divergence{Measured: true, Foreign: len(common) == 0, Commits: errant.Count(),
 		ForkPosition: common.Position(), EndPosition: own.all.Position()}
 	if len(errant) > 0 {
 		slog.Warn("the replica has errant transactions", "gtids", errant.String())
-		found.Bytes, found.Facts = c.sizeOutside(ctx, theirs), []byte(mysqlserver.NoRollback)
+		found.Facts = []byte(mysqlserver.NoRollback)
+		c.describeErrant(ctx, theirs, found)
 	} else if reason, err := os.ReadFile(c.Data(mysqlfamily.ApplyFailureFile)); err == nil {
 		found.Facts = append([]byte(server.CannotApply), reason...)
 	}
 	return found, nil
 }
 
-// sizeOutside adds up the transactions that are not in known. It is a lower bound, because older files may be purged or damaged.
-func (c copier) sizeOutside(ctx context.Context, known gtidset.Set) (size int64) {
+// describeErrant reads the transactions that are not in known. Their size is a lower bound, because older files may be purged or damaged.
+func (c copier) describeErrant(ctx context.Context, known gtidset.Set, found *agentv1.Divergence) {
+	var errant mysqlfamily.Errant
 	counted := known.Union(nil)
 	count := func(t binlog.Transaction) {
 		if !counted.Has(t.Source, t.Number) {
 			counted.Add(t.Source, t.Number, t.Number)
-			size += t.Bytes
+			found.Bytes += t.Bytes
+			errant.Add(t.Statements)
 		}
 	}
 	_, _ = c.readBinlog(ctx, count, known.Contains)
-	_, _, _ = c.readRelayLog(ctx, count)
-	return size
-}
-
-// Rewind always fails. The driver does not request it, because Measure never reports server.Unclean.
-func (copier) Rewind(context.Context, *agentv1.SourceFacts, int64) (torn bool, err error) {
-	return false, fmt.Errorf("MySQL cannot roll back a transaction that is in its binlog: %w", guard.ErrRefused)
+	errant.Describe(found)
+	// A rewind keeps the relay log, so that must not have an errant transaction.
+	_, _, _ = c.readRelayLog(ctx, func(t binlog.Transaction) {
+		found.Harmless = found.Harmless && known.Has(t.Source, t.Number)
+		count(t)
+	})
 }

@@ -18,6 +18,10 @@ const Name = "mysql"
 // NoRollback says, as the facts of a Divergence, that the database cannot roll back a logged transaction.
 const NoRollback = "no rollback"
 
+// PromotedIntact is the key of a row in tripod.probe, and no cluster's name. A primary has that row if it had
+// never lost a transaction that it had received when it was promoted.
+const PromotedIntact = "(promoted intact)"
+
 // State is what a server reports about itself.
 type State struct {
 	Writable bool

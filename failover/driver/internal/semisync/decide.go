@@ -16,9 +16,9 @@ type choice struct {
 	refusal   string
 }
 
-// decide is pure. Without an approval it allows one way to take transactions back: the rewind of
-// a primary that crashed, which removes only what the storage engine had not committed. No client
-// was told of that, whomever the primary waited for.
+// decide is pure. Without an approval it allows two rewinds. One removes transactions that changed
+// no data. The other is that of a primary that crashed, which removes only what the storage engine had
+// not committed. No client was told of that, whomever the primary waited for.
 func decide(status *agentv1.GuardStatus, found *agentv1.Divergence, discard bool) choice {
 	switch {
 	case found.GetEmpty():
@@ -32,12 +32,14 @@ func decide(status *agentv1.GuardStatus, found *agentv1.Divergence, discard bool
 		return choice{method: driver.MethodCopy, keepAside: true}
 	case found.GetForeign():
 		return choice{refusal: "the replica's data does not share a history with the primary's"}
+	case found.GetHarmless():
+		return choice{method: driver.MethodRewind}
 	case !found.GetMeasured():
 		return choice{refusal: "Tripod cannot measure how much data would be lost"}
 	case status.GetStandby() || status.GetHeldEpoch() == 0:
-		return choice{refusal: "the replica's former primary may have acknowledged those transactions to clients"}
+		return choice{refusal: "those transactions were either written directly on this replica, or its former primary may have acknowledged them to clients"}
 	case string(found.GetFacts()) == mysqlserver.NoRollback:
-		return choice{refusal: "MySQL cannot roll back those transactions, and does not record whether they were acknowledged to clients"}
+		return choice{refusal: "MySQL cannot roll back those transactions, and Tripod has no proof that they were never acknowledged to clients"}
 	case string(found.GetFacts()) != server.Unclean:
 		return choice{refusal: "the replica had committed those transactions, so they may have been acknowledged to clients"}
 	}

@@ -72,6 +72,11 @@ func (d *Driver) Detach(ctx context.Context, c driver.Call) (o driver.Observatio
 	}) {
 		return o, fmt.Errorf("dataset %s: the standby has not reported its final binlog position. Its state is %s: %s", c.Dataset.Key(), o.State, o.Message)
 	}
+	// A position below what the standby had acknowledged would hide a loss.
+	status, _, _ := d.guards.Host(c.Dataset.Namespace, c.Dataset.Name).Status()
+	if refusal := promotionRefusal(status); refusal != "" {
+		return o, fmt.Errorf("dataset %s: %s", c.Dataset.Key(), refusal)
+	}
 	return o, nil
 }
 

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/guardclient"
+	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -52,6 +54,10 @@ type resync struct {
 	result  driver.Resynced
 	// applyFailure is the error for which the copy could not apply its relay log, or empty.
 	applyFailure string
+	// found is the last measurement.
+	found *agentv1.Divergence
+	// sourceIntact is true if the source has the row mysqlserver.PromotedIntact.
+	sourceIntact bool
 }
 
 func (r *resync) run(ctx context.Context) error {
@@ -103,7 +109,8 @@ func (r *resync) readSource(ctx context.Context) error {
 		return fmt.Errorf("dataset %s: cannot query the primary at %s: %w", c.Dataset.Key(), c.PrimaryAddress, err)
 	}
 	defer source.Close()
-	proof, err := source.Row(ctx, "SELECT epoch FROM tripod.probe WHERE cluster = ?", c.Primary)
+	proof, err := source.Row(ctx, "SELECT epoch, (SELECT count(*) FROM tripod.probe WHERE cluster = ?) AS intact FROM tripod.probe WHERE cluster = ?",
+		mysqlserver.PromotedIntact, c.Primary)
 	var state State
 	if err == nil {
 		state, err = r.flavor.ReadState(ctx, source)
@@ -115,6 +122,7 @@ func (r *resync) readSource(ctx context.Context) error {
 		return fmt.Errorf("dataset %s: the database at %s in cluster %s is not yet the primary. Replication can start after its promotion",
 			c.Dataset.Key(), c.PrimaryAddress, c.Primary)
 	}
+	r.sourceIntact = proof.Int("intact") > 0
 	r.source = &agentv1.SourceFacts{Address: c.PrimaryAddress, Position: state.Position.Text, Facts: []byte(state.GTIDs)}
 	return nil
 }
@@ -131,6 +139,14 @@ func (r *resync) mend(ctx context.Context) error {
 	chosen, err := r.measure(ctx)
 	if err != nil {
 		return err
+	}
+	if chosen.refusal != "" && r.mayDiscard() {
+		// This rewind only saves the binlog. A guard that cannot do that refuses, and the approval is still needed.
+		if err := r.copy.Rewind(ctx, r.source); err == nil {
+			chosen = choice{method: driver.MethodCopy}
+		} else if ctx.Err() != nil {
+			return err
+		}
 	}
 	switch r.result.Method = chosen.method; chosen.method {
 	case driver.MethodAttach:
@@ -149,14 +165,23 @@ func (r *resync) mend(ctx context.Context) error {
 			chosen.refusal = fmt.Sprintf("those transactions could not be rolled back (%v)", failure)
 		}
 	}
+	if statements := r.found.GetStatements(); len(statements) > 0 {
+		chosen.refusal += " (they include: " + strings.Join(statements, "; ") + ")"
+	}
 	return &driver.Diverged{Dataset: r.copy.Call.Dataset.Key(), Divergence: r.result.Divergence, Reason: chosen.refusal}
+}
+
+// mayDiscard is true for a former MySQL primary whose errant transactions were provably never acknowledged.
+func (r *resync) mayDiscard() bool {
+	return r.result.Divergence.Measured && string(r.found.GetFacts()) == mysqlserver.NoRollback &&
+		neverAcknowledged(r.copy.Status, r.copy.Call, r.sourceIntact)
 }
 
 func (r *resync) measure(ctx context.Context) (choice, error) {
 	found, err := r.copy.Measure(ctx, r.source)
 	r.result.Divergence = driver.Divergence{Measured: found.GetMeasured() && !found.GetForeign(), Fork: found.GetForkPosition(),
 		Bytes: found.GetBytes(), Commits: found.GetCommits()}
-	r.applyFailure = applyFailure(found)
+	r.applyFailure, r.found = applyFailure(found), found
 	return decide(r.copy.Status, found, r.discard), err
 }
 
@@ -179,6 +204,10 @@ func (r *resync) account() string {
 	}
 	if found.Commits == 0 {
 		return ""
+	}
+	if r.found.GetHarmless() && !r.discard {
+		return fmt.Sprintf("the replica had %d errant transactions that changed no data (%s), so their GTIDs were removed from its history. "+
+			"Add the keyword LOCAL to such statements on a replica", found.Commits, strings.Join(r.found.GetStatements(), "; "))
 	}
 	if r.discard {
 		why = "the loss of these transactions was approved"

@@ -30,5 +30,7 @@ func (p *Place) AcknowledgeReceived(ctx context.Context, c *server.Client, binlo
 	if err != nil || complete == nil {
 		return err
 	}
+	p.acknowledging.Add(1)
+	defer p.acknowledging.Add(1)
 	return server.Acknowledge(ctx, p.Local(), filepath.Base(end.Name()), end.Size())
 }

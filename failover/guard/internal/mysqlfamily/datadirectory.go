@@ -3,6 +3,7 @@ package mysqlfamily
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -99,4 +100,26 @@ func (p *Place) Vacant() error {
 		}
 		return nil
 	})
+}
+
+// KeepCopy copies a file into a directory, unless an earlier attempt has: that copy may hold more.
+func KeepCopy(file, directory string) error {
+	kept := filepath.Join(directory, filepath.Base(file))
+	if err := os.MkdirAll(directory, 0o700); err != nil || Exists(kept) {
+		return err
+	}
+	in, err := os.Open(file)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	out, err := os.Create(kept + ".new")
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(out, in)
+	if err := errors.Join(err, out.Sync(), out.Close()); err != nil {
+		return err
+	}
+	return errors.Join(durable.Rename(out.Name(), kept), durable.SyncDir(filepath.Dir(directory)))
 }

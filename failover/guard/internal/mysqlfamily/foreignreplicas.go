@@ -61,7 +61,7 @@ func (known asynchronousSessions) suspects(sessions []dumpSession, semisynchrono
 		return nil, false
 	}
 	if suspects = slices.DeleteFunc(slices.Clone(others), func(s dumpSession) bool { return known[s.id] }); len(suspects) < foreign {
-		suspects = others
+		return others, false
 	}
 	return suspects, len(suspects) == foreign
 }
@@ -90,21 +90,14 @@ func (f *foreignReplicas) step(ctx context.Context) error {
 	if !f.Settings.keeps(f.semisyncSwitch()) {
 		return nil
 	}
-	sessions, err := f.dumpSessions(ctx)
-	if err != nil || !slices.ContainsFunc(sessions, func(s dumpSession) bool { return !s.mayAcknowledge() }) {
+	// A session that begins and ends during one poll looks like a foreign one, so two polls must agree.
+	first, _, err := f.poll(ctx)
+	if len(first) == 0 {
 		return err
 	}
-	clients, err := f.Status(ctx, "R"+strings.TrimPrefix(f.lifecycle.flavor.SourcePrefix, "r")+"clients")
-	if err != nil {
-		return err
-	}
-	after, err := f.dumpSessions(ctx)
-	if err != nil || !slices.EqualFunc(sessions, after, func(a, b dumpSession) bool { return a.id == b.id }) {
-		return err
-	}
-	suspects, certain := f.known.suspects(sessions, int(clients.Int("Value")))
+	suspects, certain, err := f.poll(ctx)
 	if len(suspects) == 0 {
-		return nil
+		return err
 	}
 	var ids []string
 	for _, s := range suspects {
@@ -117,10 +110,28 @@ func (f *foreignReplicas) step(ctx context.Context) error {
 		"SELECT id AS id FROM "+f.lifecycle.flavor.ProcessList+" WHERE id IN ("+strings.Join(ids, ", ")+")"))
 }
 
+// poll returns no suspects if a session has begun or ended meanwhile.
+func (f *foreignReplicas) poll(ctx context.Context) (suspects []dumpSession, certain bool, err error) {
+	acknowledging := &f.lifecycle.place.acknowledging
+	began := acknowledging.Load()
+	sessions, err := f.dumpSessions(ctx)
+	if err != nil || !slices.ContainsFunc(sessions, func(s dumpSession) bool { return !s.mayAcknowledge() }) {
+		return nil, false, err
+	}
+	clients, statusErr := f.Status(ctx, "R"+strings.TrimPrefix(f.lifecycle.flavor.SourcePrefix, "r")+"clients")
+	after, err := f.dumpSessions(ctx)
+	unchanged := slices.EqualFunc(sessions, after, func(a, b dumpSession) bool { return a.id == b.id }) && began%2 == 0 && began == acknowledging.Load()
+	if err := errors.Join(statusErr, err); err != nil || !unchanged {
+		return nil, false, err
+	}
+	suspects, certain = f.known.suspects(sessions, int(clients.Int("Value")))
+	return suspects, certain, nil
+}
+
 func (f *foreignReplicas) dumpSessions(ctx context.Context) (sessions []dumpSession, err error) {
 	// The server still counts a killed session until it has ended.
 	rows, err := f.Rows(ctx, `SELECT id AS id, user AS name, host AS host, command <> 'Killed' AND state REGEXP 'has sent all binlog|Sending binlog' AS streaming
-		FROM `+f.lifecycle.flavor.ProcessList+` WHERE command LIKE 'Binlog Dump%' OR LOCATE(?, user) = 1 ORDER BY id`, server.StandbyPrefix)
+		FROM `+f.lifecycle.flavor.ProcessList+` WHERE command LIKE 'Binlog Dump%' OR command = 'Killed' AND LOCATE(?, user) = 1 ORDER BY id`, server.StandbyPrefix)
 	for _, row := range rows {
 		sessions = append(sessions, dumpSession{id: row.Int("id"), user: row["name"], host: row["host"], streaming: row.Int("streaming") == 1})
 	}

@@ -28,7 +28,7 @@ func TestForeignReplicasAreFoundByElimination(t *testing.T) {
 		"one of two new replicas":          {[]poll{{[]dumpSession{capture, reports}, 1}}, []dumpSession{capture, reports}, false},
 		"after an asynchronous replica":    {[]poll{{[]dumpSession{capture}, 0}, {[]dumpSession{capture, reports}, 1}}, []dumpSession{reports}, true},
 		"a replica that was not counted":   {[]poll{{[]dumpSession{starting}, 0}, {[]dumpSession{capture, reports}, 1}}, []dumpSession{capture, reports}, false},
-		"a replica that was wrongly known": {[]poll{{[]dumpSession{reports}, 0}, {[]dumpSession{reports}, 1}}, []dumpSession{reports}, true},
+		"a replica that was wrongly known": {[]poll{{[]dumpSession{reports}, 0}, {[]dumpSession{reports}, 1}}, []dumpSession{reports}, false},
 	} {
 		known, certain := asynchronousSessions{}, false
 		var suspects []dumpSession

@@ -189,7 +189,10 @@ func (in *Instance) Promote(ctx context.Context, applyRelayLog, acceptWrites fun
 	if err := p.checkComplete(); err != nil {
 		return err
 	}
-	return acceptWrites()
+	if err := acceptWrites(); err != nil {
+		return err
+	}
+	return in.recordIntact(ctx)
 }
 
 // StartPrimaryTasks follows the statement that has made the server writable.

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 
+	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/durable"
 )
 
@@ -20,6 +21,9 @@ const (
 	// UnloggedTransactionsFile exists while the replica lacks transactions that its primary cannot send.
 	UnloggedTransactionsFile = "tripod.unlogged-transactions"
 )
+
+// hadGapFile stays when a gap is closed or accepted, until a clone replaces the data directory.
+const hadGapFile = "tripod.had-missing-transactions"
 
 // gap describes transactions that a replica lacks.
 type gap struct {
@@ -47,7 +51,7 @@ func (p *Place) readGap(file string) (*gap, error) {
 func (p *Place) writeGap(file string, g gap) error {
 	slog.Warn("the replica lacks transactions, and is not promoted until it has them", "reason", g.Reason)
 	content, _ := json.Marshal(g) // a string and a number
-	return durable.WriteFile(p.Data(file), content, 0o600)
+	return errors.Join(durable.WriteFile(p.Data(hadGapFile), nil, 0o600), durable.WriteFile(p.Data(file), content, 0o600))
 }
 
 // RecordUnloggedTransactions blocks the replica's promotion until UnloggedTransactionsFile is gone.
@@ -72,6 +76,14 @@ func (p *Place) checkComplete() error {
 		}
 	}
 	return nil
+}
+
+// recordIntact tells the former primary's driver whether this server has always kept what it had received.
+func (in *Instance) recordIntact(ctx context.Context) error {
+	if Exists(in.lifecycle.place.Data(hadGapFile)) {
+		return in.Exec(ctx, "DELETE FROM tripod.probe WHERE cluster = ?", mysqlserver.PromotedIntact)
+	}
+	return in.Exec(ctx, "REPLACE INTO tripod.probe (cluster, epoch, at) VALUES (?, 0, UTC_TIMESTAMP(6))", mysqlserver.PromotedIntact)
 }
 
 // highWaterMark is the highest position of a running replica.
