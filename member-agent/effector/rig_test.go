@@ -45,8 +45,12 @@ var guardBinary string
 
 // TestMain builds the guard as it is shipped: static, and run as PID 1.
 func TestMain(m *testing.M) {
+	if err := enterPIDNamespace(); err != nil {
+		fmt.Fprintln(os.Stderr, "cannot run the tests in a PID namespace:", err)
+		os.Exit(1)
+	}
 	dir, err := os.MkdirTemp("", "tripod-guard-")
-	if err == nil {
+	if err == nil && os.Getenv("TRIPOD_GUARD") == "" {
 		guardBinary = filepath.Join(dir, "tripod-guard")
 		build := exec.Command("go", "build", "-o", guardBinary, "tripod.dev/tripod/cmd/tripod-guard")
 		build.Env = append(os.Environ(), "CGO_ENABLED=0")
