@@ -35,7 +35,7 @@ programs() {
 	if [ "$1" = linux ]; then
 		commands=(./cmd/...)
 		$module/build.sh "$2"
-		for major in ${POSTGRESQL:-15 17 18}; do
+		for major in ${POSTGRESQL:-15 16 17 18}; do
 			[ -f "$module/built/tripod_commits-$major-$2.so" ] || fail "the guard has no module for PostgreSQL $major on $2: see above; POSTGRESQL=15 asks for that one alone"
 		done
 	fi
