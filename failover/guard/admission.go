@@ -43,6 +43,8 @@ func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 		return c.admitClose(cmd.GetEpoch(), cmd.GetRevision())
 	case *agentv1.GuardCommand_Stop, *agentv1.GuardCommand_SetOptions:
 		return nil
+	case *agentv1.GuardCommand_ServeWal:
+		return c.admitServeWAL()
 	case *agentv1.GuardCommand_Measure:
 		return c.admitStopped()
 	case *agentv1.GuardCommand_Rewind:
@@ -133,6 +135,13 @@ func (c *Core) admitReplica() error {
 		return fmt.Errorf("the volume does not contain a complete database; re-clone the replica: %w", ErrRefused)
 	}
 	return nil
+}
+
+func (c *Core) admitServeWAL() error {
+	if !c.memory.Standby {
+		return fmt.Errorf("the database is not a standby, so tripod-guard does not serve its WAL: %w", ErrRefused)
+	}
+	return c.admitReplica()
 }
 
 func (c *Core) admitStopped() error {

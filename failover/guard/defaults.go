@@ -24,6 +24,12 @@ func (p Parts) withDefaults() Parts {
 	if p.Dialect == nil {
 		p.Dialect = absent{}
 	}
+	if p.Unqueryable == nil {
+		p.Unqueryable = absent{}
+	}
+	if p.TestWrite == nil {
+		p.TestWrite = func() error { return nil }
+	}
 	if p.CrashCheck == nil {
 		p.CrashCheck = func() *agentv1.CrashCheck { return nil }
 	}
@@ -43,6 +49,12 @@ func (absent) Room() (size, free int64)                { return 0, 0 }
 func (absent) SettingFacts() *agentv1.SettingFacts     { return nil }
 func (absent) Hear(*agentv1.GuardCommand)              {}
 func (absent) Tell(*agentv1.GuardStatus)               {}
+func (absent) State() *agentv1.UnqueryableStandby      { return nil }
+func (absent) StopServingWAL()                         {}
+
+func (absent) ServeWAL(context.Context) error {
+	return errors.New("tripod-guard cannot serve the log of this kind of database")
+}
 
 func (absent) Cancelled(ctx context.Context) (int64, error) {
 	<-ctx.Done()

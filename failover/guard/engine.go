@@ -9,7 +9,8 @@ import (
 // Engine knows one kind of database. Its calls are made one at a time, except
 // Writable, which may come at any moment.
 type Engine interface {
-	// Start runs the copy as mode and returns when it accepts connections.
+	// Start runs the copy as mode and returns when it accepts connections, or, for a
+	// standby, when Unqueryable reports it.
 	// exited is called once, when the database has ended by itself or by a kill.
 	Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv1.DatabaseSettings, exited func(error)) error
 	// Promote makes a running replica writable and returns when it is.

@@ -21,7 +21,7 @@ const watchInterval = 25 * time.Millisecond
 // stopTimeout bounds the orderly stop when the container is told to end.
 const stopTimeout = 20 * time.Second
 
-// Parts are what a guard acts through. Waits, Gate, Gauge, Tuner, Dialect, Verifier and Cell may be nil.
+// Parts are what a guard acts through. Waits, Gate, Gauge, Tuner, Dialect, Verifier, Cell, Unqueryable and TestWrite may be nil.
 type Parts struct {
 	Engine    Engine
 	Copier    Copier
@@ -44,6 +44,10 @@ type Parts struct {
 	SemisyncQuorum bool
 	// CrashCheck returns the state of the comparison that follows a crash, or nil. It must not block.
 	CrashCheck func() *agentv1.CrashCheck
+	// Unqueryable stands in for a standby that accepts no connections.
+	Unqueryable Unqueryable
+	// TestWrite writes durably to the volumes, other than the guard's own, that a commit waits for.
+	TestWrite func() error
 }
 
 // Guard runs one database. Its methods other than Run are called by the
@@ -114,6 +118,7 @@ func (g *Guard) Run(ctx context.Context) error {
 	group.Go(func() error {
 		defer stopWatching()
 		worker{g}.run(ctx)
+		g.parts.Unqueryable.StopServingWAL()
 		stopping, cancel := context.WithTimeout(watching, stopTimeout)
 		defer cancel()
 		if g.mode() != agentv1.DatabaseMode_DATABASE_MODE_STOPPED {
@@ -289,6 +294,7 @@ func (g *Guard) changes() <-chan struct{} {
 func (g *Guard) Status() *agentv1.GuardStatus {
 	_, reason := g.parts.Waits.Enforced()
 	awaits, settings, crashCheck := g.parts.Gate.Awaits(), g.parts.Tuner.SettingFacts(), g.parts.CrashCheck()
+	unqueryable := g.parts.Unqueryable.State()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	m := g.core.Memory()
@@ -304,7 +310,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 		ClientsAwait: awaits, Progress: g.progress, Settings: settings, VolumeBytes: g.size, FreeBytes: g.free,
 		CopyId: m.CopyID, CanVerify: g.parts.Verifier != nil, Verifying: g.cancelVerify != nil || crashCheck != nil && !crashCheck.GetReplayStopped(),
 		Health: g.health.report(g.cfg.Clock(), g.cfg.Tick), SupportsQuorum: true, CanOwnSlots: g.parts.Cell != nil,
-		SupportsSemisyncQuorum: g.parts.SemisyncQuorum, CrashCheck: crashCheck,
+		SupportsSemisyncQuorum: g.parts.SemisyncQuorum, CrashCheck: crashCheck, UnqueryableStandby: unqueryable,
 	}
 	if len(m.Alternates) > 0 {
 		status.WaitsFor, status.Quorum = nil, slices.Concat(m.WaitsFor, m.Alternates)

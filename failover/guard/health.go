@@ -2,6 +2,7 @@ package guard
 
 import (
 	"context"
+	"errors"
 	"os"
 	"slices"
 	"time"
@@ -22,6 +23,7 @@ type health struct {
 	storageError    string
 	writing         bool // a test write is under way
 	writeBegan      Instant
+	slow            bool // the last test write took more than a tick
 	idle, suspended bool
 }
 
@@ -31,7 +33,7 @@ func (h *health) report(now Instant, tick time.Duration) *agentv1.DatabaseHealth
 	h.crashes = slices.DeleteFunc(h.crashes, func(at Instant) bool { return at.Add(crashWindow) < now })
 	return &agentv1.DatabaseHealth{
 		FailedStarts: h.failedStarts, StartError: h.startError, Crashes: int32(len(h.crashes)),
-		StorageError: h.storageError, StorageStalled: h.writing && h.writeBegan.Add(tick) < now,
+		StorageError: h.storageError, StorageStalled: h.slow || h.writing && h.writeBegan.Add(tick) < now,
 		Idle: h.idle, Suspended: h.suspended,
 	}
 }
@@ -58,8 +60,9 @@ func (g monitor) countStart(ctx context.Context, cmd *agentv1.GuardCommand, err 
 	}
 }
 
-// watchStorage writes to the primary's volume each tick, because a database without clients does
-// not notice a broken disk. After an error it goes on until a write succeeds, whatever the role.
+// watchStorage writes to the primary's volumes each tick, because a database without clients does
+// not notice a broken disk. After an error or a slow write, it continues in any role until a write
+// succeeds within a tick. A disk on which every write is slow thus has one uninterrupted fault.
 func (g monitor) watchStorage(ctx context.Context) {
 	store, ok := g.parts.Store.(interface{ TestWrite() error })
 	if !ok {
@@ -68,19 +71,19 @@ func (g monitor) watchStorage(ctx context.Context) {
 	g.everyTick(ctx, func() {
 		var due bool
 		g.set(func() {
-			due = g.core.MayBePrimary(g.cfg.Clock()) || g.health.storageError != ""
+			due = g.core.MayBePrimary(g.cfg.Clock()) || g.health.storageError != "" || g.health.slow
 			g.health.writing, g.health.writeBegan = due, g.cfg.Clock()
 		})
 		if !due {
 			return
 		}
 		var problem string
-		if err := store.TestWrite(); err != nil {
+		if err := errors.Join(store.TestWrite(), g.parts.TestWrite()); err != nil {
 			problem = err.Error()
 		}
 		g.report(func(h *health) bool {
 			was := h.storageError
-			h.writing, h.storageError = false, problem
+			h.writing, h.storageError, h.slow = false, problem, h.writeBegan.Add(g.cfg.Tick) < g.cfg.Clock()
 			return was != problem
 		})
 	})

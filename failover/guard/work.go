@@ -17,6 +17,7 @@ const (
 
 // carry does an admitted command.
 func (g worker) carry(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.Divergence, error) {
+	g.parts.Unqueryable.StopServingWAL() // any command may need the database's port, or change its WAL
 	switch w := cmd.GetWork().(type) {
 	case *agentv1.GuardCommand_StartPrimary:
 		return nil, g.startPrimary(ctx, cmd.GetEpoch(), w.StartPrimary)
@@ -29,6 +30,8 @@ func (g worker) carry(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.
 		return nil, g.proveStopped(ctx)
 	case *agentv1.GuardCommand_Stop:
 		return nil, g.stop(ctx)
+	case *agentv1.GuardCommand_ServeWal:
+		return nil, g.serveWAL(ctx)
 	case *agentv1.GuardCommand_Close:
 		return nil, g.close(ctx)
 	case *agentv1.GuardCommand_Measure:

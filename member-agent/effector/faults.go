@@ -55,7 +55,7 @@ func diagnose(s symptoms, answers func() bool) (reason v1alpha1.FaultReason, mes
 	case health.GetFailedStarts() >= 2 && s.status.GetProgress() == nil:
 		return v1alpha1.FaultCannotStart, health.GetStartError()
 	case health.GetStorageStalled():
-		return v1alpha1.FaultStorageTimeout, "a write to the volume is hanging"
+		return v1alpha1.FaultStorageTimeout, "writes to the volume are hanging or very slow"
 	case (health.GetSuspended() || health.GetIdle() && s.queriesFail) && !answers():
 		return v1alpha1.FaultUnresponsive, "the database is running, but makes no progress and does not respond to connections"
 	}

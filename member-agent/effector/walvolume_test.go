@@ -6,6 +6,10 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // smallVolume mounts a file system that PostgreSQL's user owns. fill leaves 1 MiB of it free, and
@@ -42,6 +46,14 @@ func TestWALAndTablespacesAreMeasuredOnTheirOwnVolumes(t *testing.T) {
 	f.checks("north-1", "Room", "the WAL volume at "+wal)
 	free()
 	f.checks("north-1", "Room", "")
+
+	// The device is /dev/full, on which every write fails.
+	test := filepath.Join(wal, "pg_wal", "tripod-write-test")
+	must(t, unix.Mknod(test+".new", unix.S_IFCHR|0o600, int(unix.Mkdev(1, 7))))
+	must(t, os.Rename(test+".new", test))
+	f.hasFault("north-1", v1alpha1.FaultStorageError)
+	must(t, os.Remove(test))
+	f.hasFault("north-1", "")
 
 	f.rootDoes("north-1", "postgres", "CREATE TABLESPACE cold LOCATION '"+tablespace+"'")
 	fillTablespace()

@@ -3,12 +3,14 @@ package postgresql
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/internal/pginspection"
 )
 
 // maxArchiveDelay is how long a WAL file may wait for the archiver.
@@ -46,4 +48,18 @@ func archivingCheck(ctx context.Context, conn *pgx.Conn) (driver.Check, error) {
 		c.Problem += fmt.Sprintf(". pgBackRest must be configured with pg1-path=%s and pg1-socket-path=%s", dataDirectory, socketDirectory)
 	}
 	return c, nil
+}
+
+// withUnarchivedWAL adds the WAL that the guard has yet to archive to a check that has found no other problem.
+func withUnarchivedWAL(checks []driver.Check, unarchived pginspection.UnarchivedWAL) []driver.Check {
+	i := slices.IndexFunc(checks, func(c driver.Check) bool { return c.Name == checkArchiving && c.Problem == "" })
+	if i < 0 || unarchived.Files == 0 {
+		return checks
+	}
+	checks = slices.Clone(checks)
+	checks[i].Advisory = true
+	checks[i].Problem = fmt.Sprintf("%d WAL files that this replica wrote as the primary are not archived yet, so the archive may have a gap. "+
+		"tripod-guard retries archive_command for them, and logs its errors in the database pod. "+
+		"If you use archive_library, archive the files in %s manually and delete them", unarchived.Files, unarchived.Directory)
+	return checks
 }

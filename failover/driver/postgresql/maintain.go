@@ -29,6 +29,9 @@ func (d *Driver) Maintain(ctx context.Context, c driver.Call, peers []string) er
 			return err
 		}
 	}
+	if unqueryable(g.Status) {
+		return nil
+	}
 	checks, err := d.maintainBySQL(ctx, g, peers)
 	if g.Status.GetMode() == guardclient.Primary {
 		err = errors.Join(err, d.recordPrimaryMismatches(ctx, c.Dataset, g.Address))

@@ -39,6 +39,8 @@ type observation struct {
 	driver.Observation
 	// replaysLocalWAL is true for a replica that connects to its primary once it has replayed the WAL on its volume.
 	replaysLocalWAL bool
+	// provisional is true if the position is the guard's last report about a running standby, which may have received more.
+	provisional bool
 }
 
 // Observe asks the guard's status and then the database itself.
@@ -66,6 +68,9 @@ func (d *Driver) observe(ctx context.Context, set driver.Dataset) (o observation
 	})
 	if status.GetMode() == agentv1.DatabaseMode_DATABASE_MODE_STOPPED {
 		d.sessions.drop(set.Key())
+		if standby := status.GetUnqueryableStandby(); standby.GetServingWal() {
+			d.observeUnqueryable(set, standby, &o)
+		}
 		return o
 	}
 	if strings.HasPrefix(status.GetBusy(), "Start") {
@@ -81,7 +86,9 @@ func (d *Driver) observe(ctx context.Context, set driver.Dataset) (o observation
 		d.observeInspection(ctx, s.conn, set)
 		return nil
 	})
-	if err != nil {
+	if err != nil && unqueryable(status) {
+		d.observeUnqueryable(set, status.GetUnqueryableStandby(), &o)
+	} else if err != nil {
 		o.State, o.Message = driver.StateUnknown, err.Error()
 	}
 	return o

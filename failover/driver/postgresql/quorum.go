@@ -70,61 +70,75 @@ func (d *Driver) narrow(ctx context.Context, g *guarded, standbys []string) erro
 }
 
 // detachedQuery is true when the replica receives no WAL and has read all that is on its volume. After
-// a restart it knows the end of that WAL only when it asks for more, or waits to do so.
-const detachedQuery = `SELECT current_setting('primary_conninfo') = '' AND NOT EXISTS (SELECT FROM pg_stat_wal_receiver)
+// a restart it knows the end of that WAL only when it asks for more, or waits to do so. A WAL receiver
+// that is still connecting appears in pg_stat_activity, but not in pg_stat_wal_receiver.
+const detachedQuery = `SELECT current_setting('primary_conninfo') = '' AND NOT EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'walreceiver')
 	AND (pg_last_wal_receive_lsn() IS NOT NULL
 	     OR EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event = 'RecoveryRetrieveRetryInterval'))`
 
-// Detach implements driver.QuorumDriver. It starts a replica that has stopped.
+// Detach implements driver.QuorumDriver. It starts a replica that has stopped. A replica that accepts no
+// connections is shut down instead, and its guard serves its WAL to a standby that fetches it.
 func (d *Driver) Detach(ctx context.Context, c driver.Call) (driver.Observation, error) {
 	c.PrimaryAddress = ""
-	g, err := d.repoint(ctx, c)
+	g, err := d.beginRepoint(ctx, c)
+	if err == nil && !g.Status.GetUnqueryableStandby().GetServingWal() {
+		err = d.detach(ctx, &g)
+	}
 	if err != nil {
 		return driver.Observation{}, err
 	}
+	o := d.observe(ctx, c.Dataset)
+	if o.Role != driver.RoleReplica || o.State != driver.StateDetached || o.provisional {
+		return o.Observation, fmt.Errorf("dataset %s: the standby has not reported its final WAL position. Its state is %s: %s", c.Dataset.Key(), o.State, o.Message)
+	}
+	return o.Observation, nil
+}
+
+func (d *Driver) detach(ctx context.Context, g *guarded) error {
+	if err := g.follow(ctx, nil); err != nil {
+		return err
+	}
+	set := g.Call.Dataset
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
 	for {
 		var detached bool
-		err := d.withSession(ctx, c.Dataset, g.Address, func(s *session) error { return s.conn.QueryRow(ctx, detachedQuery).Scan(&detached) })
-		if err != nil {
-			return driver.Observation{}, fmt.Errorf("dataset %s: cannot check whether the replica has stopped replicating: %w", c.Dataset.Key(), err)
-		}
-		if detached {
-			break
+		err := d.withSession(ctx, set, g.Address, func(s *session) error { return s.conn.QueryRow(ctx, detachedQuery).Scan(&detached) })
+		switch {
+		case err != nil && unqueryable(g.Status):
+			return g.serveWAL(ctx)
+		case err != nil:
+			return fmt.Errorf("dataset %s: cannot check whether the replica has stopped replicating: %w", set.Key(), err)
+		case detached:
+			return nil
 		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return driver.Observation{}, fmt.Errorf("dataset %s: the standby must stop replicating before the failover continues, "+
-				"but it still receives or reads WAL: %w", c.Dataset.Key(), ctx.Err())
+			return fmt.Errorf("dataset %s: the standby must stop replicating before the failover continues, "+
+				"but it still receives or reads WAL: %w", set.Key(), ctx.Err())
 		}
 	}
-	o := d.Observe(ctx, c.Dataset)
-	if o.Role != driver.RoleReplica || o.State != driver.StateDetached {
-		return o, fmt.Errorf("dataset %s: the standby has not reported its final WAL position. Its state is %s: %s", c.Dataset.Key(), o.State, o.Message)
-	}
-	return o, nil
 }
 
 // Fetch implements driver.QuorumDriver, by cascading replication.
+// It measures nothing, because the standbys of a quorum have followed one timeline.
 func (d *Driver) Fetch(ctx context.Context, c driver.Call) error {
-	_, err := d.repoint(ctx, c)
-	return err
+	g, err := d.beginRepoint(ctx, c)
+	if err != nil {
+		return err
+	}
+	return g.follow(ctx, nil)
 }
 
-// repoint has a replica follow the call's address. It measures nothing, because the standbys of a
-// quorum have followed one timeline.
-func (d *Driver) repoint(ctx context.Context, c driver.Call) (guarded, error) {
+// beginRepoint refuses a replica whose replication source cannot be changed.
+func (d *Driver) beginRepoint(ctx context.Context, c driver.Call) (guarded, error) {
 	g, err := d.beginIdle(ctx, c)
-	switch {
-	case err != nil:
-		return g, err
-	case !g.Status.GetSupportsQuorum() || !g.Status.GetStandby():
-		return g, fmt.Errorf("dataset %s: cannot change this database's replication source for the failover. Either it is not a standby, "+
+	if err == nil && (!g.Status.GetSupportsQuorum() || !g.Status.GetStandby()) {
+		err = fmt.Errorf("dataset %s: cannot change this database's replication source for the failover. Either it is not a standby, "+
 			"or its tripod-guard is too old for quorum commit: %w", c.Dataset.Key(), driver.ErrRefused)
 	}
-	return g, g.follow(ctx, nil)
+	return g, err
 }
 
 // stallLimit is how long a standby may acknowledge nothing of the WAL that it lacks.

@@ -72,7 +72,8 @@ func (d *Driver) explain(set driver.Dataset, status *agentv1.GuardStatus, o *dri
 				o.Message = "the database cannot start, because the volume holds no data of this dataset yet"
 			}
 		}
-		o.Checks = slices.Concat(guardChecks(set, status, r.size, r.inspection.LowVolumes), r.checks, r.inspection.collationChecks(set))
+		o.Checks = slices.Concat(guardChecks(set, status, r.size, r.inspection.LowVolumes), withUnarchivedWAL(r.checks, r.inspection.UnarchivedWAL),
+			r.inspection.collationChecks(set))
 	})
 	if o.Message == "" {
 		o.Message = dataRisk(o.Checks)

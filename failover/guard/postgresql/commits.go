@@ -111,7 +111,7 @@ func (w *waits) follow(log io.ReadCloser, out io.Writer) {
 
 // log returns where a database that starts now writes its log. The caller closes its
 // end after the start.
-func (e *Engine) log() (*os.File, error) {
+func (e *Engine) log(recovery *recoveryLog) (*os.File, error) {
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -119,6 +119,6 @@ func (e *Engine) log() (*os.File, error) {
 	e.stopping.Store(false)
 	e.belowPrimary.Store(false)
 	e.fatal.Store(nil)
-	e.waiting.Go(func() { e.follow(reader, os.Stderr) })
+	e.waiting.Go(func() { e.follow(reader, io.MultiWriter(recovery, os.Stderr)) })
 	return writer, nil
 }

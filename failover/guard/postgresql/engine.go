@@ -77,6 +77,9 @@ type Engine struct {
 	// recovering is true once the running replica was seen in recovery.
 	recovering atomic.Bool
 	cells      cellService
+	// unqueryable reports a standby that accepts no connections.
+	unqueryable unqueryable
+	unblocker   replayUnblocker
 }
 
 // Copies makes, measures and replaces the copy while it is stopped. Its methods
@@ -90,7 +93,9 @@ func New(cfg Config, v *volume.Volume, p *process.Supervisor) (*Engine, *Copies,
 	if err := errors.Join(at.claim(), copies.recoverSwap()); err != nil {
 		return nil, nil, fmt.Errorf("cannot prepare the database volume at startup: %w", err)
 	}
-	return &Engine{place: at, waits: newWaits(), settings: &agentv1.DatabaseSettings{}, cells: newCellService(at)}, copies, nil
+	e := &Engine{place: at, waits: newWaits(), settings: &agentv1.DatabaseSettings{}, cells: newCellService(at)}
+	e.unqueryable.place, e.unblocker.engine = at, e
+	return e, copies, nil
 }
 
 // Wait returns when no callback of a database's end is under way.
@@ -100,14 +105,17 @@ func (p *place) data(names ...string) string {
 	return p.volume.Path(append([]string{"data"}, names...)...)
 }
 
-// Start runs the copy as mode and returns when it accepts connections.
+// Start runs the copy as mode and returns when it accepts connections. It also returns for a standby
+// that has replayed the WAL on its volume and still accepts none; see unqueryable.go.
 func (e *Engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv1.DatabaseSettings, exited func(error)) error {
 	replica := mode == agentv1.DatabaseMode_DATABASE_MODE_REPLICA
 	args, err := e.arrange(ctx, s, replica)
 	if err != nil {
 		return err
 	}
-	log, err := e.log()
+	recovery := &recoveryLog{}
+	e.unblocker.recovery = recovery
+	log, err := e.log(recovery)
 	if err != nil {
 		return err
 	}
@@ -127,16 +135,26 @@ func (e *Engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 		exited(child.Err())
 		e.cells.Close()
 	})
-	if err := e.await(ctx, "accept connections", func() (bool, error) {
-		status, err := e.postmasterStatus(child.Pid)
-		return status == "ready", err
+	var ready bool
+	if err := e.await(ctx, "accept connections", func() (_ bool, err error) {
+		ready, err = e.acceptsConnections(child.Pid)
+		return ready || replica && recovery.waitsForSnapshot(time.Now()), err
 	}); err != nil {
 		return err
+	}
+	if !ready {
+		watch, err := e.unqueryable.begin(ctx, child, recovery)
+		if err != nil {
+			return err
+		}
+		e.alongside(watch)
 	}
 	if !e.cfg.Apart {
 		e.alongside((&upkeep{Engine: e, database: child}).run)
 	}
-	if !replica {
+	if replica {
+		e.unblocker.start(s.GetPrimaryAddress())
+	} else {
 		e.opened()
 	}
 	return nil
@@ -155,7 +173,7 @@ func (e *Engine) arrange(ctx context.Context, s *agentv1.DatabaseSettings, repli
 	}
 	args := append([]string{"-D", e.data(), "--config-file=" + e.configuration()}, e.preload(altered)...)
 	if replica && !exists(e.data("standby.signal")) {
-		if err := e.dropLogicalSlots(); err != nil {
+		if err := errors.Join(e.dropLogicalSlots(), unarchivedWAL{e.place}.save(ctx, nil)); err != nil {
 			return nil, err
 		}
 	}
@@ -168,6 +186,7 @@ func (e *Engine) arrange(ctx context.Context, s *agentv1.DatabaseSettings, repli
 			return nil, fmt.Errorf("cannot look for timelines that have no WAL record: %w", err)
 		}
 		args = append(args, Tuner{e}.raisedLimits(c, altered)...)
+		args = append(args, "-c", "update_process_title=on") // see recoveryLog.receiver
 	}
 	if err := e.setStandbySignal(replica); err != nil {
 		return nil, err
@@ -221,20 +240,17 @@ func (p *place) removeLockFile() error {
 	return nil
 }
 
-// postmasterStatus reads the eighth line of postmaster.pid.
-func (e *Engine) postmasterStatus(pid int) (string, error) {
-	b, err := os.ReadFile(e.data("postmaster.pid"))
+// acceptsConnections reads the status in the eighth line of postmaster.pid.
+func (p *place) acceptsConnections(pid int) (bool, error) {
+	b, err := os.ReadFile(p.data("postmaster.pid"))
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", nil
+		return false, nil
 	}
 	if err != nil {
-		return "", err
+		return false, err
 	}
 	lines := strings.Split(string(b), "\n")
-	if len(lines) < 8 || strings.TrimSpace(lines[0]) != strconv.Itoa(pid) {
-		return "", nil
-	}
-	return strings.TrimSpace(lines[7]), nil
+	return len(lines) >= 8 && strings.TrimSpace(lines[0]) == strconv.Itoa(pid) && strings.TrimSpace(lines[7]) == "ready", nil
 }
 
 // Promote makes the running replica writable. What it waits for is written
@@ -250,9 +266,13 @@ func (e *Engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error
 		return err
 	}
 	e.child.Signal(syscall.SIGUSR1)
+	e.unblocker.start("")
+	defer e.unblocker.stop()
 	if err := e.await(ctx, "accept writes", func() (bool, error) {
-		state, err := e.state()
-		return state == inProduction, err
+		if state, err := e.state(); err != nil || state != inProduction {
+			return false, err
+		}
+		return e.acceptsConnections(e.child.Pid)
 	}); err != nil {
 		return err
 	}
@@ -265,6 +285,7 @@ func (e *Engine) Configure(_ context.Context, s *agentv1.DatabaseSettings) error
 	next := proto.CloneOf(e.settings)
 	next.WaitFor, next.Alternates, next.PrimaryAddress = s.GetWaitFor(), s.GetAlternates(), s.GetPrimaryAddress()
 	_, err := os.Stat(e.data("standby.signal"))
+	repointed := next.GetPrimaryAddress() != e.settings.GetPrimaryAddress()
 	e.settings = next
 	e.gate.halt()
 	if len(e.Awaits()) > 0 {
@@ -274,12 +295,15 @@ func (e *Engine) Configure(_ context.Context, s *agentv1.DatabaseSettings) error
 		return err
 	}
 	e.child.Signal(syscall.SIGHUP)
+	if repointed {
+		e.unblocker.start(next.GetPrimaryAddress())
+	}
 	e.admit()
 	return nil
 }
 
 // Stop is a fast shutdown: sessions end, and the log up to the last record goes
-// to the standbys that receive it.
+// to the standbys that receive it. It does not wait for a slow archive command.
 func (e *Engine) Stop(ctx context.Context) error {
 	if e.child != nil {
 		if err := e.cells.DisconnectTarget(ctx); err != nil {
@@ -288,6 +312,7 @@ func (e *Engine) Stop(ctx context.Context) error {
 		}
 		e.stopping.Store(true)
 		e.child.Signal(syscall.SIGINT)
+		defer e.alongside(archiverStopper{e.place, e.child.Pid}.run)()
 		select {
 		case <-e.child.Done():
 		case <-ctx.Done():
@@ -311,8 +336,8 @@ const (
 
 // state reads the copy's own word from pg_control: after the system identifier
 // and two version numbers.
-func (e *Engine) state() (uint32, error) {
-	b, err := os.ReadFile(e.data("global", "pg_control"))
+func (p *place) state() (uint32, error) {
+	b, err := os.ReadFile(p.data("global", "pg_control"))
 	if err != nil {
 		return 0, err
 	}

@@ -95,6 +95,7 @@ func (e *Engine) Awaits() []string { return e.gate.missing() }
 // opened is called when the database has become writable: it lets clients in as soon as
 // the standbys have what they could read.
 func (e *Engine) opened() {
+	unarchivedWAL{e.place}.rearm()
 	if !e.cfg.Apart {
 		e.alongside(func(ctx context.Context) {
 			if err := e.amend(ctx); err != nil && ctx.Err() == nil {

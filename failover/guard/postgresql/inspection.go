@@ -31,7 +31,7 @@ func (p *place) ensureInspectionFile() error {
 
 // publishInspection reloads the server with the current findings if they have changed.
 func (u *upkeep) publishInspection() error {
-	report := pginspection.Report{LowVolumes: u.lowVolumes()}
+	report := pginspection.Report{LowVolumes: u.lowVolumes(), UnarchivedWAL: unarchivedWAL{u.place}.report()}
 	if collations := u.collations.Load(); collations != nil {
 		report.Collations = *collations
 	}

@@ -65,7 +65,7 @@ func (e *Copies) Release(ctx context.Context) error {
 
 func (p *place) dropOwn(ctx context.Context, where ...string) error {
 	stale, err := filepath.Glob(p.data("pg_replslot", "tripod_*"))
-	for _, path := range append(stale, p.data(formed), p.data(complete), p.data("postmaster.pid")) {
+	for _, path := range append(stale, p.data(formed), p.data(complete), p.data("postmaster.pid"), p.data("pg_wal", writeTestFile)) {
 		err = errors.Join(err, os.RemoveAll(path))
 	}
 	if err := errors.Join(err, p.ownFolder(p.volume.Path("run"))); err != nil {
@@ -109,6 +109,9 @@ func (e *Copies) RemoveGuardFiles() error {
 		if err := adopter(*e).moveBack(); err != nil {
 			return err
 		}
+	}
+	if err := (unarchivedWAL{e.place}).moveAside(); err != nil {
+		return err
 	}
 	kept := e.volume.Path("aside")
 	for n := 2; exists(kept); n++ { // by an earlier release

@@ -56,8 +56,8 @@ func (e *Copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch 
 	if err := e.keepLog(ctx, source, epoch, folder); err != nil {
 		return false, fmt.Errorf("cannot save a copy of the diverged WAL: %w", errors.Join(err, os.RemoveAll(folder)))
 	}
-	if err := e.removeLockFile(); err != nil {
-		return false, err
+	if err := errors.Join(unarchivedWAL{e.place}.save(ctx, source), e.removeLockFile()); err != nil {
+		return false, errors.Join(err, os.RemoveAll(folder))
 	}
 	// With the signal PostgreSQL refuses to recover a killed replica for pg_rewind.
 	if err := e.setStandbySignal(false); err != nil {
@@ -155,6 +155,9 @@ func copyFile(from, to string) error {
 // Copy makes a base copy beside the old one and swaps them.
 func (e *Copies) Copy(ctx context.Context, source *agentv1.SourceFacts, epoch int64, keepAside bool) error {
 	if err := e.spareAdopted(); err != nil {
+		return err
+	}
+	if err := (unarchivedWAL{e.place}).save(ctx, source); err != nil {
 		return err
 	}
 	fresh := e.volume.Path("data.new")

@@ -15,7 +15,7 @@ import (
 	"tripod.dev/tripod/failover/internal/pginspection"
 )
 
-// upkeep follows the Secrets, ALTER SYSTEM, the volumes and the collation versions beside one running database.
+// upkeep follows the Secrets, ALTER SYSTEM, the volumes, the collation versions and unarchived WAL beside one running database.
 type upkeep struct {
 	*Engine
 	database *process.Process
@@ -31,6 +31,7 @@ func (u *upkeep) run(ctx context.Context) {
 	var inspecting sync.WaitGroup
 	defer inspecting.Wait()
 	inspecting.Go(func() { u.watchCollations(ctx) })
+	inspecting.Go(func() { unarchivedWAL{u.place}.archive(ctx) })
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for told := ""; ; {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/failover/guard/internal/dirmode"
@@ -17,11 +18,35 @@ import (
 // Every base backup gets its own, because the data directory that it replaces still needs its WAL.
 const walDirectoryPrefix = "tripod-wal-"
 
-// walEntry matches what PostgreSQL keeps in pg_wal: segments, history files and two subdirectories.
-var walEntry = regexp.MustCompile(`^([0-9A-F]{24}(\..+)?|[0-9A-F]{8}\.history|archive_status|summaries)$`)
+// walEntry matches what PostgreSQL keeps in pg_wal: segments, history files and two subdirectories. It also matches writeTestFile.
+var walEntry = regexp.MustCompile(`^([0-9A-F]{24}(\..+)?|[0-9A-F]{8}\.history|archive_status|summaries|` + writeTestFile + `)$`)
+
+// writeTestFile is in pg_wal if that is on a separate volume.
+const writeTestFile = "tripod-write-test"
 
 // walVolume is the mount path of a separate volume for WAL, or is empty.
 func walVolume() string { return os.Getenv(parameters.WALVolumeVariable) }
+
+// testWALVolume overwrites one block on a separate WAL volume, and waits until the storage has it.
+// It may be called at any moment.
+func (p *place) testWALVolume() error {
+	if sameFileSystem(p.data("pg_wal"), p.volume.Path()) {
+		return nil
+	}
+	file, err := os.OpenFile(p.data("pg_wal", writeTestFile), os.O_CREATE|os.O_WRONLY|syscall.O_DSYNC|syscall.O_NOFOLLOW, 0o600)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // the data directory has not been created yet, or is being replaced
+	} else if err != nil {
+		return err
+	}
+	if user := p.cfg.User; user != nil { // pg_rewind reads and writes every file in pg_wal
+		if info, statErr := file.Stat(); statErr == nil && info.Size() == 0 {
+			err = file.Chown(int(user.Uid), int(user.Gid))
+		}
+	}
+	_, writeErr := file.Write(make([]byte, 512))
+	return errors.Join(err, writeErr, file.Close())
+}
 
 // createWALDirectory creates an empty directory on the WAL volume for a new base backup.
 func (p *place) createWALDirectory() (string, error) {

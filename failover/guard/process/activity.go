@@ -3,7 +3,6 @@ package process
 import (
 	"os"
 	"strconv"
-	"strings"
 )
 
 // Positions in the result of statFields.
@@ -47,8 +46,8 @@ func (a *Activity) Look() (titles []string, active bool) {
 		}
 		a.ticks[pid] = cpuTicks(fields)
 		active = active || fields[stateField] == "D" || a.ticks[pid]-before[pid] > pollingTicks
-		if title, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/cmdline"); err == nil {
-			titles = append(titles, strings.ReplaceAll(string(title), "\x00", " "))
+		if title := Title(pid); title != "" {
+			titles = append(titles, title)
 		}
 	}
 	return titles, active

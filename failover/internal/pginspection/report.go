@@ -15,6 +15,14 @@ type Report struct {
 	// LowVolumes are the file systems, other than the data directory's, that are nearly full.
 	LowVolumes []Volume   `json:"lowVolumes,omitempty"`
 	Collations Collations `json:"collations"`
+	// UnarchivedWAL is zero unless the guard holds WAL that this replica had not archived as the primary.
+	UnarchivedWAL UnarchivedWAL `json:"unarchivedWAL,omitzero"`
+}
+
+// UnarchivedWAL is a directory of WAL files that the guard is archiving.
+type UnarchivedWAL struct {
+	Directory string `json:"directory"`
+	Files     int    `json:"files"`
 }
 
 // Volume is a file system that the database reaches through a symbolic link.
