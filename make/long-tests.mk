@@ -147,11 +147,19 @@ test-oldest-kubernetes: toolbox build ## Agent, placement, gateway and switchove
 test-overload: toolbox build ## 200 writers, 200 MB over a slow line, a large deletion and a lost member: no lease may be late
 	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS36' -overload 1
 
-# The second run hides PostgreSQL 15, so that the guards find 17 on the PATH.
+# test_with_postgresql BINARIES,ARGUMENTS runs go test with PostgreSQL 15 hidden, so that the guards find another version on the PATH.
+test_with_postgresql = $(IN_TOOLBOX) sh -c "mount -t tmpfs none /usr/lib/postgresql && \
+	PATH=$(1):\$$PATH POSTGRESQL_PROGRAMS=$(1) go test -vet=off $(TEST_FLAGS) -count 1 -timeout 40m $(2)"
+# These tests depend on the version's server log, process titles, wait events or module.
+VERSION_TESTS = AcceptsNoConnections|BatchJob|BlockedReplay|PausedReplay|LowerLimit|HangingArchive|FormerPrimaryArchives|FoundAfterATimeout|HoldEveryConnection
+
 .PHONY: test-postgresql
-test-postgresql: toolbox module ## Takeovers, a restore and a major upgrade under real guards; then the guards' tests with PostgreSQL 17
+test-postgresql: toolbox module ## Takeovers, a restore and a major upgrade under real guards; then the guards and their module with PostgreSQL 17 and 16; needs micromamba
 	newer=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && $(GO_TEST) ./member-agent/effector -count 1 -timeout 20m -v -run 'Take[no]|TakesOver|Archive|Upgrade' -newer $$newer && \
-		$(IN_TOOLBOX) sh -c "mount -t tmpfs none /usr/lib/postgresql && PATH=$$newer:\$$PATH go test -vet=off $(TEST_FLAGS) ./member-agent/effector -count 1 -timeout 40m -newer $$newer"
+		$(call test_with_postgresql,$$newer,./member-agent/effector -newer $$newer)
+	export TRIPOD_EXHAUSTIVE=1; v16=$$($(AS_ROOT) test/postgresql/programs-16.sh) && v17=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && for programs in $$v16 $$v17; do \
+		$(call test_with_postgresql,$$programs,./failover/guard/postgresql/module) && \
+		$(call test_with_postgresql,$$programs,./member-agent/effector -run '$(VERSION_TESTS)') || exit; done
 
 .PHONY: test-rbac
 test-rbac: ## A million random (user, rules, request) triples against Kubernetes' RBAC; SEED=7
