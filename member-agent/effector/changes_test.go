@@ -82,8 +82,7 @@ func TestNewPasswordsCutNothing(t *testing.T) {
 	restartStandby()
 
 	f.rotate("north-1", fresh)
-	defer func(old string) { passwords["client-password"] = old }(passwords["client-password"])
-	passwords["client-password"] = fresh["client-password"]
+	f.clientPassword = fresh["client-password"]
 	f.answers("north-1", "SELECT current_user::text", "ledger")
 	f.checks("north-2", "Credentials", "")
 	restartStandby()

@@ -192,6 +192,8 @@ type fleet struct {
 	// driver is the dataset's, postgresql if empty; guardFlags are added to each guard's.
 	driver     string
 	guardFlags []string
+	// clientPassword replaces the one in passwords, which parallel tests share.
+	clientPassword string
 }
 
 func newFleet(t *testing.T, names ...string) *fleet {
