@@ -153,9 +153,9 @@ func (f *fleet) form() {
 	f.waitState("north-2", "Streaming")
 	f.waitState("south-1", "Streaming")
 	f.grow("north-1", "north-1", "north-2")
-	if o := f.observed("north-1"); !o.GetGuarded() || !slices.Equal(o.GetAcknowledges(), []string{"north-2"}) {
-		f.t.Fatalf("north-1 is guarded=%v and acknowledges %v", o.GetGuarded(), o.GetAcknowledges())
-	}
+	f.until("north-1", "it is guarded and waits for north-2", func(o *agentv1.DatasetObservation) bool {
+		return o.GetGuarded() && slices.Equal(o.GetAcknowledges(), []string{"north-2"})
+	})
 }
 
 // grow has the primary wait for set, and commits it after that, as the hub does.
