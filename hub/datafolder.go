@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"tripod.dev/tripod/internal/filelock"
 )
 
 func (m *Member) openDataFolder(context.Context) (err error) {
@@ -19,17 +19,16 @@ func (m *Member) openDataFolder(context.Context) (err error) {
 // lockDataDirectory creates and locks the directory before anything in it is read or written,
 // because a second process would give the first one's files new keys. Closing the file or ending
 // the process releases the lock.
-func lockDataDirectory(path string) (*os.File, error) {
+func lockDataDirectory(path string) (*filelock.Lock, error) {
 	if err := os.MkdirAll(path, 0o755); err != nil {
 		return nil, fmt.Errorf("%w. Set dataDir to a directory that this user can write", err)
 	}
-	lock, err := os.OpenFile(filepath.Join(path, "LOCK"), os.O_CREATE|os.O_RDWR, 0o600)
+	lock, err := filelock.Acquire(filepath.Join(path, "LOCK"))
+	if errors.Is(err, filelock.ErrLocked) {
+		return nil, fmt.Errorf("data directory %s is in use by another process. Stop that tripod-hub, or choose another dataDir", path)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot lock %s: %w. Set dataDir to a directory that this user can write", path, err)
-	}
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		_ = lock.Close() // nothing was written
-		return nil, fmt.Errorf("data directory %s is in use by another process. Stop that tripod-hub, or choose another dataDir", path)
 	}
 	return lock, nil
 }

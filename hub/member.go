@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/component-base/metrics/legacyregistry"
@@ -32,6 +31,7 @@ import (
 	"tripod.dev/tripod/hub/term"
 	"tripod.dev/tripod/hub/terminal"
 	"tripod.dev/tripod/internal/controller/clustercache"
+	"tripod.dev/tripod/internal/filelock"
 )
 
 // Version of this build; the linker sets it for a release.
@@ -51,7 +51,7 @@ type Member struct {
 	// metrics is what the API server exposes under /metrics.
 	metrics prometheus.Registerer
 	// lock keeps other processes out of the data folder.
-	lock *os.File
+	lock *filelock.Lock
 
 	identity     *identity.Identity
 	box          *encryption.Box

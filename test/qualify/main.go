@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"tripod.dev/tripod/internal/filelock"
 )
 
 var (
@@ -85,14 +87,9 @@ func lock(directory string) (unlock func(), _ error) {
 	if err := os.MkdirAll(directory, 0o755); err != nil {
 		return nil, err
 	}
-	file, err := os.Open(directory)
+	held, err := filelock.Acquire(filepath.Join(directory, "LOCK"))
 	if err != nil {
-		return nil, err
-	}
-	unlock = func() { _ = file.Close() }
-	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		unlock()
 		return nil, fmt.Errorf("lock %s: %w; wait until the other qualification in this checkout has ended", directory, err)
 	}
-	return unlock, nil
+	return func() { _ = held.Close() }, nil
 }

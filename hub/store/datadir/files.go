@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/metadb"
-	"golang.org/x/sys/unix"
 
 	"tripod.dev/tripod/hub/store/admission"
 	"tripod.dev/tripod/hub/store/commandset"
@@ -25,6 +24,7 @@ import (
 	"tripod.dev/tripod/hub/store/settings"
 	"tripod.dev/tripod/hub/store/storeerr"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/filelock"
 )
 
 // Dir is what a member keeps under its data directory besides the database:
@@ -38,7 +38,7 @@ import (
 //	raft/snapshots      Raft's snapshots
 type Dir struct {
 	dir   string
-	lock  *os.File
+	lock  *filelock.Lock
 	Space *diskspace.Space
 	Log   *raftlog.GuardedLog
 	// logMeta is closed here because raft-wal 0.4.0 leaves it open, locked.
@@ -114,16 +114,15 @@ func (d *Dir) openLog(cfg settings.Config, dir string) error {
 	return nil
 }
 
-func lockDir(dir string) (*os.File, error) {
-	f, err := os.OpenFile(filepath.Join(dir, "LOCK"), os.O_CREATE|os.O_RDWR, 0o600)
+func lockDir(dir string) (*filelock.Lock, error) {
+	lock, err := filelock.Acquire(filepath.Join(dir, "LOCK"))
+	if errors.Is(err, filelock.ErrLocked) {
+		return nil, fmt.Errorf("data directory %s is in use by another process (%w). Stop that process, or choose another directory", dir, err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot lock data directory: %w", err)
 	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		_ = f.Close()
-		return nil, fmt.Errorf("data directory %s is in use by another process (%w). Stop that process, or choose another directory", dir, err)
-	}
-	return f, nil
+	return lock, nil
 }
 
 // claimName refuses a directory of another member: its votes are not ours.
