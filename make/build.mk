@@ -47,16 +47,14 @@ link-programs:
 link-coredns:
 	$(GO) -C $(COREDNS) build -ldflags '-s -w' -o ../../../bin/coredns .
 
-# The toolbox is downloaded while Go compiles. A machine without gcc needs it first, for the module that the guard embeds.
-.PHONY: demo-setup
+# Debian's packages are downloaded while Go compiles. Only the guard has to wait, because it embeds the module.
+.PHONY: demo-setup demo-toolbox demo-libraries
 demo-setup: check
-	@$(HAS_GCC) || $(MAKE) --no-print-directory --assume-old=check toolbox
-	@$(call in_parallel,toolbox traefik demo-build)
-
-.PHONY: demo-build
-demo-build:
-	@$(call in_parallel,go-modules module)
-	@$(MAKE) --no-print-directory --assume-old=module build TEST_PACKAGES=
+	@$(call in_parallel,demo-toolbox demo-libraries traefik)
+	@$(MAKE) --no-print-directory build TEST_PACKAGES=
+demo-toolbox: toolbox module
+demo-libraries: go-modules
+	@$(call first_build,bin/kubernode,./cmd/tripod-hub ./cmd/tripod-agent ./cmd/tripodctl ./test/multikind/kubernode)
 
 # Go downloads GOMAXPROCS modules at a time. The build repeats a failed download, and reports its error.
 .PHONY: go-modules

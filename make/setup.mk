@@ -5,13 +5,11 @@ check: ## Report what this machine lacks for the lab, and ask for sudo once
 	@test/host/check.sh $(if $(findstring tests,$(SETS)),test,demo)
 	@$(AS_ROOT) --ask $$PPID
 
-HAS_GCC := gcc -E -include stdio.h -x c /dev/null >/dev/null 2>&1
-
 .PHONY: toolbox
 toolbox: check ## Unpack the programs that the lab needs into ~/.cache/tripod; SETS=tests adds the databases
 	@$(GO) build -ldflags -w -o bin/ ./test/toolbox
 	@bin/toolbox prepare $(SETS)
-	@$(HAS_GCC) || { bin/toolbox prepare compiler && $(IN_TOOLBOX),compiler $(MODULE); }
+	@gcc -E -include stdio.h -x c /dev/null >/dev/null 2>&1 || { bin/toolbox prepare compiler && $(IN_TOOLBOX),compiler $(MODULE); }
 
 # Only maintainers' targets install packages: releases, generated code and the browser.
 .PHONY: deps
