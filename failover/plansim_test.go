@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 var planSeed = flag.Uint64("planseed", 0, "run only this schedule of TestPlansUnderLostWritesAndLeaders")
@@ -20,7 +21,7 @@ func TestPlansUnderLostWritesAndLeaders(t *testing.T) {
 		planSchedule(t, *planSeed)
 		return
 	}
-	for seed := range uint64(40) {
+	for seed := range exhaustive.Choose[uint64](10, 40) {
 		if planSchedule(t, seed+1); t.Failed() {
 			t.Fatalf("again with: go test ./failover -run TestPlansUnder -planseed %d", seed+1)
 		}

@@ -50,4 +50,4 @@ shell: toolbox ## Start a root shell with the toolbox's programs, to run single 
 
 .PHONY: test-exhaustive
 test-exhaustive: toolbox build clients ## Run every seed and variant of the tests that make test only samples
-	TRIPOD_EXHAUSTIVE=1 $(GO_TEST) -count 1 -timeout 60m $(sort $(dir $(addprefix ./,$(shell git grep -l '"tripod.dev/tripod/test/exhaustive"' -- '*_test.go'))))
+	TRIPOD_EXHAUSTIVE=1 $(GO_TEST) -count 1 -timeout 120m $(sort $(dir $(addprefix ./,$(shell git grep -l '"tripod.dev/tripod/test/exhaustive"' -- '*_test.go'))))

@@ -19,6 +19,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 func TestMain(m *testing.M) {
@@ -262,6 +263,7 @@ func TestWatchFollows(t *testing.T) {
 }
 
 func TestACustomKindIsPlacedOnceItIsServed(t *testing.T) {
+	exhaustive.Only(t)
 	h := newHub(t)
 	h.start()
 	h.cluster("n1", "north")

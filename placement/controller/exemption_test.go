@@ -5,9 +5,11 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/proto/agent/delta"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 func TestACustomResourceWithADatasetsNameIsStaged(t *testing.T) {
+	exhaustive.Only(t)
 	d := v1alpha1.Dataset{Spec: v1alpha1.DatasetSpec{Members: []v1alpha1.DatasetMember{{}}}}
 	d.Name = "shop"
 	b := &placementState{staging: &staging{datasets: &v1alpha1.DatasetList{Items: []v1alpha1.Dataset{d}}}}

@@ -17,6 +17,7 @@ import (
 	"tripod.dev/tripod/internal/release/revision"
 	"tripod.dev/tripod/proto/agent/delta"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 // enforcingPolicy does not list the registry of the tests' images, so no agent is asked and no image is verified.
@@ -57,6 +58,7 @@ func (h *hub) awaitBlocked(image string) {
 }
 
 func TestTheLastAdmittedVersionScalesAndMoves(t *testing.T) {
+	exhaustive.Only(t)
 	h := newHub(t)
 	h.checkImages = true
 	stop := h.start()
@@ -104,6 +106,7 @@ func TestTheLastAdmittedVersionScalesAndMoves(t *testing.T) {
 }
 
 func TestALateApprovalOfACanaryChangesTheHash(t *testing.T) {
+	exhaustive.Only(t)
 	h := newHub(t)
 	h.analyzer = &stubAnalyzer{}
 	h.start()

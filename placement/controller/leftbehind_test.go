@@ -16,6 +16,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 func claim(name string) *corev1.PersistentVolumeClaim {
@@ -205,6 +206,7 @@ func TestWhatBecomesOfItIsChosen(t *testing.T) {
 
 // A placement that is renamed in Git is deleted and created, in either order.
 func TestARenamedPlacementMovesNothing(t *testing.T) {
+	exhaustive.Only(t)
 	h := newHub(t)
 	h.start()
 	h.create(api(2))

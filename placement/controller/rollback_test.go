@@ -13,6 +13,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 func (h *hub) requestRelease(number int64) {
@@ -38,6 +39,7 @@ func (h *hub) delivers(text string) {
 }
 
 func TestARollbackChangesOnlyWhatWasStaged(t *testing.T) {
+	exhaustive.Only(t)
 	h := newHub(t)
 	stop := h.start()
 	h.cluster("n1", "north")

@@ -7,6 +7,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 const nextImage = `{"spec":{"template":{"spec":{"containers":[{"name":"c","image":"next"}]}}}}`
@@ -18,6 +19,7 @@ func manuallyStaged(name string) *v1alpha1.Placement {
 }
 
 func TestInvalidResourcesDoNotBlockARollback(t *testing.T) {
+	exhaustive.Only(t)
 	t.Parallel()
 	h := newHub(t)
 	stop := h.start()
@@ -60,6 +62,7 @@ func TestInvalidResourcesDoNotBlockARollback(t *testing.T) {
 }
 
 func TestAMovedTemplateKeepsItsReleasedVersion(t *testing.T) {
+	exhaustive.Only(t)
 	t.Parallel()
 	h := newHub(t)
 	h.handOver = time.Minute

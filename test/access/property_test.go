@@ -39,6 +39,9 @@ func (f *fleet) nobodyDoesMore(t *testing.T) {
 	if changes == 0 || len(excesses) > 0 {
 		t.Errorf("of %d changes, these were more than their person may:\n%s", changes, strings.Join(excesses, "\n"))
 	}
+	if !exhaustive.Enabled() {
+		return // The rest only proves that the check can fail.
+	}
 	f.enforce(t, false)
 	defer f.enforce(t, true)
 	if _, excesses = f.playAll(t, "unjudged", 1, 4); len(excesses) == 0 {

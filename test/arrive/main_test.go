@@ -6,6 +6,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"strings"
 	"sync"
@@ -15,6 +16,7 @@ import (
 	"github.com/go-logr/logr"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
+	"tripod.dev/tripod/test/exhaustive"
 	"tripod.dev/tripod/test/hubprocess"
 )
 
@@ -42,31 +44,36 @@ func TestArrive(t *testing.T) {
 	t.Run("region", f.contradictingRegionIsWarnedOf)
 	f.north.runKubelet(t)
 	f.south.runKubelet(t)
-	together(t, map[string]func(*testing.T){
-		"manifests":          f.ownManifestsArrive,
-		"view":               f.viewAnswersReviews,
-		"release":            f.ownReleaseArrives,
-		"prune":              f.pruningReachesClusters,
-		"namespace labels":   f.namespaceLabelsArrive,
-		"Deployment":         f.rollout("Deployment", "Duplicate", "replicas: 2"),
-		"divided Deployment": f.rollout("Deployment", "Divide", "replicas: 4"),
-		"StatefulSet":        f.rollout("StatefulSet", "Duplicate", "replicas: 2", "podManagementPolicy: Parallel"),
-		"DaemonSet":          f.rollout("DaemonSet", "Duplicate"),
-		"deadline":           f.rolloutFailsInOneCluster,
-		"Jobs":               f.jobsEnd,
-		"Helm watcher":       f.helmWaits("watcher"),
-		"Helm legacy":        f.helmWaits("legacy"),
-		"Flux":               f.flux,
-		"staged Argo CD":     f.stagedArgoCD,
-		"missing ConfigMap":  f.missingConfigMapIsNamed,
-		"missing right":      f.missingRightIsNamed,
-		"quota":              f.quotaStopsARollout,
-		"partition":          f.partitionIsHealthy,
-		"Services":           f.servicesFollowTheActiveCluster,
-		"budget":             f.dividedBudgetIsNoticed,
-		"staged Helm":        f.stagedHelmUpgrade,
-		"staged manually":    f.manualReleaseAndRollback,
-	})
+	tests := map[string]func(*testing.T){
+		"manifests":         f.ownManifestsArrive,
+		"view":              f.viewAnswersReviews,
+		"release":           f.ownReleaseArrives,
+		"prune":             f.pruningReachesClusters,
+		"namespace labels":  f.namespaceLabelsArrive,
+		"Deployment":        f.rollout("Deployment", "Duplicate", "replicas: 2"),
+		"StatefulSet":       f.rollout("StatefulSet", "Duplicate", "replicas: 2", "podManagementPolicy: Parallel"),
+		"deadline":          f.rolloutFailsInOneCluster,
+		"Jobs":              f.jobsEnd,
+		"Helm watcher":      f.helmWaits("watcher"),
+		"Flux":              f.flux,
+		"staged Argo CD":    f.stagedArgoCD,
+		"missing ConfigMap": f.missingConfigMapIsNamed,
+		"missing right":     f.missingRightIsNamed,
+		"Services":          f.servicesFollowTheActiveCluster,
+		"staged Helm":       f.stagedHelmUpgrade,
+	}
+	if exhaustive.Enabled() {
+		maps.Copy(tests, map[string]func(*testing.T){
+			"divided Deployment": f.rollout("Deployment", "Divide", "replicas: 4"),
+			"DaemonSet":          f.rollout("DaemonSet", "Duplicate"),
+			"Helm legacy":        f.helmWaits("legacy"),
+			"staged manually":    f.manualReleaseAndRollback,
+			"quota":              f.quotaStopsARollout,
+			"partition":          f.partitionIsHealthy,
+			"budget":             f.dividedBudgetIsNoticed,
+		})
+	}
+	together(t, tests)
 }
 
 func TestFolder(t *testing.T) {

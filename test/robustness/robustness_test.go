@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"tripod.dev/tripod/test/exhaustive"
 	"tripod.dev/tripod/test/robustness/model"
 	"tripod.dev/tripod/test/robustness/validate"
 )
@@ -42,7 +43,7 @@ func TestRounds(t *testing.T) {
 	for _, round := range []struct {
 		seed    uint64
 		members int
-	}{{2, 3}, {5, 5}, {11, 3}} {
+	}{{2, 3}, {5, 5}, {11, 3}}[:exhaustive.Choose(1, 3)] {
 		o := play(t.Context(), s.program, s.folder, newPlan(round.seed, round.members, 5, false))
 		total.add(o)
 		t.Log(line(o))
@@ -62,7 +63,7 @@ func TestDamage(t *testing.T) {
 	s := prepare(t)
 	s.seed, s.members = 1, 3
 	var table strings.Builder
-	err := damage(t.Context(), s, 16, &table)
+	err := damage(t.Context(), s, exhaustive.Choose(4, 16), &table)
 	t.Log(table.String())
 	if err != nil {
 		t.Fatal(err)

@@ -14,10 +14,11 @@ import (
 	"tripod.dev/tripod/internal/cells/slots"
 	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 	"tripod.dev/tripod/test/bench/report"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 var (
-	moves = flag.Int("moves", 500, "simulate until this many moves have completed")
+	moves = flag.Int("moves", exhaustive.Choose(100, 500), "simulate until this many moves have completed")
 	first = flag.Uint64("first", 1, "the first seed")
 )
 
