@@ -25,7 +25,7 @@ func TestReadySaysWhetherTheNextLossIsAnswered(t *testing.T) {
 		"a far standby":                   {func(d *day) { d.s.Fleet.Clusters[1].Region = "east" }, ReasonApproval, `{"acrossRegions":"Automatic"}`},
 		"a hold":                          {func(d *day) { d.s.Fleet.Clusters[1].Hold = "work" }, "NoTargetReady", "tripodctl hold north-2 --clear"},
 		"a hub member is away":            {func(d *day) { d.s.Fleet.Members[2].Reported = time.Hour }, "TooFewVantages", "tripodctl hub status"},
-		"another center was just lost":    {func(d *day) { d.blackout("south-1"); d.blackout() }, ReasonBreaker, "south-1 was lost"},
+		"another center was just lost":    {func(d *day) { d.blackout("south-1"); d.dark = nil; d.play(2 * time.Second) }, ReasonBreaker, "south-1 was lost"},
 		"another center is lost for long": {prepare: func(d *day) { d.blackout("south-1"); d.play(time.Minute) }},
 		"a Job in the lost cluster":       {func(d *day) { d.runbook(v1alpha1.PlanAutomatic, job) }, "PlanWouldStop", "kubectl edit recoveryplan city"},
 		"such a Job that may fail": {prepare: func(d *day) {

@@ -72,6 +72,32 @@ func TestAFlappingLinkMovesTheRoleOnce(t *testing.T) {
 	}
 }
 
+func TestAShortOutageOfTheStandbyDoesNotDelayTheFirstFailover(t *testing.T) {
+	w := newWorld(t).steady()
+	w.live(10*time.Second, "north-2")
+	w.live(14 * time.Second)
+	if snapshot.MemberStatus(w.db(), "north-2").HeldSince == nil {
+		t.Fatal("the standby is not on hold")
+	}
+	w.lose("north-1")
+	if w.turns(4); w.db().Status.Primary != "north-2" || !w.run().Status.Automatic {
+		t.Errorf("the primary is %s, and the breaker says %q", w.db().Status.Primary, w.det.Breaker)
+	}
+}
+
+func TestTheBreakerRemembersAnOutageUntilTheFleetHasRecovered(t *testing.T) {
+	w := newWorld(t).steady()
+	w.live(10*time.Second, "south-1")
+	w.live(4 * time.Second)
+	w.live(20*time.Second, "north-1")
+	if w.det.Breaker == "" || len(w.s.Runs) > 0 {
+		t.Fatalf("the breaker says %q, and %d runs exist", w.det.Breaker, len(w.s.Runs))
+	}
+	if w.live(12 * time.Second); w.det.Breaker != "" {
+		t.Errorf("after all clusters have returned, the breaker says %q", w.det.Breaker)
+	}
+}
+
 func TestALossInTheHoldTimeBeginsItAgain(t *testing.T) {
 	w := away(t)
 	first := snapshot.MemberStatus(w.db(), "north-1").HeldSince
@@ -117,6 +143,7 @@ func TestARunThatAskedForAHoldGoesOnWithoutIt(t *testing.T) {
 	mark := w.db().DeepCopy()
 	snapshot.MemberStatus(mark, "north-2").HeldSince = &snapshot.MemberStatus(mark, "north-2").ObservedAt
 	snapshot.MemberStatus(mark, "north-2").HeldSince.Time = w.s.Now
+	mark.Status.LastFailoverAt = snapshot.MemberStatus(mark, "north-2").HeldSince
 	w.stamp(mark)
 	replace(w.s.Datasets, mark)
 	w.since["north-2"] = w.s.Uptime

@@ -84,6 +84,27 @@ func TestAComparisonThatNeverEndsMakesTheRunAsk(t *testing.T) {
 	}
 }
 
+func TestAComparisonThatHasTimedOutIsRepeatedWhenTheTargetHasCaughtUp(t *testing.T) {
+	answers := false
+	w := quorumWorld(t, &answers)
+	w.lose("north-1")
+	w.beats(5, "north-1")
+	w.pass(w.s.Config.Directive, "north-1")
+	w.beats(10, "north-1")
+	report := func(remoteLead int64) {
+		w.alter("north-2", func(o *Observed) { o.Epoch, o.State, o.PositionBytes = 2, v1alpha1.StateDetached, final })
+		w.alter("south-1", func(o *Observed) { o.Epoch, o.State, o.PositionBytes = 2, v1alpha1.StateDetached, final+remoteLead })
+		w.beats(15, "north-1")
+	}
+	if report(1); w.run().Status.Reason != ReasonLossGrown {
+		t.Fatalf("while the target is behind, the run is %s (%s)", w.run().Status.Phase, w.run().Status.Reason)
+	}
+	answers = true
+	if report(0); !w.promoted("north-2") || !slices.Contains(w.db().Status.LosslessEpochs, 2) {
+		t.Errorf("the run is %s (%s), with the loss %+v", w.run().Status.Phase, w.run().Status.Reason, w.run().Status.Loss)
+	}
+}
+
 // The primary of a quorum needs the pledge of its synchronous standby. While the quorum ends it may
 // need another standby's instead.
 func TestWhoeverThePrimaryOfAQuorumAsksIsTheTargetOrWithholds(t *testing.T) {
@@ -114,5 +135,48 @@ func TestTheOtherStandbyFollowsTheTargetDuringItsPromotion(t *testing.T) {
 	promote := slices.IndexFunc(w.sent, func(c Command) bool { return c.Verb == VerbPromote && slices.Contains(c.SyncSet, "south-1") })
 	if attach < 0 || promote < 0 {
 		t.Errorf("the standby's FETCH is command %d, and the PROMOTE that waits for it is command %d", attach, promote)
+	}
+}
+
+func TestAFailoverThatTheBreakerHasPausedContinuesWhenTheBreakerCloses(t *testing.T) {
+	answers := false
+	w := quorumWorld(t, &answers)
+	w.lose("north-1")
+	w.lose("north-1", "south-1")
+	if st := w.run().Status; st.Reason != ReasonBreaker {
+		t.Fatalf("after the second outage, the run is %s (%s)", st.Phase, st.Reason)
+	}
+	answers = true
+	w.alter("south-1", func(o *Observed) { o.Age = 0 })
+	if w.beats(120); !w.promoted("north-2") || !w.run().Status.Automatic {
+		t.Errorf("after all clusters have returned, the run is %s (%s)", w.run().Status.Phase, w.run().Status.Reason)
+	}
+}
+
+func TestAnIntactOldPrimaryResumesWhenTheFailoverCouldOnlyLoseWrites(t *testing.T) {
+	for name, tc := range map[string]struct {
+		source  func(*Observed)
+		resumes bool
+	}{
+		"it is intact":            {func(*Observed) {}, true},
+		"its volume is empty":     {func(o *Observed) { o.Copy, o.HeldEpoch = v1alpha1.CopyEmpty, 0 }, false},
+		"its volume has an error": {func(o *Observed) { o.Fault = Fault{Reason: v1alpha1.FaultStorageError, Epoch: 2} }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := quorumWorld(t, new(false))
+			w.s.Traits = map[string]traits.Set{w.db().Spec.Driver: likePostgreSQL}
+			w.lose("north-1")
+			w.alter("south-1", func(o *Observed) { o.Fault = Fault{Reason: v1alpha1.FaultCannotStart, Lasted: time.Minute, Epoch: 2} })
+			w.beats(10, "north-1")
+			w.alter("north-1", func(o *Observed) {
+				*o = Observed{Role: v1alpha1.RoleNone, State: v1alpha1.StateStopped, Epoch: 2, HeldEpoch: 1, Guarded: v1alpha1.Guarded}
+				tc.source(o)
+			})
+			w.beats(80)
+			st := w.db().Status
+			if resumed := st.Primary == "north-1" && st.Epoch == 3 && st.Phase == v1alpha1.DatasetSteady; resumed != tc.resumes || w.promoted("north-2") {
+				t.Errorf("the primary is %s at epoch %d in phase %s, and the last run is %s (%s)", st.Primary, st.Epoch, st.Phase, w.run().Status.Phase, w.run().Status.Reason)
+			}
+		})
 	}
 }

@@ -75,7 +75,7 @@ func TestPositionsAloneAreWrittenNowAndThen(t *testing.T) {
 
 func TestAPrimaryThatLetsNobodyInIsNotAvailable(t *testing.T) {
 	for protection, remedy := range map[v1alpha1.Protection]string{
-		v1alpha1.ZeroLoss:        "set spec.protection to MaxAvailability",
+		v1alpha1.ZeroLoss:        "tripodctl approve commit-alone.pay.ledger-db.1",
 		v1alpha1.MaxAvailability: "automatically lets writes continue without it",
 	} {
 		w := newWorld(t).steady()

@@ -156,7 +156,7 @@ func TestAHeldTargetNeedsAPerson(t *testing.T) {
 	w := newWorld(t).steady()
 	mark := w.db().DeepCopy()
 	held := snapshot.MemberStatus(mark, "north-2")
-	held.HeldSince = &held.ObservedAt
+	held.HeldSince, mark.Status.LastFailoverAt = &held.ObservedAt, &held.ObservedAt
 	w.stamp(mark)
 	replace(w.s.Datasets, mark)
 	s := w.s.Fleet.Sightings["north-2"]

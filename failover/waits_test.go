@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -44,7 +45,7 @@ func TestWritesThatWaitForAStandbyAreTold(t *testing.T) {
 	w.away("north-2")
 	w.turns(2)
 	w.lacks(v1alpha1.ConditionAvailable, "writes are waiting for the synchronous standby in cluster north-2 (north-2 has no pod)")
-	w.lacks(v1alpha1.ConditionAvailable, "kubectl -n pay patch dset ledger-db")
+	w.lacks(v1alpha1.ConditionAvailable, snapshot.WaiveStandby(w.db()))
 	w.lacks(v1alpha1.ConditionProtected, "north-2")
 }
 

@@ -157,6 +157,7 @@ spec:
       spec:
         driver: postgresql
         protection: ZeroLoss
+        minimumReplicas: 2
         members:
         - {cluster: north-1, address: "192.0.2.11:${databasePort}", parameters: {credentialsSecret: ledger-credentials}}
         - {cluster: north-2, address: "192.0.2.12:${databasePort}", parameters: {credentialsSecret: ledger-credentials}}

@@ -363,6 +363,12 @@ groups:
     annotations:
       summary: Dataset {{ $labels.namespace }}/{{ $labels.dataset }} has fewer working replicas than its spec requires.
       runbook: tripodctl apps
+  - alert: TripodCommitsAlone
+    expr: max by (namespace, dataset) (tripod_dataset_commits_alone) == 1
+    labels: {severity: critical}
+    annotations:
+      summary: The primary of the ZeroLoss dataset {{ $labels.namespace }}/{{ $labels.dataset }} commits without a standby, so another failure can lose writes.
+      runbook: tripodctl apps
   - alert: TripodPrimaryFailed
     expr: max by (namespace, dataset, cluster, reason) (tripod_dataset_fault{role="Primary"}) == 1
     for: 1m

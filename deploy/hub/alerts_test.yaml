@@ -294,6 +294,14 @@ tests:
     exp_samples: [{labels: '{namespace="pay",dataset="db",cluster="b",reason="DiskFull"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_dataset_commits_alone{namespace="pay",dataset="db"}', values: '_x10 1+0x10'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodCommitsAlone"}', exp_samples: []}
+  - eval_time: 10m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodCommitsAlone", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",dataset="db"}', value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'tripod_dataset_stand_in{namespace="pay",dataset="db",cluster="c"}', values: '_x10 1+0x10'}
   promql_expr_test:
   - {eval_time: 9m, expr: 'ALERTS{alertname="TripodStandIn"}', exp_samples: []}

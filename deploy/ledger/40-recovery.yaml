@@ -44,6 +44,9 @@ metadata:
 spec:
   driver: postgresql
   protection: ZeroLoss
+{{- if .RequiresStandby}}
+  minimumReplicas: 2
+{{- end}}
   members:
 {{- range .Clusters}}
   - cluster: {{.Name}}

@@ -51,7 +51,12 @@ type Params struct {
 	HoldSeconds int
 	// Gateways runs the API in every cluster and routes APIHost to it. The clusters need the manifests of deploy/traefik.
 	Gateways bool
+	// AllowOneReplica omits minimumReplicas, so that a failover that finds no standby accepts writes anyway.
+	AllowOneReplica bool
 }
+
+// RequiresStandby is true if a failover leaves a replica for the new primary to wait for.
+func (p Params) RequiresStandby() bool { return len(p.Clusters) > 2 && !p.AllowOneReplica }
 
 // APIHost is the host name of the API.
 func (Params) APIHost() string { return APIHost }

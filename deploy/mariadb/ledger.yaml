@@ -142,6 +142,9 @@ metadata:
 spec:
   driver: mariadb
   protection: ZeroLoss
+{{- if gt (len .Clusters) 2}}
+  minimumReplicas: 2
+{{- end}}
   members:
 {{- range $i, $c := .Clusters}}
   - cluster: {{.Name}}

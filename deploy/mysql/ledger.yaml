@@ -141,6 +141,9 @@ metadata:
 spec:
   driver: mysql
   protection: ZeroLoss
+{{- if gt (len .Clusters) 2}}
+  minimumReplicas: 2
+{{- end}}
   members:
 {{- range $i, $c := .Clusters}}
   - cluster: {{.Name}}

@@ -12,6 +12,7 @@ type account struct {
 	steady time.Duration // for how long the hub had been renewing at the newest one, as that said; 0 if it did not
 	lapsed time.Duration // when the newest one was applied after which the lease ran out
 	ever   bool          // it did, as far as this member knows
+	back   time.Duration // when the cluster was renewed again
 }
 
 // coarse is how much older than it is a renewal may be said to be whose lease is
@@ -50,7 +51,7 @@ func (a *account) told(steady, wait, late, prompt, now time.Duration) {
 		lapsed = gap > wait-late
 	}
 	if a.steady > 0 && lapsed {
-		a.lapsed, a.ever = now-gap, true
+		a.lapsed, a.ever, a.back = now-gap, true, now
 	}
 	a.steady = steady
 }

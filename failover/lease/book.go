@@ -25,6 +25,8 @@ type Book struct {
 	// full is nil unless leases may be short. It then counts those that were not, and whatever was
 	// renewed before this book began, while config and wait are the short lease's.
 	full *Book
+	// hasLapses is true if any account has a lapse.
+	hasLapses bool
 
 	steady   time.Duration // for how long the hub had been renewing at the newest renewal
 	steadyAt time.Duration // when that was applied
@@ -79,6 +81,31 @@ func (b *Book) AppliedShort(clusters, short []string, revision int64, steady, no
 		}
 		a.told(steady, b.wait, b.late(), b.Prompt(now), now)
 		a.applied(Renewal{Revision: revision, AppliedAt: now}, b.wait)
+		b.hasLapses = b.hasLapses || a.ever
+	}
+	b.forgetLapses(now)
+}
+
+// Recovery is how long all clusters must have been back before their outages stop counting for the circuit breaker.
+const Recovery = 10 * time.Second
+
+// abandoned is the silence after which a cluster no longer delays the recovery of the others. It may have been removed.
+const abandoned = 2 * time.Minute
+
+// forgetLapses forgets all lapses once the fleet has recovered from them.
+func (b *Book) forgetLapses(now time.Duration) {
+	if !b.hasLapses || b.Prompt(now) < Recovery {
+		return
+	}
+	for _, a := range b.accounts {
+		last, _ := a.last(0)
+		if silent := now - last.AppliedAt; silent > b.late() && silent < abandoned || a.ever && now-a.back < Recovery {
+			return
+		}
+	}
+	b.hasLapses = false
+	for _, a := range b.accounts {
+		a.ever = false
 	}
 }
 
@@ -121,7 +148,7 @@ func (b *Book) Last(cluster string) (Renewal, bool) {
 
 // Lapsed is the instant of the newest renewal of a cluster after which its lease ran
 // out, and it was renewed again, while the hub went on renewing others; false if
-// that has not happened since the book was started. All members know it, so that the
+// that has not happened since the fleet last recovered. All members know it, so that the
 // next leader does not forget whom the last one saw lost.
 func (b *Book) Lapsed(cluster string) (time.Duration, bool) {
 	a := b.accounts[cluster]

@@ -373,6 +373,7 @@ func TestABookKnowsWhoseLeaseRanOut(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := NewBook(LAN(), 0)
+			at, ever := time.Duration(0), false
 			for i := 1; i < 45; i++ {
 				p := time.Duration(i) * second
 				silent := i > 20 && i < 20+tc.feed.gap
@@ -385,8 +386,10 @@ func TestABookKnowsWhoseLeaseRanOut(t *testing.T) {
 				case !tc.feed.pause:
 					b.Applied([]string{"b"}, int64(i), tc.feed.told(p), tc.feed.applied(p))
 				}
+				if a, lapsed := b.Lapsed("a"); lapsed {
+					at, ever = a, true
+				}
 			}
-			at, ever := b.Lapsed("a")
 			if ever != tc.want {
 				t.Fatalf("Lapsed is %v, %t, want %t", at, ever, tc.want)
 			}
@@ -394,6 +397,24 @@ func TestABookKnowsWhoseLeaseRanOut(t *testing.T) {
 				t.Error("b, which was renewed all the time or when the hub was, has lapsed")
 			}
 		})
+	}
+}
+
+func TestALapseIsForgottenWhenAllClustersAreBack(t *testing.T) {
+	b := NewBook(LAN(), 0)
+	for i := 1; i < 70; i++ {
+		renewed := []string{"c"}
+		if i < 20 || i >= 30 {
+			renewed = append(renewed, "a")
+		}
+		if i < 35 || i >= 50 {
+			renewed = append(renewed, "b")
+		}
+		now := time.Duration(i) * time.Second
+		b.Applied(renewed, int64(i), time.Hour+now, now)
+		if _, lapsed := b.Lapsed("a"); lapsed != (i >= 30 && now < 50*time.Second+Recovery) {
+			t.Fatalf("after %v, Lapsed is %t", now, lapsed)
+		}
 	}
 }
 

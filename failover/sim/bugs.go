@@ -143,6 +143,9 @@ const (
 )
 
 func (b Bug) String() string {
+	if b == SwitchoverOpensAlone {
+		return "SwitchoverOpensAlone"
+	}
 	if b > firstOfRTOs {
 		return [...]string{"CommitsIgnored", "CommitsAssumed"}[b-firstOfRTOs-1]
 	}

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/failover"
+	"tripod.dev/tripod/failover/lease"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -267,7 +268,7 @@ func (c *checker) dataset(o, n *v1alpha1.Dataset) {
 	c.joined(a, b)
 	c.whole(a, b)
 	c.shrunk(o, b)
-	c.noteSyncSet(n)
+	c.noteSyncSet(a, n)
 	if r := c.w.truth.runs[b.Run]; c.w.crowd.gone[b.Run] && (r == nil || b.RunUID != "" && r.UID != b.RunUID) {
 		return // the run was deleted while this write was on its way
 	}
@@ -310,7 +311,7 @@ var legal = map[[2]v1alpha1.DatasetPhase][]int64{
 	{v1alpha1.DatasetPromoting, v1alpha1.DatasetFencing}: {1}, // a switchover returns, or another copy is taken
 }
 
-// planned judges the changes that only a switchover makes.
+// planned judges the changes of a switchover, and the return to an old primary.
 func (c *checker) planned(a, b v1alpha1.DatasetStatus) {
 	if b.Epoch == a.Epoch || a.Phase == v1alpha1.DatasetForming || a.Phase == v1alpha1.DatasetSteady {
 		return
@@ -325,6 +326,9 @@ func (c *checker) planned(a, b v1alpha1.DatasetStatus) {
 		c.violate("I6", "epoch %d returns to %s, the source was %s", b.Epoch, b.Primary, a.PreviousPrimary)
 	case a.Phase == v1alpha1.DatasetFencing && c.promoted[a.Epoch] > 0:
 		c.violate("I1", "%s takes the role back without a fence, and %s was promoted at epoch %d", b.Primary, a.Primary, a.Epoch)
+	case a.Phase == v1alpha1.DatasetFencing && a.CatchUp == nil:
+		c.result.Resumed++
+		c.holdsAll(c.lane.sites[siteOf(b.Primary)], "when it got the role back")
 	}
 }
 
@@ -365,11 +369,16 @@ func (c *checker) automatic(a, b v1alpha1.DatasetStatus) {
 		if name != a.Primary && !past && other > 500*time.Millisecond && absolute(other-from) < c.w.breakerWindow()-time.Second {
 			c.violate("I4", "%s is replaced automatically although %s was lost within a minute too", a.Primary, name)
 		}
-		if at, ever := c.lapsed[name]; ever && name != a.Primary && c.known(at) &&
+		if at, ever := c.lapsed[name]; ever && name != a.Primary && c.known(at) && !c.recovered(name, a.Primary) &&
 			max(absolute(c.renewal(a.Primary)-at), c.w.now-at) < c.w.breakerWindow()-time.Second {
 			c.violate("I4", "%s is replaced automatically although %s was lost from %.3fs to %.3fs", a.Primary, name, at.Seconds(), c.back[name].Seconds())
 		}
 	}
+}
+
+// recovered is true if a lost cluster had been back for long enough when the primary's cluster was noticed to be silent.
+func (c *checker) recovered(name, primary string) bool {
+	return c.renewal(primary)+c.w.lease.TTL-c.back[name] >= lease.Recovery
 }
 
 // known is true if every member that believes to lead has been up since at.

@@ -156,7 +156,7 @@ func (s *site) follow(primary *site, epoch int64) bool {
 // copies is true in the schedules in which copies are made anew, which takes its time:
 // wherever something has to be taken back, and often when there is a new primary.
 func (w *world) copies() bool {
-	return w.opt.Seed%3 == 0 && !w.opt.Storage || w.opt.Bug == PartLooksWhole
+	return w.opt.Seed%3 == 0 && !w.opt.Storage && !w.opt.Quiet || w.opt.Bug == PartLooksWhole
 }
 
 // seed copies a primary afresh: from its first moment on, and until it is through,

@@ -146,7 +146,7 @@ func (b Bug) twistForDisasters(m *member, e *failover.Effects) {
 		})
 	case StandbyHintMissing:
 		e.Datasets = slices.DeleteFunc(e.Datasets, func(d *v1alpha1.Dataset) bool {
-			return slices.ContainsFunc(d.Status.Conditions, func(c metav1.Condition) bool { return offeredPatch.MatchString(c.Message) })
+			return slices.ContainsFunc(d.Status.Conditions, func(c metav1.Condition) bool { return offeredWaiver.MatchString(c.Message) })
 		})
 	case WaitingRunWrites:
 		for _, name := range sorted(m.state.runs) {

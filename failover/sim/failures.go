@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"time"
 
 	"tripod.dev/tripod/failover"
@@ -174,32 +173,6 @@ func (c *checker) survived(epoch int64, survivable, harmless bool) {
 	}
 }
 
-// replicated checks an acknowledged write under ZeroLoss: once a synchronous member has been in the
-// sync set of its epoch, the write must have waited for another replica.
-func (c *checker) replicated(w write) {
-	if d := c.unit().dataset.Status; c.synchronous[w.epoch] && d.Epoch == w.epoch && len(c.lane.sites[siteOf(d.Primary)].db.waits) == 0 {
-		c.violate("I2", "write %d of a ZeroLoss dataset is acknowledged on one replica", w.id)
-	}
-}
-
-// noteSyncSet remembers the epochs in which a synchronous member has joined a ZeroLoss sync set,
-// and those that a role change began for a dataset that demands two replicas.
-func (c *checker) noteSyncSet(d *v1alpha1.Dataset) {
-	if c.w.disaster.statement != nil { // it lets primaries commit alone
-		return
-	}
-	st := d.Status
-	if d.Spec.Protection == v1alpha1.ZeroLoss && st.Phase == v1alpha1.DatasetSteady && slices.ContainsFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool {
-		return m.Cluster != st.Primary && m.Link != v1alpha1.LinkAsynchronous && slices.Contains(st.SyncSet, m.Cluster)
-	}) {
-		c.synchronous[st.Epoch] = true
-	}
-	c.synchronous[st.Epoch] = c.synchronous[st.Epoch] || d.Spec.MinimumReplicas == 2 && st.Epoch > 1
-	c.result.StoodIn = c.result.StoodIn || slices.ContainsFunc(st.CurrentReplacement().StandIns, func(name string) bool {
-		return slices.Contains(st.SyncSet, name)
-	})
-}
-
 // blindToFailures plants a bug in what the engine sees of faults and stand-ins.
 func (b Bug) blindToFailures(s *failover.Snapshot) {
 	if b < firstOfFailures || b > lastOfFailures {
@@ -211,7 +184,7 @@ func (b Bug) blindToFailures(s *failover.Snapshot) {
 	case b == StandbyNeverReplaced:
 		d.Spec.StandIn = v1alpha1.StandInNever
 	case b == StandInAlwaysOptional && d.Status.Replacement != nil:
-		d.Status.Replacement.Optional = true
+		d.Status.Replacement.Optional, d.Status.StandbyRequired = true, false
 	}
 	for i := range d.Status.Members {
 		d.Status.Members[i].LastGuarded = d.Status.Members[i].LastGuarded || b == GoneCountsAsGuarded && d.Status.Phase == v1alpha1.DatasetFencing

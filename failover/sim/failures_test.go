@@ -30,3 +30,7 @@ func TestEveryPlantedBugOfFailuresIsFound(t *testing.T) {
 		t.Run(b.String(), func(t *testing.T) { findBug(t, Options{Failures: true, Bug: b}) })
 	}
 }
+
+func TestASwitchoverThatOpensAloneIsFound(t *testing.T) {
+	findBug(t, Options{Bug: SwitchoverOpensAlone})
+}

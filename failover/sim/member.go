@@ -266,6 +266,7 @@ func (m *member) snapshot() *failover.Snapshot {
 	m.w.opt.Bug.blindToPeople(s)
 	m.w.opt.Bug.blindToFailures(s)
 	m.w.opt.Bug.blindToQuorums(s)
+	m.w.opt.Bug.blindToStandbys(s)
 	m.w.opt.Bug.blindToDisasters(s)
 	return s
 }

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -29,7 +28,7 @@ var (
 	offeredApproval    = regexp.MustCompile("`tripodctl approve (\\S+?)(?: (resume))?(?: --accept-loss (\\w+))?`")
 	offeredAttestation = regexp.MustCompile("`tripodctl attest (\\S+)`")
 	offeredAbort       = regexp.MustCompile("\\(NoTarget\\).*`tripodctl run abort (\\S+)`")
-	offeredPatch       = regexp.MustCompile(`kubectl -n pay patch dset db --type merge -p '([^']+)'`)
+	offeredWaiver      = regexp.MustCompile(`tripodctl approve (commit-alone[\w.-]*\w)`)
 	offeredFailover    = regexp.MustCompile(`tripodctl failover pay/app(?: --to ([\w-]+))?(?: --instead-of ([\w.-]*\w))?`)
 )
 
@@ -85,7 +84,7 @@ func (w *world) messages() (all []string) {
 func (o *operator) runOffered(text string) bool {
 	return slices.ContainsFunc(offeredApproval.FindAllStringSubmatch(text, -1), o.approve) ||
 		slices.ContainsFunc(offeredAttestation.FindAllStringSubmatch(text, -1), o.attest) ||
-		slices.ContainsFunc(offeredPatch.FindAllStringSubmatch(text, -1), o.lowerProtection) ||
+		slices.ContainsFunc(offeredWaiver.FindAllStringSubmatch(text, -1), o.waiveStandby) ||
 		slices.ContainsFunc(offeredFailover.FindAllStringSubmatch(text, -1), o.failOver) ||
 		slices.ContainsFunc(offeredAbort.FindAllStringSubmatch(text, -1), o.abort)
 }
@@ -123,16 +122,13 @@ func (o *operator) answer(spec v1alpha1.ApprovalSpec, by string) bool {
 	return true
 }
 
-// lowerProtection patches the dataset, unless the schema would refuse the result.
-func (o *operator) lowerProtection(command []string) bool {
-	d := o.w.first().dataset.DeepCopy()
-	if d.Spec.Protection != v1alpha1.ZeroLoss || json.Unmarshal([]byte(command[1]), d) != nil || d.Spec.MinimumReplicas > 1 {
+// waiveStandby lets the primary commit alone, unless the hub's admission would refuse it.
+func (o *operator) waiveStandby(command []string) bool {
+	if d := o.w.first().dataset; d.Spec.Protection != v1alpha1.ZeroLoss || command[1] != d.WaiverSubject() {
 		return false
 	}
-	o.w.trace("the operator runs %s", command[0])
-	clear(o.w.lanes[0].check.synchronous)
-	_, err := o.w.commit(entry{write: d})
-	return err == nil
+	o.w.say(command[1], "", v1alpha1.DecisionApprove, "alice", nil)
+	return true
 }
 
 // failOver requests a failover away from a destroyed center, unless the hub's admission would refuse it.

@@ -3,6 +3,8 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 func TestTheInvariantsHoldWhileTheHubIsGone(t *testing.T) {
@@ -35,7 +37,7 @@ func TestEveryPlantedBugOfTheRTOIsFound(t *testing.T) {
 
 // Nobody pledges while the hub renews leases, so no promotion waits for a promise.
 func TestASwitchoverInAQuietFleetWaitsForNoPledge(t *testing.T) {
-	for s := uint64(1); s <= 50; s++ {
+	for s := uint64(1); s <= exhaustive.Choose[uint64](10, 50); s++ {
 		with, without := Run(Options{Seed: s, Quiet: true, Pledges: true}), Run(Options{Seed: s, Quiet: true})
 		if with.Switchovers != 1 || len(with.Violations) > 0 || with.Pause > 5*time.Second {
 			t.Errorf("seed %d: %d done, pause %v, %v without pledges, %v", s, with.Switchovers, with.Pause, without.Pause, with.Violations)

@@ -117,6 +117,9 @@ func (w *world) scheduleQuorumFailure() {
 			func() { w.deafen(primary.id, 20*time.Second) },
 			func() { w.setCut(primary.id, cut, false); w.setCut(primary.id, other, true) },
 		}[w.rng.IntN(4)])
+		if w.opt.Seed%4 == 3 && w.opt.Bug == None {
+			w.breakComparison(primary, w.lanes[0].sites[other])
+		}
 		if w.chance(0.5) {
 			w.after(at+w.between(0, 7*time.Second), []func(){
 				w.fault, w.breakAny,
@@ -125,6 +128,18 @@ func (w *world) scheduleQuorumFailure() {
 			}[w.rng.IntN(4)])
 		}
 	})
+}
+
+// breakComparison fails a standby as soon as a failover has begun, and then brings the old primary's center back.
+func (w *world) breakComparison(primary, standby *site) {
+	switch {
+	case w.now > healAt:
+	case w.first().dataset.Status.Phase != v1alpha1.DatasetFencing:
+		w.after(10*time.Millisecond, func() { w.breakComparison(primary, standby) })
+	default:
+		standby.fail(siteFault{reason: v1alpha1.FaultCannotStart, broken: true})
+		w.after(w.between(0, 3*time.Second), w.heal)
+	}
 }
 
 // withoutPause watches a primary with a quorum of which one standby has failed alone: I11.

@@ -8,16 +8,16 @@ func TestTheInvariantsHoldWhenAQuorumFails(t *testing.T) {
 		n = *seeds / 10 // the default run is a sample
 	}
 	for _, pledges := range []bool{false, true} {
-		var quorums, fetched uint64
+		var quorums, fetched, resumed uint64
 		failed := judge(t, n, Options{Quorum: true, Pledges: pledges}, func(r Result) {
 			if r.Quorum {
 				quorums++
 			}
-			fetched += uint64(r.Fetched)
+			fetched, resumed = fetched+uint64(r.Fetched), resumed+uint64(r.Resumed)
 		})
-		t.Logf("%d schedules, pledges %t: a quorum in %d, and %d targets fetched WAL", n, pledges, quorums, fetched)
-		if failed == 0 && (quorums < n/4 || fetched < n/50) {
-			t.Errorf("the schedules are too harmless: %d quorums and %d fetches in %d", quorums, fetched, n)
+		t.Logf("%d schedules, pledges %t: a quorum in %d, %d targets fetched WAL, and %d old primaries resumed", n, pledges, quorums, fetched, resumed)
+		if failed == 0 && (quorums < n/4 || fetched < n/50 || resumed == 0 && n >= 1000) {
+			t.Errorf("the schedules are too harmless: %d quorums, %d fetches and %d resumed primaries in %d", quorums, fetched, resumed, n)
 		}
 	}
 }

@@ -75,7 +75,7 @@ func (b Bug) blindToRollout(s *failover.Snapshot) {
 // replica counts on the standby that leaves.
 func (c *checker) shrunk(before *v1alpha1.Dataset, b v1alpha1.DatasetStatus) {
 	a := before.Status
-	if before.Spec.Protection != v1alpha1.ZeroLoss || c.w.disaster.statement != nil || a.Epoch != b.Epoch || a.Phase != v1alpha1.DatasetSteady {
+	if before.EffectiveProtection() != v1alpha1.ZeroLoss || c.w.disaster.statement != nil || a.Epoch != b.Epoch || a.Phase != v1alpha1.DatasetSteady {
 		return
 	}
 	for _, name := range a.SyncSet {

@@ -146,8 +146,8 @@ func (c *checker) atEnd() {
 		return
 	}
 	c.lost(p, "at the end")
-	// A dataset that demands two replicas takes no writes while its other copies wait for a person.
-	if waits := d.Spec.MinimumReplicas > 1 && c.othersDiverged(p.name()); !waits && c.w.now-c.lastAck > 10*time.Second {
+	// A primary that must have a standby takes no writes while the other replicas wait for a person.
+	if waits := c.synchronous[d.Status.Epoch] && c.othersDiverged(p.name()); !waits && c.w.now-c.lastAck > 10*time.Second {
 		c.violate("liveness", "no write was acknowledged since %.3fs", c.lastAck.Seconds())
 	}
 	if got := c.unit().service.Status.Active; len(c.unit().app.Spec.Services) > 0 && (len(got) != 1 || got[0] != p.name()) {

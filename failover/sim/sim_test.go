@@ -130,7 +130,7 @@ func TestTheInvariantsHold(t *testing.T) {
 // for the promotion, which they try until a tick has brought the grant, 3.5.
 func TestASwitchoverInAQuietFleetIsShort(t *testing.T) {
 	longest := time.Duration(0)
-	for s := uint64(1); s <= 100; s++ {
+	for s := uint64(1); s <= exhaustive.Choose[uint64](25, 100); s++ {
 		r := Run(Options{Seed: s, Quiet: true})
 		if r.Switchovers != 1 || r.Returns != 0 || len(r.Violations) > 0 || r.Pause > 5*time.Second {
 			t.Errorf("seed %d: %d done, %d returned, pause %v, %v", s, r.Switchovers, r.Returns, r.Pause, r.Violations)

@@ -236,6 +236,9 @@ func (s *site) observe() failover.Observed {
 	if s.guarded {
 		o.Guarded = v1alpha1.Guarded
 	}
+	if db.primary {
+		o.HeldEpoch = db.epoch
+	}
 	if db.partial { // every driver says so (docs/checklists/new-driver.md)
 		o.Copy = v1alpha1.CopyPartial
 	}

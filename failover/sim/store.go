@@ -198,7 +198,7 @@ func (w *world) stamp(old, obj metav1.Object) {
 		return
 	}
 	obj.SetUID(types.UID("u" + obj.GetResourceVersion()))
-	if a, ok := obj.(*v1alpha1.Approval); ok {
+	if a, ok := obj.(*v1alpha1.Approval); ok && !v1alpha1.NamesDataset(a.Spec.Run) {
 		a.Spec.RunUID = w.truth.runs[a.Spec.Run].UID
 	}
 }

@@ -104,6 +104,8 @@ type Result struct {
 	Quorum bool
 	// Fetched counts the targets that fetched WAL from another standby.
 	Fetched int
+	// Resumed counts the failovers that gave the role back to an intact old primary.
+	Resumed int
 	// StorageFences counts the fences of a metro pair, and Unsynchronized the targets that its storage did not confirm.
 	StorageFences, Unsynchronized int
 	// Pause is the longest time without an acknowledged write once there was one.

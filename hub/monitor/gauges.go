@@ -54,6 +54,8 @@ var (
 		"namespace", "dataset", "cluster", "role", "reason")
 	datasetStandIn = gauge("tripod_dataset_stand_in", "Set to 1 for each normally asynchronous replica that temporarily replaces a synchronous standby.",
 		"namespace", "dataset", "cluster")
+	datasetAlone = gauge("tripod_dataset_commits_alone", "Set to 1 while the primary of a ZeroLoss dataset acknowledges writes that no standby has.",
+		"namespace", "dataset")
 	lagBytes = gauge("tripod_dataset_lag_bytes", "Replication lag of each replica in bytes of WAL or binlog, as reported in the Dataset's status.",
 		"namespace", "dataset", "cluster")
 	lagSeconds = gauge("tripod_dataset_lag_seconds", "Replication lag of each replica in seconds, as reported in the Dataset's status.",
@@ -142,6 +144,9 @@ func (s scrape) placement(p *v1alpha1.Placement) {
 func (s scrape) dataset(d *v1alpha1.Dataset) {
 	s.conditions(datasetCondition, d.Status.Conditions, d.Namespace, d.Name)
 	s.tell(datasetEpoch, float64(d.Status.Epoch), d.Namespace, d.Name)
+	if d.Status.CommitsAlone.Ongoing() {
+		s.tell(datasetAlone, 1, d.Namespace, d.Name)
+	}
 	told := map[string]bool{} // a series that stands twice would fail the scrape
 	for _, m := range d.Status.Members {
 		if told[m.Cluster] {

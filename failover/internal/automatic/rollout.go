@@ -83,7 +83,7 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	if why == "" && s.UnderMaintenance(target.Cluster) {
 		return manual(snapshot.MaintenanceHold(target.Cluster))
 	}
-	if why != "" || target.NeedsApproval != "" || !det.Automatic() {
+	if why != "" || target.NeedsApproval != "" || replicas.WhyHeld(s, app, moving, target.Cluster) != "" || !det.Automatic() {
 		return manual("no standby can currently take over without an approval")
 	}
 	if onIsolatedNode(s, target.Cluster, moving...) {

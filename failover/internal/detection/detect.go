@@ -8,6 +8,8 @@ import (
 	"sort"
 	"strings"
 	"time"
+
+	"tripod.dev/tripod/failover/lease"
 )
 
 // Class is the liveness of a cluster (docs/safety.md#detection).
@@ -35,7 +37,7 @@ type Detection struct {
 	Reasons map[string]string
 	// unconfirmed holds the Silent clusters that would be Lost if hub members in enough centers could confirm it.
 	unconfirmed map[string]bool
-	// Losses are the outages that continue, or that began within the breaker window.
+	// Losses are the outages that continue, or that began within the breaker window and after the fleet last recovered.
 	Losses []Loss
 	// Breaker explains why no automatic action is taken, or is empty.
 	Breaker string
@@ -65,8 +67,9 @@ func Detect(c Config, prev Detection, f Fleet, uptime time.Duration) Detection {
 			d.Losses = append(d.Losses, outageOf(prev, cl, f.Sightings[cl.Name], uptime))
 		}
 	}
+	recovered := d.recovered(f, prev.Losses)
 	for _, l := range prev.Losses {
-		if !d.hasOutage(l.Cluster) && uptime-l.At < c.BreakerWindow {
+		if !recovered && !d.hasOutage(l.Cluster) && uptime-l.At < c.BreakerWindow {
 			d.Losses = append(d.Losses, l)
 		}
 	}
@@ -79,6 +82,13 @@ func Detect(c Config, prev Detection, f Fleet, uptime time.Duration) Detection {
 	d.Breaker = whyBreakerOpen(c, d.Losses)
 	d.Waiting = whyWaiting(d.Losses, d.Classes, silent)
 	return d
+}
+
+// recovered is true when every cluster is connected, and those that were lost have been for a while. The
+// breaker then forgets their outages, as the lease book does.
+func (d Detection) recovered(f Fleet, losses []Loss) bool {
+	return !slices.ContainsFunc(losses, func(l Loss) bool { return f.Sightings[l.Cluster].Stable < lease.Recovery }) &&
+		!slices.ContainsFunc(f.Clusters, func(cl Cluster) bool { return !cl.ExpectedDown && !d.Connected(cl.Name) })
 }
 
 // classify classifies one cluster. It ignores hub members whose report is old, because a disconnected

@@ -17,9 +17,10 @@ type paused struct{ *runstate.Step }
 func (x paused) advance() {
 	why := whyPauseEnds(x.Case)
 	if why == "" {
+		x.resumeOnSource()
 		return
 	}
-	if x.Committed.Run.Status.Reason == snapshot.ReasonBreaker {
+	if x.Committed.Run.Status.Reason == snapshot.ReasonBreaker && !x.Detection.Automatic() {
 		x.Status().Automatic = false // a user has decided
 	}
 	for _, a := range runstate.PendingActions(x.Step, v1alpha1.StepResume) { // an action ends only one pause
@@ -47,6 +48,10 @@ func whyPauseEnds(c *runstate.Case) string {
 	switch st.Reason {
 	case snapshot.ReasonFenceUnproven:
 		return fence.WhyProvableNow(c)
+	case snapshot.ReasonBreaker:
+		if breakerClosed(c) {
+			return "the circuit breaker has closed"
+		}
 	case snapshot.ReasonTargetLost:
 		for _, rd := range st.Datasets {
 			if c.Detection.Classes[rd.Target] != detection.Healthy || targetDeclaredLost(c, rd.Target) {
@@ -66,4 +71,11 @@ func whyPauseEnds(c *runstate.Case) string {
 		return "approved by " + answers.Describe()
 	}
 	return ""
+}
+
+// breakerClosed is true when an automatic failover could start again. A silent cluster may still turn out to be lost.
+func breakerClosed(c *runstate.Case) bool {
+	return c.Detection.Automatic() && !slices.ContainsFunc(c.Fleet.Clusters, func(cluster detection.Cluster) bool {
+		return !cluster.ExpectedDown && c.Detection.Classes[cluster.Name] == detection.Silent
+	})
 }

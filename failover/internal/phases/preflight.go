@@ -65,6 +65,9 @@ func recordMoves(x *runstate.Step, moving []*v1alpha1.Dataset, target targets.Ta
 		if open := replicas.AckDoubt(d); open != "" {
 			x.Note(snapshot.NoteObservation, snapshot.Key(d).String(), open, 0)
 		}
+		if alone := replicas.DescribeCommitsAlone(d, x.Now); alone != "" {
+			x.Note(snapshot.NoteObservation, snapshot.Key(d).String(), alone, 0)
+		}
 		since := x.SinceRenewal(d.Status.Primary, 0)
 		state := snapshot.DescribeClass(x.Detection.Classes[d.Status.Primary])
 		if why := x.Detection.Reasons[d.Status.Primary]; why != "" {

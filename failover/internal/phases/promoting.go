@@ -2,6 +2,7 @@ package phases
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"tripod.dev/tripod/failover/internal/backups"
@@ -88,11 +89,16 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 		SyncSet: append([]string{rd.Target}, replicas.FirstStandbys(d)...), Parameters: backups.Parameters(x.Snapshot, d, rd)}
 	if catchUp != nil {
 		// Until the target is opened, it acknowledges nothing that the source lacks, so the run can still
-		// roll back without data loss.
-		c.SyncSet = []string{rd.Target, rd.PreviousPrimary}
+		// roll back without data loss. If it also waits for its first standby already, opening only removes the source.
+		if x.TraitsOf(d).SingleStandby {
+			c.SyncSet = c.SyncSet[:1]
+		}
+		if !slices.Contains(c.SyncSet, rd.PreviousPrimary) {
+			c.SyncSet = append(c.SyncSet, rd.PreviousPrimary)
+		}
 	}
 	x.Send(snapshot.StepPromote, c)
-	x.attachFirstStandby(d)
+	x.attachCompared(d)
 	result, done := x.Result(snapshot.StepPromote, d.Name)
 	refused := fmt.Sprintf("cluster %s refused to promote its replica of dataset %s to primary: %s", rd.Target, snapshot.Key(d), result.Message)
 	if x.TraitsOf(d).FromBackup {
@@ -125,6 +131,7 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 func (x promoting) recordPromotion(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset, result snapshot.Result) {
 	if d.Status.CatchUp == nil {
 		replicas.FinishRoleChange(x.Next.Dataset(d.Name), x.Timestamp())
+		x.noteMissingStandby(x.Next.Dataset(d.Name))
 	}
 	rd.Promoted = true
 	text := proofOfService(result)

@@ -15,12 +15,25 @@ import (
 // rest from it. The target then has every acknowledged write, and joins the sync set.
 
 // comparable is true while a failover's target is not proven to have every write, and a comparison can
-// prove it. A comparison that has exceeded the command timeout is not retried.
+// prove it. A comparison that has exceeded the command timeout is retried only when it would succeed at once.
 func comparable(c *runstate.Case, d *v1alpha1.Dataset) bool {
 	step := snapshot.FindStep(&c.Committed.Run.Status, snapshot.StepCompare, d.Name)
-	overdue := step != nil && step.State == v1alpha1.StepFailed && step.FinishedAt.Sub(step.StartedAt.Time) >= c.Config.Directive
+	overdue := step != nil && step.State == v1alpha1.StepFailed && step.FinishedAt.Sub(step.StartedAt.Time) >= c.Config.Directive &&
+		(step.Attempt >= maxComparisons || !targetLeads(c, d))
 	return d.Status.Phase == v1alpha1.DatasetFencing && !c.IsPlanned() && d.Status.UnsettledAfter == 0 && !overdue &&
 		!snapshot.InSyncSet(d, d.Status.Primary) && replicas.Lossless(c.Snapshot, c.Detection, d, d.Status.Primary)
+}
+
+// maxComparisons bounds the attempts that time out, because operators cannot accept a data loss during one.
+const maxComparisons = 4
+
+// targetLeads is true if the standbys report that they have left the old primary, and none is ahead of the target.
+func targetLeads(c *runstate.Case, d *v1alpha1.Dataset) bool {
+	target, _ := snapshot.FreshObservation(c.Snapshot, d, d.Status.Primary)
+	return !slices.ContainsFunc(d.Status.Quorum.Members(), func(name string) bool {
+		o, fresh := snapshot.FreshObservation(c.Snapshot, d, name)
+		return !fresh || o.Epoch != d.Status.Epoch || !o.State.Runs() || o.PositionBytes > target.PositionBytes
+	})
 }
 
 // compare advances the comparison of a dataset's quorum by one step, and says what it waits for. The
@@ -98,20 +111,4 @@ func (x fencing) fetch(d *v1alpha1.Dataset, ends map[string]snapshot.Result) (wa
 	next := &x.Next.Dataset(d.Name).Status
 	next.SyncSet = append(next.SyncSet, target)
 	return ""
-}
-
-// attachFirstStandby has a compared standby follow the target while that is promoted. It then needs
-// neither a measurement nor a restart, for which the new primary's first commits would wait. Nothing
-// depends on the result: a standby that has not attached follows later, as any replica does.
-func (x promoting) attachFirstStandby(d *v1alpha1.Dataset) {
-	first := d.Status.FirstStandby
-	if first == nil || first.Epoch != d.Status.Epoch || !slices.Contains(d.Status.Quorum.Members(), first.Cluster) || !x.Succeeded(snapshot.StepCompare, d.Name) {
-		return
-	}
-	c := snapshot.Command{Cluster: first.Cluster, Dataset: snapshot.Key(d), Verb: snapshot.VerbFetch, Epoch: d.Status.Epoch,
-		Primary: d.Status.Primary, Revision: snapshot.Revision(d),
-		PositionBytes: max(1, x.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: first.Cluster}].PositionBytes), Run: x.Committed.Run.Name,
-		Step: fmt.Sprintf("%s.%s.%d", snapshot.StepAttach, d.Name, d.Status.Epoch), Every: x.Config.Directive, Bound: x.Config.Fresh}
-	c.ID = snapshot.WithUID(c.Run+"/"+c.Step, d)
-	x.Commands = append(x.Commands, c)
 }

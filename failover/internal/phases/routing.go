@@ -29,8 +29,7 @@ func (x routing) advance() {
 		return
 	}
 	writeRoutes(x.Step)
-	x.openTargets()
-	if !routesCommitted(x.Case) || !runstate.AllOpened(x.Case) {
+	if !x.openTargets() || !routesCommitted(x.Case) {
 		return
 	}
 	recordRestored(x.Step, "the hub has pointed the traffic routes at the new primary")
@@ -94,20 +93,30 @@ func startVerifying(x *runstate.Step, how string) {
 	x.Enter(v1alpha1.RunVerifying)
 }
 
-// openTargets makes the targets of a switchover stop waiting for the source.
-func (x routing) openTargets() {
+// openTargets makes the targets of a switchover wait for their first standby instead of the stopped source. It returns
+// true once all of them can commit.
+func (x routing) openTargets() bool {
 	if !x.IsPlanned() {
-		return
+		return true
 	}
+	open := runstate.AllOpened(x.Case)
 	for _, rd := range x.Status().Datasets {
 		d := x.Committed.Dataset(rd.Name)
-		if d != nil && d.Status.Epoch <= rd.Epoch && !x.Succeeded(snapshot.StepOpen, rd.Name) {
+		if d == nil || d.Status.Epoch > rd.Epoch || x.Status().Timeline.OpenedAt != nil {
+			continue
+		}
+		if x.awaitsStandby(d) {
+			open = false
+			x.attachThirdReplica(d)
+		}
+		if !x.Succeeded(snapshot.StepOpen, rd.Name) {
 			x.Open(d, rd.Target, snapshot.StepOpen, snapshot.Command{Verb: snapshot.VerbSetSyncSet})
 		}
 	}
-	if runstate.AllOpened(x.Case) {
+	if open {
 		x.RecordPauseEnd()
 	}
+	return open
 }
 
 // routeProofTimeout is how long a run waits for Services and gateways. A wait hook can wait longer.

@@ -171,10 +171,8 @@ func (x *Run) assess(a *v1alpha1.RunApplication, again bool) {
 	if why != "" {
 		return // the child run waits for a target
 	}
-	to, _ := x.Fleet.Cluster(target.Cluster)
 	if x.IsPlanned() {
-		target.Sync, target.Loss = true, v1alpha1.LossEstimate{}
-		target.NeedsApproval = targets.NeedsApproval(app, target, to)
+		target = target.ForSwitchover(x.Snapshot, app)
 	}
 	if run.Spec.Requester == "" && automatic.IsManual(x.Snapshot, app, moving[0].Status.Primary, target.Cluster) {
 		a.State, a.Reason = v1alpha1.ApplicationFailed, snapshot.ReasonManual

@@ -25,7 +25,7 @@ func (p synchronousStorage) attestedCluster() string {
 	st := &p.next.Status
 	cluster := st.PreviousPrimary
 	if st.Phase != v1alpha1.DatasetSteady || st.FenceProof != v1alpha1.FenceAttested || cluster == st.Primary || p.next.StoragePeer(cluster) == "" ||
-		p.Results[commandID(p.next, stepStop, cluster)].Outcome == snapshot.Done {
+		p.Results[snapshot.CommandID(p.next, stepStop, cluster)].Outcome == snapshot.Done {
 		return ""
 	}
 	ms := snapshot.MemberStatus(p.next, cluster)
@@ -47,7 +47,7 @@ func (p synchronousStorage) fenceHolds(cluster string) bool {
 }
 
 func (p synchronousStorage) fenceResult(cluster string) snapshot.Result {
-	return p.Results[commandID(p.next, stepFence, p.next.StoragePeer(cluster))]
+	return p.Results[snapshot.CommandID(p.next, stepFence, p.next.StoragePeer(cluster))]
 }
 
 // fenceAttestedCluster keeps requesting the fence that the failover could not get.

@@ -3,6 +3,7 @@ package protection
 import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -28,10 +29,19 @@ func (p *reconciler) trackFirstStandby(primary snapshot.Observed) {
 	}
 }
 
+// restartAllowance is how many times longer a first standby may take to connect if it has to restart.
+const restartAllowance = 5
+
 // attaching is true while a first standby still has time to connect to the new primary.
 func (p *reconciler) attaching(name string) bool {
-	f := p.asFirstStandby(name)
-	return f != nil && (f.Since == nil || p.Now.Sub(f.Since.Time).Abs() < p.Config.Fresh)
+	f, timeout := p.asFirstStandby(name), p.Config.Fresh
+	if _, faulty := replicas.CurrentFault(p.Snapshot, p.committed, name); f == nil || faulty || p.detection.Unreachable(name) {
+		return f != nil && f.Since == nil
+	}
+	if !p.TraitsOf(p.committed).QuickAttach {
+		timeout *= restartAllowance
+	}
+	return f.Since == nil || p.Now.Sub(f.Since.Time).Abs() < timeout
 }
 
 // lacksEarlierWrites is true for a first standby that may not have the writes of earlier epochs yet.

@@ -58,11 +58,13 @@ func Protect(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset)
 		p.next.Status.Failsafe = p.committed.Status.Failsafe || p.canOfferPledges()
 		rollout{p}.advance()
 		p.syncSet()
+		p.requireStandby()
 		p.endWaiver()
 		p.follow()
 		verification{p}.advance()
 	}
 	p.beginWaiver()
+	p.trackCommitsAlone()
 	p.members()
 	p.updateHolds()
 	p.conditions()
@@ -72,20 +74,10 @@ func Protect(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset)
 
 func (p *reconciler) send(c snapshot.Command, step string, every time.Duration) {
 	c.Dataset, c.Epoch, c.Primary = snapshot.Key(p.committed), p.committed.Status.Epoch, p.committed.Status.Primary
-	c.Run, c.Step = commandNames(p.committed, step, c.Cluster)
-	c.ID, c.Every, c.Bound = commandID(p.committed, step, c.Cluster), every, p.Config.Directive
+	c.Run, c.Step = snapshot.CommandNames(p.committed, step, c.Cluster)
+	c.ID, c.Every, c.Bound = snapshot.CommandID(p.committed, step, c.Cluster), every, p.Config.Directive
 	c.Revision = snapshot.Revision(p.committed)
 	p.commands = append(p.commands, c)
-}
-
-// commandNames returns the Run and the Step of a command that is sent outside of a run.
-func commandNames(d *v1alpha1.Dataset, action, cluster string) (run, step string) {
-	return "protect." + d.Namespace + "." + d.Name, fmt.Sprintf("%s.%s.%d", action, cluster, d.Status.Epoch)
-}
-
-func commandID(d *v1alpha1.Dataset, action, cluster string) string {
-	run, step := commandNames(d, action, cluster)
-	return snapshot.WithUID(run+"/"+step, d)
 }
 
 // bootstrap makes the first member the primary of epoch 1. There is no old primary to fence, because no grant
@@ -246,7 +238,7 @@ func (p *reconciler) follow() {
 		case o.Epoch == p.committed.Status.Epoch && o.Role == v1alpha1.RoleReplica &&
 			(o.State == v1alpha1.StateStreaming || o.State == v1alpha1.StateCatchingUp):
 		default:
-			p.send(snapshot.Command{Cluster: m.Cluster, Verb: snapshot.VerbFollow}, "follow", followInterval)
+			p.send(snapshot.Command{Cluster: m.Cluster, Verb: snapshot.VerbFollow}, snapshot.ActionFollow, followInterval)
 		}
 	}
 }

@@ -62,6 +62,7 @@ func (p standbys) plan() (target []string, next v1alpha1.Replacement) {
 		!slices.ContainsFunc(p.committed.Status.SyncTarget, func(name string) bool {
 			return !p.standsIn(name) && p.asFirstStandby(name) == nil && p.retired(name)
 		})
+	next.AfterSwitchover = was.AfterSwitchover && len(next.StandIns) > 0 && !snapshot.InSyncSet(p.committed, p.committed.Status.PreviousPrimary)
 	slices.Sort(target)
 	return target, next
 }
@@ -74,7 +75,8 @@ func (p standbys) joins(m v1alpha1.DatasetMember) bool {
 	if m.Link == v1alpha1.LinkAsynchronous || !p.acknowledges(name) || replicas.Recloning(p.committed, name) || p.plannedAbsence(name) && !p.lastResort() {
 		return false
 	}
-	if ms := snapshot.MemberStatus(p.committed, name); slices.ContainsFunc(p.standIns(), p.streams) && !p.restarting(name) &&
+	restarted := p.restarting(name) || p.committed.Status.CurrentReplacement().AfterSwitchover
+	if ms := snapshot.MemberStatus(p.committed, name); slices.ContainsFunc(p.standIns(), p.streams) && !restarted &&
 		(ms == nil || ms.State != v1alpha1.StateStreaming || p.Now.Sub(ms.ObservedAt.Time) < p.Config.Detach) {
 		return false
 	}
@@ -96,7 +98,8 @@ func (p standbys) leaves(name string) bool {
 	case !p.strict() && p.detached(name), unconfirmed && p.strict() && !p.streams(name):
 		return true
 	case p.standsIn(name) && !p.streams(name):
-		return p.committed.Status.CurrentReplacement().Optional || p.covers(name, p.streams) >= p.required()
+		optional := p.committed.Status.CurrentReplacement().Optional && !snapshot.RequiresTwoReplicas(p.committed)
+		return optional || p.covers(name, p.streams) >= p.required()
 	case p.standsIn(name):
 		return p.covers(name, p.serves) >= p.needed(func(other string) bool { return p.retired(other) || !snapshot.InSyncSet(p.committed, other) })
 	case !p.retired(name):

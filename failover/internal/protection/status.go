@@ -52,6 +52,7 @@ func UpdateStatus(s *snapshot.Snapshot, det detection.Detection, was, now *v1alp
 		ms.Role = p.roleOf(ms.Cluster)
 	}
 	p.beginWaiver()
+	p.trackCommitsAlone()
 	p.conditions()
 }
 
@@ -215,7 +216,7 @@ func (p *reconciler) removalHint() string {
 		return fmt.Sprintf(", or wait until the replica in cluster %s has replaced it", names[0])
 	}
 	if p.next.EffectiveProtection() == v1alpha1.ZeroLoss {
-		return ", or set spec.protection to MaxAvailability to continue without it: " + snapshot.LowerProtection(p.committed)
+		return ", or let the primary commit alone until a standby has caught up: " + snapshot.WaiveStandby(p.next)
 	}
 	return ". If the standby stays unavailable, the hub automatically lets writes continue without it"
 }

@@ -312,7 +312,7 @@ func heldCheck(s *snapshot.Snapshot, app *v1alpha1.Application, d *v1alpha1.Data
 	c := targetchecks.NewCheck("Hold", cluster)
 	if held, ok := s.Fleet.Cluster(cluster); ok && held.Hold != "" || held.Maintenance && !replicas.OnlyLosslessTarget(s, []*v1alpha1.Dataset{d}, cluster) {
 		c.Result, c.Message = v1alpha1.PreflightWarning, replicas.WhyHeld(s, app, []*v1alpha1.Dataset{d}, cluster)
-	} else if ms := snapshot.MemberStatus(d, cluster); ms != nil && ms.HeldSince != nil {
+	} else if ms := snapshot.MemberStatus(d, cluster); ms != nil && ms.HeldSince != nil && !replicas.MayIgnoreHold(s, app, []*v1alpha1.Dataset{d}, cluster) {
 		// The message omits the remaining time, which would change the status every second.
 		c.Result = v1alpha1.PreflightWarning
 		c.Message = fmt.Sprintf(

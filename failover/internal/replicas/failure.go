@@ -21,6 +21,7 @@ const (
 	defaultUnresponsiveTimeout = 5 * time.Second
 	defaultRestartTimeout      = 20 * time.Second
 	defaultStorageTimeout      = 30 * time.Second
+	defaultDisconnectedTimeout = 10 * time.Second
 	defaultCrashLimit          = 3
 )
 
@@ -36,12 +37,14 @@ func failurePolicy(s *snapshot.Snapshot, d *v1alpha1.Dataset) v1alpha1.PrimaryFa
 func CurrentFault(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) (snapshot.Fault, bool) {
 	o := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: cluster}]
 	switch {
-	case o.Fault.Reason == "" && o.Crashes == 0 || o.Age > 2*s.Config.Fresh:
+	case o.Age > 2*s.Config.Fresh:
 		return snapshot.Fault{}, false
 	case o.Fault.Reason != "" && o.Fault.Epoch == d.Status.Epoch:
 		return o.Fault, true
 	case cluster == d.Status.Primary && o.Epoch == d.Status.Epoch && o.Crashes >= cmp.Or(failurePolicy(s, d).CrashLimit, defaultCrashLimit):
 		return snapshot.Fault{Reason: v1alpha1.FaultCrashLoop, Message: "the database crashes repeatedly; see its server log", Epoch: o.Epoch}, true
+	case cluster == d.Status.Primary && len(o.Streaming) == 0:
+		return standbysDisconnected(s, d)
 	}
 	return snapshot.Fault{}, false
 }
@@ -66,6 +69,8 @@ func Failure(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) (snapsho
 		return f, threshold(policy.UnresponsiveSeconds, defaultUnresponsiveTimeout)
 	case v1alpha1.FaultUnreachable:
 		return f, threshold(policy.UnreachableSeconds, s.Config.Transit())
+	case v1alpha1.FaultStandbysDisconnected:
+		return f, threshold(policy.StandbysDisconnectedSeconds, defaultDisconnectedTimeout)
 	case v1alpha1.FaultPodMissing:
 		return f, threshold(policy.RestartSeconds, defaultRestartTimeout) && (cluster != d.Status.Primary || !feedsReplica(s, d))
 	}

@@ -9,22 +9,29 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// A new primary can wait for a standby from its first write on. It does so for a replica that can follow
-// it at once, and always if the dataset requires two replicas (docs/decisions/0007).
+// A new primary waits for a standby from its first write on (docs/decisions/0007). Only a failover may
+// continue without one, and only if the dataset does not require two replicas.
 
-// A replica can catch up within half a second if it lacks at most quickBytes of WAL, and replays
-// what it has within quickReplay.
+// A replica can catch up within half a second if it lacks at most QuickBytes of WAL or quickTransactions
+// of the binlog, and replays what it has within quickReplay.
 const (
-	QuickBytes  = 4 << 20
-	quickReplay = 500 * time.Millisecond
+	QuickBytes        = 4 << 20
+	quickTransactions = 1000
+	quickReplay       = 500 * time.Millisecond
 )
 
-// QuickStandby chooses the first standby of a failover's target, or returns nil. A replica that
-// is ahead of the target must be rewound first, which takes too long.
-func QuickStandby(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset) *v1alpha1.FirstStandby {
-	st := d.Status
-	target, seen := snapshot.FreshObservation(s, d, st.Primary)
-	if !seen || st.CatchUp != nil || d.Spec.Protection != v1alpha1.ZeroLoss || !s.TraitsOf(d).QuickAttach {
+// ChooseFirstStandby returns the third replica that the coming primary waits for. Without one, FirstStandbys
+// falls back to the old primary if a standby is required.
+func ChooseFirstStandby(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset) *v1alpha1.FirstStandby {
+	st, traits := d.Status, s.TraitsOf(d)
+	if d.Spec.Protection != v1alpha1.ZeroLoss || !traits.QuickAttach && !traits.StreamsLog {
+		return nil
+	}
+	usable := func(m v1alpha1.DatasetMember) bool {
+		return det.Classes[m.Cluster] == detection.Healthy && MayBeAwaited(s, d, m)
+	}
+	// If every replica has to restart, the source of a switchover is ready first, because it has already shut down.
+	if source := snapshot.Member(d, st.PreviousPrimary); st.CatchUp != nil && (!st.StandbyRequired || !traits.QuickAttach && source != nil && usable(*source)) {
 		return nil
 	}
 	members := slices.Clone(d.Spec.Members)
@@ -32,22 +39,37 @@ func QuickStandby(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dat
 		return snapshot.TrueFirst(a.Link != v1alpha1.LinkAsynchronous, b.Link != v1alpha1.LinkAsynchronous)
 	})
 	for _, m := range members {
-		o, ok := snapshot.FreshObservation(s, d, m.Cluster)
-		if !ok || m.Cluster == st.Primary || m.Cluster == st.PreviousPrimary || det.Classes[m.Cluster] != detection.Healthy || !MayBeAwaited(s, d, m) {
-			continue
-		}
-		behind, sameTimeline := target.PositionBytes-o.PositionBytes, o.Timeline == target.Timeline
-		// Both have stopped receiving since these reports. A replica that receives nothing reports the
-		// timeline of its last restartpoint, but the standbys of a quorum have followed the same one.
-		if snapshot.Compared(d) && slices.Contains(st.Quorum.Standbys, m.Cluster) {
-			behind, sameTimeline = max(0, behind), true
-		}
-		if o.Role == v1alpha1.RoleReplica && o.State.Runs() && o.Fault.Reason == "" && sameTimeline &&
-			behind >= 0 && behind <= QuickBytes && (o.ReplayMillis == nil || *o.ReplayMillis <= quickReplay.Milliseconds()) {
+		if m.Cluster != st.Primary && m.Cluster != st.PreviousPrimary && usable(m) && followsQuickly(s, d, m.Cluster) {
 			return &v1alpha1.FirstStandby{Cluster: m.Cluster, Epoch: st.Epoch}
 		}
 	}
 	return nil
+}
+
+// followsQuickly is true for a running replica that is close behind the coming primary. A replica that is ahead
+// must be rewound first, which takes too long.
+func followsQuickly(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) bool {
+	st := d.Status
+	target, seen := snapshot.FreshObservation(s, d, st.Primary)
+	o, ok := snapshot.FreshObservation(s, d, cluster)
+	if !seen || !ok || o.Role != v1alpha1.RoleReplica || !o.State.Runs() || o.Fault.Reason != "" ||
+		o.ReplayMillis != nil && *o.ReplayMillis > quickReplay.Milliseconds() {
+		return false
+	}
+	// A replica that receives nothing reports the timeline of its last restartpoint. Replicas of a closed
+	// source, and the standbys of a quorum, are known to have followed the same timeline.
+	behind, sameHistory := target.PositionBytes-o.PositionBytes, o.Timeline == target.Timeline
+	switch {
+	case st.CatchUp != nil:
+		behind, sameHistory = max(0, st.CatchUp.FinalBytes-o.PositionBytes), o.Epoch == st.Epoch-1
+	case snapshot.Compared(d) && slices.Contains(st.Quorum.Standbys, cluster):
+		behind, sameHistory = max(0, behind), true
+	}
+	limit := int64(quickTransactions)
+	if s.TraitsOf(d).QuickAttach {
+		limit = QuickBytes
+	}
+	return sameHistory && behind >= 0 && behind <= limit
 }
 
 // FirstStandbys returns the standbys, at most one, that the new primary waits for from its first write.
@@ -77,7 +99,8 @@ func beginSyncTarget(d *v1alpha1.Dataset) {
 	for _, name := range st.SyncTarget {
 		st.FirstStandby = &v1alpha1.FirstStandby{Cluster: name, Epoch: st.Epoch}
 		if snapshot.Member(d, name).Link == v1alpha1.LinkAsynchronous {
-			st.Replacement = &v1alpha1.Replacement{Epoch: st.Epoch, StandIns: []string{name}, Optional: !snapshot.RequiresTwoReplicas(d)}
+			st.Replacement = &v1alpha1.Replacement{Epoch: st.Epoch, StandIns: []string{name},
+				Optional: !snapshot.RequiresTwoReplicas(d), AfterSwitchover: st.CatchUp != nil}
 		}
 	}
 }

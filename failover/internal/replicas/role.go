@@ -32,5 +32,5 @@ func FinishRoleChange(d *v1alpha1.Dataset, at *metav1.MicroTime) {
 		st.Members = append(st.Members, v1alpha1.DatasetMemberStatus{Cluster: st.PreviousPrimary})
 		ms = &st.Members[len(st.Members)-1]
 	}
-	ms.HeldSince = at
+	ms.HeldSince, st.LastFailoverAt = at, at
 }

@@ -1,7 +1,9 @@
 package replicas
 
 import (
+	"fmt"
 	"slices"
+	"time"
 
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -22,4 +24,18 @@ func MayBeAwaited(s *snapshot.Snapshot, d *v1alpha1.Dataset, m v1alpha1.DatasetM
 	c, _ := s.Fleet.Cluster(m.Cluster)
 	refused := m.Link == v1alpha1.LinkAsynchronous && d.Spec.StandIn == v1alpha1.StandInNever
 	return !refused && !c.AvoidedAsStandby() && !Recloning(d, m.Cluster) && contentDifference(d, m.Cluster) == nil
+}
+
+// DescribeCommitsAlone describes for how long the primary has committed without a standby in this epoch, or is empty.
+func DescribeCommitsAlone(d *v1alpha1.Dataset, now time.Time) string {
+	alone := d.Status.CommitsAlone
+	if alone == nil || !alone.Ongoing() && alone.Epoch != d.Status.Epoch {
+		return ""
+	}
+	until, end := now, "no standby has caught up yet"
+	if !alone.Ongoing() {
+		until, end = alone.Until.Time, "then a standby had caught up"
+	}
+	return fmt.Sprintf("the primary committed without a standby for %v from %s, and %s",
+		until.Sub(alone.Since.Time).Round(time.Second), alone.Since.UTC().Format(time.RFC3339), end)
 }

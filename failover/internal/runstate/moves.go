@@ -212,9 +212,8 @@ func switchoverTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, stri
 			fmt.Sprintf("the switchover is waiting to start, because %s. Nothing has changed yet. To cancel the switchover: tripodctl run abort %s",
 				why, c.Committed.Run.Name)
 	}
-	to, _ := c.Fleet.Cluster(name)
-	t.Sync, t.Loss = true, v1alpha1.LossEstimate{Message: "all data is preserved, because the standby receives every write before a switchover promotes it"}
-	t.NeedsApproval = targets.NeedsApproval(c.Committed.App, t, to)
+	t = t.ForSwitchover(c.Snapshot, c.Committed.App)
+	t.Loss.Message = "all data is preserved, because the standby receives every write before a switchover promotes it"
 	return t.Target, ""
 }
 

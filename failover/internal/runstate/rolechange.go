@@ -31,9 +31,11 @@ func (j *Journal) recordFailure(d *v1alpha1.Dataset) {
 // PermitPromotion allows the promotion, given a proof that former has stopped. It also records what a replacement
 // run must know.
 func (x *Step) PermitPromotion(d *v1alpha1.Dataset, former string, proof v1alpha1.FenceProof) {
-	next := &x.Next.Dataset(d.Name).Status
+	changed := x.Next.Dataset(d.Name)
+	next := &changed.Status
+	next.StandbyRequired = x.IsPlanned() && x.ExpectsStandby(changed)
+	next.FirstStandby = replicas.ChooseFirstStandby(x.Snapshot, x.Detection, changed)
 	next.Phase, next.FenceProof, next.UnsettledAfter = v1alpha1.DatasetPromoting, proof, cmp.Or(next.UnsettledAfter, snapshot.Revision(d))
-	next.FirstStandby = replicas.QuickStandby(x.Snapshot, x.Detection, d)
 	if proof == v1alpha1.FenceElapsed && replicas.InFailsafe(x.Snapshot, d) && len(replicas.PledgersToStop(x.Snapshot, d, former)) == 0 {
 		next.Lingers = former
 	}

@@ -53,8 +53,8 @@ func (x *Step) RevertRoleChange(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 				"The dataset's failover counter (status.epoch) is now %d",
 				a, d.Status.Epoch+1), 0)
 		replicas.AdvanceEpoch(next, a)
-		x.PermitPromotion(d, rd.Target, v1alpha1.FenceNotGranted)
 		next.Status.CatchUp = nil
+		x.PermitPromotion(d, rd.Target, v1alpha1.FenceNotGranted)
 		x.Begin(snapshot.StepPromoteBack, a, d.Name)
 	case v1alpha1.DatasetPromoting:
 		x.RevokeRole(next, a)

@@ -25,8 +25,16 @@ func AwayFromHome(datasets []*v1alpha1.Dataset) []*v1alpha1.Dataset {
 	return out
 }
 
+// RequiresTwoReplicas is true if the primary must block writes when it has no standby.
 func RequiresTwoReplicas(d *v1alpha1.Dataset) bool {
-	return d.EffectiveProtection() == v1alpha1.ZeroLoss && d.Spec.MinimumReplicas > 1
+	return d.EffectiveProtection() == v1alpha1.ZeroLoss && (d.Spec.MinimumReplicas > 1 || d.Status.StandbyRequired)
+}
+
+// ExpectsStandby is true for a ZeroLoss database that declares a synchronous member besides its primary.
+func (s *Snapshot) ExpectsStandby(d *v1alpha1.Dataset) bool {
+	return d.Spec.Protection == v1alpha1.ZeroLoss && s.TraitsOf(d).StreamsLog && slices.ContainsFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool {
+		return m.Cluster != d.Status.Primary && m.Link != v1alpha1.LinkAsynchronous
+	})
 }
 
 // PromotionUnresolved is true for a dataset whose new primary may have started unobserved. Until it is proven

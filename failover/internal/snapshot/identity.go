@@ -61,3 +61,17 @@ func FitName(name string) string {
 
 // ContinuationSuffix ends the name of a run that continues the work of one that has ended.
 const ContinuationSuffix = ".rest"
+
+// ActionFollow names the command that makes a member a replica of the current primary.
+const ActionFollow = "follow"
+
+// CommandNames returns the Run and the Step of a command that is sent outside of a run.
+func CommandNames(d *v1alpha1.Dataset, action, cluster string) (run, step string) {
+	return "protect." + d.Namespace + "." + d.Name, fmt.Sprintf("%s.%s.%d", action, cluster, d.Status.Epoch)
+}
+
+// CommandID identifies such a command and its result.
+func CommandID(d *v1alpha1.Dataset, action, cluster string) string {
+	run, step := CommandNames(d, action, cluster)
+	return WithUID(run+"/"+step, d)
+}

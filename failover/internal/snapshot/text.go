@@ -83,3 +83,6 @@ func LowerProtection(d *v1alpha1.Dataset) string {
 	}
 	return fmt.Sprintf(`kubectl -n %s patch dset %s --type merge -p '{"spec":{%s}}'`, d.Namespace, d.Name, fields)
 }
+
+// WaiveStandby is the command that lets a ZeroLoss primary commit alone until a standby has caught up.
+func WaiveStandby(d *v1alpha1.Dataset) string { return "tripodctl approve " + d.WaiverSubject() }

@@ -38,6 +38,8 @@ type Candidate struct {
 	unresolved string
 	inSet      bool
 	Held       string // why it should not take over now, or empty
+	// ignoresHold is true if the hold does not delay a lossless failover.
+	ignoresHold bool
 	// absent is a standby of the quorum that this one cannot be compared with, or empty.
 	absent string
 	// differs describes a replica that may be promoted although it differs from its primary, or is empty.
@@ -151,12 +153,20 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 			}
 		}
 	}
-	c.Held = replicas.WhyHeld(s, app, datasets, name)
-	c.NeedsApproval = NeedsApproval(app, c, to)
+	c.Held, c.ignoresHold = replicas.WhyHeld(s, app, datasets, name), replicas.MayIgnoreHold(s, app, datasets, name)
+	c.NeedsApproval = needsApproval(app, c, to)
 	return c, ""
 }
 
-func NeedsApproval(app *v1alpha1.Application, c Candidate, to detection.Cluster) string {
+// ForSwitchover returns the candidate as the target of a planned move, which loses nothing and can wait for a hold.
+func (c Candidate) ForSwitchover(s *snapshot.Snapshot, app *v1alpha1.Application) Candidate {
+	to, _ := s.Fleet.Cluster(c.Cluster)
+	c.Sync, c.Loss, c.ignoresHold = true, v1alpha1.LossEstimate{}, false
+	c.NeedsApproval = needsApproval(app, c, to)
+	return c
+}
+
+func needsApproval(app *v1alpha1.Application, c Candidate, to detection.Cluster) string {
 	policy := app.Spec.Failover
 	switch {
 	case c.differs != "":
@@ -176,7 +186,7 @@ func NeedsApproval(app *v1alpha1.Application, c Candidate, to detection.Cluster)
 			c.Cluster, to.Region)
 	case c.SameRegion && (policy.WithinRegion == v1alpha1.FailoverApproval || policy.WithinRegion == v1alpha1.FailoverManual):
 		return "the application's failover policy requires an approval even within a region (spec.failover.withinRegion)"
-	case c.Held != "":
+	case c.Held != "" && !c.ignoresHold:
 		return c.Held
 	}
 	return ""

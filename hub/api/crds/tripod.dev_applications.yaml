@@ -173,6 +173,13 @@ spec:
                         format: int32
                         minimum: 1
                         type: integer
+                      standbysDisconnectedSeconds:
+                        description: |-
+                          StandbysDisconnectedSeconds is how long all standbys may be unable to replicate from a running primary. The
+                          default is 10.
+                        format: int32
+                        minimum: 1
+                        type: integer
                       storageTimeoutSeconds:
                         description: StorageTimeoutSeconds is how long one small write
                           to the primary's volume may take. The default is 30.

@@ -127,7 +127,7 @@ spec:
               minimumReplicas:
                 description: |-
                   MinimumReplicas set to 2 prevents a new primary from acknowledging a write until a second replica has it. With
-                  the default of 1, writes continue on a single replica if no other remains after a failover.
+                  the default of 1, writes continue on a single replica if a failover finds no usable standby.
                 format: int32
                 maximum: 2
                 minimum: 1
@@ -235,6 +235,28 @@ spec:
                     type: string
                 required:
                 - target
+                type: object
+              commitsAlone:
+                description: |-
+                  CommitsAlone is the latest period in which a ZeroLoss primary waited for no standby, because of a waiver or
+                  because a failover found none.
+                properties:
+                  epoch:
+                    description: Epoch is the epoch in which the period began.
+                    format: int64
+                    type: integer
+                  since:
+                    description: Since is when the primary stopped waiting for a standby.
+                    format: date-time
+                    type: string
+                  until:
+                    description: Until is when a standby had received all of those
+                      writes.
+                    format: date-time
+                    type: string
+                required:
+                - epoch
+                - since
                 type: object
               conditions:
                 description: Conditions are Available, Protected, WritesWait, UpToDate,
@@ -346,6 +368,12 @@ spec:
                 items:
                   type: string
                 type: array
+              lastFailoverAt:
+                description: |-
+                  LastFailoverAt is when the last failover promoted its target. Until the hold time has passed, a failover to a
+                  cluster on hold requires an approval.
+                format: date-time
+                type: string
               lastFailure:
                 description: LastFailure is the last fault of a primary in a healthy
                   cluster that led to a failover.
@@ -552,6 +580,11 @@ spec:
                 description: Replacement is set while a stand-in replaces a synchronous
                   standby, or is about to.
                 properties:
+                  afterSwitchover:
+                    description: |-
+                      AfterSwitchover is true while a stand-in only covers the restart of a switchover's old primary. That replica
+                      has not failed, so it becomes the synchronous standby as soon as it has caught up.
+                    type: boolean
                   epoch:
                     description: Epoch is the epoch to which the other fields apply.
                     format: int64
@@ -565,8 +598,8 @@ spec:
                     type: array
                   optional:
                     description: |-
-                      Optional is true when the stand-ins replace no standby of this epoch, as after a failover.
-                      Writes then continue without a stand-in that fails.
+                      Optional is true after a failover, until a stand-in has joined the sync set. Writes continue without an
+                      optional stand-in that fails.
                     type: boolean
                   standIns:
                     description: StandIns lists the asynchronous replicas that the
@@ -647,12 +680,22 @@ spec:
                 description: RunUID distinguishes that run from later runs of the
                   same name.
                 type: string
+              standbyRequired:
+                description: |-
+                  StandbyRequired is true if a ZeroLoss primary keeps waiting for a standby, even when none is available. That is
+                  the case after a switchover, and from the first time that a standby has joined the sync set in this epoch.
+                type: boolean
               standbyWaiver:
-                description: StandbyWaiver is the latest period in which the evacuation
-                  of a region let the primary commit without a standby.
+                description: StandbyWaiver is the latest period in which operators
+                  allowed the primary to commit without a standby.
                 properties:
+                  approver:
+                    description: Approver is the operator who approved that request.
+                      It is empty for an evacuation.
+                    type: string
                   run:
-                    description: Run is the evacuation.
+                    description: Run is the evacuation of a region, or the request
+                      that an operator approved for this Dataset.
                     type: string
                   since:
                     description: Since is when the waiver began.

@@ -94,7 +94,7 @@ type DatasetSpec struct {
 	// replica also joins a quorum, so that writes do not pause. The default is Automatic.
 	StandIn StandInPolicy `json:"standIn,omitempty"`
 	// MinimumReplicas set to 2 prevents a new primary from acknowledging a write until a second replica has it. With
-	// the default of 1, writes continue on a single replica if no other remains after a failover.
+	// the default of 1, writes continue on a single replica if a failover finds no usable standby.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=2
 	MinimumReplicas int32 `json:"minimumReplicas,omitempty"`
@@ -219,8 +219,17 @@ type DatasetStatus struct {
 	Replacement *Replacement `json:"replacement,omitempty"`
 	// FirstStandby is set from a promotion until the new primary's first standby has joined the sync set.
 	FirstStandby *FirstStandby `json:"firstStandby,omitempty"`
-	// StandbyWaiver is the latest period in which the evacuation of a region let the primary commit without a standby.
+	// StandbyRequired is true if a ZeroLoss primary keeps waiting for a standby, even when none is available. That is
+	// the case after a switchover, and from the first time that a standby has joined the sync set in this epoch.
+	StandbyRequired bool `json:"standbyRequired,omitempty"`
+	// StandbyWaiver is the latest period in which operators allowed the primary to commit without a standby.
 	StandbyWaiver *StandbyWaiver `json:"standbyWaiver,omitempty"`
+	// CommitsAlone is the latest period in which a ZeroLoss primary waited for no standby, because of a waiver or
+	// because a failover found none.
+	CommitsAlone *CommitsAlone `json:"commitsAlone,omitempty"`
+	// LastFailoverAt is when the last failover promoted its target. Until the hold time has passed, a failover to a
+	// cluster on hold requires an approval.
+	LastFailoverAt *metav1.MicroTime `json:"lastFailoverAt,omitempty"`
 	// LastFailure is the last fault of a primary in a healthy cluster that led to a failover.
 	LastFailure *PrimaryFailure `json:"lastFailure,omitempty"`
 	// LastServedAt is set when the primary's cluster disconnects from the hub, and cleared when the outage has ended.

@@ -25,6 +25,9 @@ const (
 	// FaultPodMissing means that no guard is connected and no database responds, for example because the pod was
 	// deleted or cannot be scheduled.
 	FaultPodMissing FaultReason = "PodMissing"
+	// FaultStandbysDisconnected means that commits are blocked, because none of two or more healthy standbys can
+	// replicate from the running primary.
+	FaultStandbysDisconnected FaultReason = "StandbysDisconnected"
 )
 
 // PrimaryFailurePolicy sets the thresholds at which a primary in a healthy cluster is considered failed. The failover
@@ -39,6 +42,10 @@ type PrimaryFailurePolicy struct {
 	// UnreachableSeconds is how long the primary's pod may be unreachable. The default is the lease duration.
 	// +kubebuilder:validation:Minimum=1
 	UnreachableSeconds int32 `json:"unreachableSeconds,omitempty"`
+	// StandbysDisconnectedSeconds is how long all standbys may be unable to replicate from a running primary. The
+	// default is 10.
+	// +kubebuilder:validation:Minimum=1
+	StandbysDisconnectedSeconds int32 `json:"standbysDisconnectedSeconds,omitempty"`
 	// RestartSeconds is how long the primary's pod may take to restart after it has terminated. The default is 20.
 	// +kubebuilder:validation:Minimum=1
 	RestartSeconds int32 `json:"restartSeconds,omitempty"`

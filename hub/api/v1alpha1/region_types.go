@@ -21,10 +21,6 @@ const (
 	ConditionSurvivesRegionLoss = "SurvivesRegionLoss"
 )
 
-// ReasonCommitsAlone is the reason of the Protected condition while the evacuation of a region lets a ZeroLoss primary
-// commit without a standby.
-const ReasonCommitsAlone = "CommitsAlone"
-
 // Drains is true for the actions that take a site out of service until an operator ends the run.
 func (a Action) Drains() bool { return a == ActionMaintenance || a == ActionEvacuate }
 
@@ -114,27 +110,6 @@ type DatasetLoss struct {
 	// Problem says why the Dataset cannot be recovered.
 	// +kubebuilder:validation:MaxLength=256
 	Problem string `json:"problem,omitempty"`
-}
-
-// StandbyWaiver records that the evacuation of a region lets a ZeroLoss primary commit without a standby.
-type StandbyWaiver struct {
-	// Run is the evacuation.
-	Run string `json:"run"`
-	// Since is when the waiver began.
-	Since metav1.Time `json:"since"`
-	// Until is when a standby had caught up, which ends the waiver.
-	Until *metav1.Time `json:"until,omitempty"`
-}
-
-// InEffect is false for a waiver that is nil or has ended.
-func (w *StandbyWaiver) InEffect() bool { return w != nil && w.Until == nil }
-
-// EffectiveProtection is spec.protection, or MaxAvailability while status.standbyWaiver suspends ZeroLoss.
-func (d *Dataset) EffectiveProtection() Protection {
-	if d.Spec.Protection == ZeroLoss && d.Status.StandbyWaiver.InEffect() {
-		return MaxAvailability
-	}
-	return d.Spec.Protection
 }
 
 // RegionRisk is something that would not survive the loss of a region, or would delay the recovery.

@@ -31,9 +31,12 @@ type Replacement struct {
 	// StandIns lists the asynchronous replicas that the primary is configured to wait for.
 	// +kubebuilder:validation:MaxItems=16
 	StandIns []string `json:"standIns,omitempty"`
-	// Optional is true when the stand-ins replace no standby of this epoch, as after a failover.
-	// Writes then continue without a stand-in that fails.
+	// Optional is true after a failover, until a stand-in has joined the sync set. Writes continue without an
+	// optional stand-in that fails.
 	Optional bool `json:"optional,omitempty"`
+	// AfterSwitchover is true while a stand-in only covers the restart of a switchover's old primary. That replica
+	// has not failed, so it becomes the synchronous standby as soon as it has caught up.
+	AfterSwitchover bool `json:"afterSwitchover,omitempty"`
 }
 
 // FirstStandby is the replica that a new primary waits for, from its first write until that replica has joined the sync

@@ -181,11 +181,11 @@ func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admissio
 	uid, _, _ := unstructured.NestedString(object.Object, "spec", "runUID")
 	may := s.mayApprove(ctx, a, name)
 	run, err := s.runs.Get(ctx, name, metav1.GetOptions{})
-	if discard, ok := v1alpha1.ParseDiscard(name); ok && uid == "" && apierrors.IsNotFound(err) {
+	if v1alpha1.NamesDataset(name) && uid == "" && apierrors.IsNotFound(err) {
 		if may != nil {
 			return may
 		}
-		return s.validateDiscard(ctx, a, discard)
+		return s.validateDatasetApproval(ctx, a, name)
 	}
 	if apierrors.IsNotFound(err) {
 		return admission.NewForbidden(a, fmt.Errorf("there is no run %q. To list the runs: tripodctl runs", name))
@@ -252,33 +252,6 @@ func (s *stamp) mayEnd(ctx context.Context, a admission.Attributes, run string) 
 	return admission.NewForbidden(a, fmt.Errorf(
 		"user %q may not end maintenance %s. That requires the RBAC verb \"update\" on recoveryruns, which the role tripod:operator grants",
 		a.GetUserInfo().GetName(), run))
-}
-
-// validateDiscard refuses the approval of a copy that is not there at that
-// epoch. Nobody asked for it but the divergence itself, so anybody may approve.
-func (s *stamp) validateDiscard(ctx context.Context, a admission.Attributes, discard v1alpha1.Discard) error {
-	dataset, err := s.datasets.Namespace(discard.Namespace).Get(ctx, discard.Dataset, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) {
-		return admission.NewForbidden(a, fmt.Errorf("discarding the replica's data cannot be approved, because there is no dataset %s/%s. "+
-			"Check the name in the approval", discard.Namespace, discard.Dataset))
-	}
-	if err != nil {
-		return apierrors.NewInternalError(fmt.Errorf("cannot read dataset %s/%s: %w", discard.Namespace, discard.Dataset, err))
-	}
-	epoch, _, _ := unstructured.NestedInt64(dataset.Object, "status", "epoch")
-	primary, _, _ := unstructured.NestedString(dataset.Object, "status", "primary")
-	if primary == discard.Cluster {
-		return admission.NewForbidden(a,
-			fmt.Errorf("the data in cluster %s cannot be discarded, because that cluster runs the primary of dataset %s/%s",
-				primary, discard.Namespace, discard.Dataset))
-	}
-	if epoch != discard.Epoch {
-		return admission.NewForbidden(a,
-			fmt.Errorf("this approval is outdated, because the failover counter (status.epoch) of dataset %s/%s is %d, not %d. "+
-				"The Dataset's condition Diverged or ReplicasEqual shows the current approval command",
-				discard.Namespace, discard.Dataset, epoch, discard.Epoch))
-	}
-	return nil
 }
 
 func setSpec(object *unstructured.Unstructured, values map[string]any) error {

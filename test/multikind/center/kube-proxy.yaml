@@ -7,4 +7,3 @@ clusterCIDR: {{.PodCIDR}}
 healthzBindAddress: {{.Address}}:10256
 metricsBindAddress: 127.0.0.1:10249
 conntrack: {maxPerCore: 0, min: 0}
-nftables: {minSyncPeriod: 200ms}

@@ -16,6 +16,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"tripod.dev/tripod/deploy/ledger"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/machine"
 )
@@ -42,7 +43,7 @@ func TestS170AllCentersLosePower(t *testing.T) {
 
 func TestS171AMissingFsyncInTheGuardOrHubIsFound(t *testing.T) {
 	record(t)
-	f := bootOwn(t, programsWithBugs(t, guardDoesNotSync, hubDoesNotSync))
+	f := bootOwn(t, programsWithBugs(t, guardDoesNotSync, hubDoesNotSync), ledger.Params{})
 	_, standby, _ := f.pair(t)
 	must(t)(f.Tripodctl(t.Context(), "switchover", application, "--to", standby))
 	outage := f.blackOut(t)
@@ -55,7 +56,7 @@ func TestS171AMissingFsyncInTheGuardOrHubIsFound(t *testing.T) {
 
 func TestS171PostgreSQLWithoutFsyncIsFound(t *testing.T) {
 	record(t)
-	f := bootOwn(t, programsWithBugs(t, postgreSQLDoesNotSync))
+	f := bootOwn(t, programsWithBugs(t, postgreSQLDoesNotSync), ledger.Params{})
 	primary, standby, _ := f.pair(t)
 	b, err := f.OpenBusiness(t.Context(), t.TempDir(), "fsync-off")
 	noError(t, err)
@@ -160,7 +161,12 @@ func (o blackout) checkHub(t *testing.T) error {
 	for _, center := range f.others() {
 		noError(t, f.Lab.ReplaceHubMember(t.Context(), center))
 	}
-	if err := f.Lab.AwaitHub(t.Context()); err != nil {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := f.Lab.AwaitHub(ctx); err != nil {
+		for _, center := range f.others() {
+			t.Logf("%s: %s", center, tail(readText(t, filepath.Join(f.Lab.Folder(center), "logs", "hub.log")), 2500))
+		}
 		return err
 	}
 	stored, err := f.atHub(t, "-n", "default", "get", "configmaps", "-l", blackoutLabel, "-o", "name")
@@ -170,3 +176,5 @@ func (o blackout) checkHub(t *testing.T) error {
 	}
 	return err
 }
+
+func tail(s string, n int) string { return s[max(0, len(s)-n):] }

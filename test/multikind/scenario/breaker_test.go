@@ -17,6 +17,8 @@ const breakerOpen = "tripod_failover_breaker_open"
 // person may decide, and does.
 func TestS12MostClustersAreSilentAtOnce(t *testing.T) {
 	f := fleet(t)
+	f.allowOneReplica(t)
+	f.withoutStandIn(t) // With a quorum, the silent remote standby could have commits that the target lacks.
 	primary, standby, before := f.pair(t)
 	placed, err := f.placedObjects(t.Context())
 	if err != nil {
@@ -66,9 +68,8 @@ func TestS12MostClustersAreSilentAtOnce(t *testing.T) {
 	audit(t, b)
 }
 
-// S12, over two leaders: a cluster falls silent and is heard again under one, and the
-// primary's falls silent under the next within the minute. That one knows it from its
-// book of leases, and does not act.
+// S12, over two leaders: a cluster is lost and returns under one leader, while the primary's cluster disconnects.
+// The next leader knows the first outage from its lease book, and does not fail over.
 func TestS12ALossThatHealedUnderTheLeaderBefore(t *testing.T) {
 	f := fleet(t)
 	primary, standby, before := f.pair(t)
@@ -83,14 +84,14 @@ func TestS12ALossThatHealedUnderTheLeaderBefore(t *testing.T) {
 	if err := f.await(t.Context(), 30*time.Second, remoteCenter+" counts as lost", f.lost(standby, remoteCenter)); err != nil {
 		t.Fatal(err)
 	}
+	f.silence(t, primary)
 	f.unsilence(t.Context(), t, remoteCenter)
-	if err := f.AwaitClusters(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	noError(t, f.awaitDataset(t.Context(), remoteCenter+" reports again", func(d *v1alpha1.Dataset) bool {
+		return memberOf(d, remoteCenter).State == v1alpha1.StateStreaming
+	}))
 	if err := f.LeadFrom(t.Context(), remoteCenter); err != nil {
 		t.Fatal(err)
 	}
-	f.silence(t, primary)
 	if err := f.awaitBreaker(t.Context(), 1); err != nil {
 		t.Error(err)
 	}

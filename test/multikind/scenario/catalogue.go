@@ -151,8 +151,10 @@ func operations() []Scenario {
 			variants: []variant{
 				{"The standby's center loses power just before the standby is promoted",
 					"The failover waits until operators choose another replica. No data is lost."},
+				{"That center loses power before the standbys have been compared", "The old primary resumes automatically. No data is lost."},
 			},
-			Proofs: []Proof{sometimes("TestS20ASecondFailoverBeforeTheFirstHasSettled"), sometimes("TestS20TheTargetIsLostBeforeItHasTakenOver")}},
+			Proofs: []Proof{sometimes("TestS20ASecondFailoverBeforeTheFirstHasSettled"), sometimes("TestS20TheTargetIsLostBeforeItHasTakenOver"),
+				sometimes("TestS20TheOldPrimaryResumesWhenTheTargetIsLostEarlier")}},
 		{ID: "S21", Disaster: "The hub leader dies during a failover, at each step in turn",
 			Passes: "The next leader completes the same failover, and the primary changes once.",
 			variants: []variant{

@@ -11,6 +11,7 @@ import (
 	"tripod.dev/tripod/deploy/ledger"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/multikind/fault"
+	"tripod.dev/tripod/test/multikind/traffic"
 )
 
 // withoutStandIn makes the ledger's writes wait for its standby until the test ends.
@@ -288,4 +289,18 @@ func TestS90WhatIsNoFailure(t *testing.T) {
 		})
 	}
 	audit(t, b)
+}
+
+// The primary's own agent and its clients still reach it, so only the standbys can tell that it has failed.
+func TestS173NoStandbyReachesThePrimary(t *testing.T) {
+	b := business(t, fleet(t))
+	f, unblock := b.fleet, func() {}
+	from, to := b.primaryFails(t, v1alpha1.FaultStandbysDisconnected, v1alpha1.FenceAcknowledged, func(primary string) (fault.Effect, error) {
+		others := f.others(primary)
+		effect := fault.Effect{Monotonic: time.Duration(traffic.Monotonic())}
+		unblock = f.dropPodTraffic(t, primary, fmt.Sprintf("ct original ip saddr { %s, %s } tcp dport 5432", f.address(others[0]), f.address(others[1])))
+		return effect, nil
+	})
+	unblock()
+	b.rejoins(t, from, to)
 }

@@ -2,9 +2,11 @@ package scenario
 
 import (
 	"flag"
+	"slices"
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/multikind/fault"
 )
 
@@ -47,4 +49,28 @@ func TestS7ALinkFlaps(t *testing.T) {
 		t.Errorf("there are %d runs, want one at most: %+v", len(runs), runs)
 	}
 	audit(t, b)
+}
+
+func TestS174AShortOutageOfTheStandbyDoesNotDelayAFailover(t *testing.T) {
+	f, ctx := fleet(t), t.Context()
+	primary, standby, _ := f.pair(t)
+	noError(t, f.LeadFrom(ctx, primary))
+	b := business(t, f)
+	_, err := f.isolateFromCenters(ctx, standby)
+	noError(t, err)
+	noError(t, f.await(ctx, time.Minute, standby+" counts as lost", f.lost(primary, standby)))
+	f.heal(t)
+	// The lab's other waits would skip the hold.
+	noError(t, f.awaitDataset(ctx, standby+" is synchronous and on hold", func(d *v1alpha1.Dataset) bool {
+		return slices.Contains(d.Status.Synchronous(), standby) && memberOf(d, standby).HeldSince != nil
+	}))
+	noError(t, f.AwaitNoLossBeside(ctx, primary))
+	noError(t, f.AwaitQuorum(ctx))
+	effect, err := f.Inject(ctx, fault.Fault{Kind: fault.PowerOff, Center: primary})
+	noError(t, err)
+	// A hold or the circuit breaker would delay the failover for longer than this.
+	noError(t, f.awaitPromotion(ctx, roles{primary: primary, standby: standby}, 25*time.Second))
+	noError(t, b.awaitAfter(ctx, effect.Monotonic, time.Minute))
+	noError(t, f.Repair(ctx))
+	b.rejoins(t, primary, standby)
 }

@@ -78,15 +78,15 @@ func (f *Fleet) skipHoldsOf(ctx context.Context, api client.Client, d *v1alpha1.
 }
 
 // forgetLastFailure stands for the ten minutes in which the hub takes a fault of the ledger's new
-// primary for a repetition of the last one, and does not fail over again.
+// primary for a repetition of the last one, and in which holds delay a second failover.
 func (f *Fleet) forgetLastFailure(ctx context.Context) error {
 	d, err := f.Dataset(ctx)
-	if err != nil || d.Status.LastFailure == nil {
+	if err != nil || d.Status.LastFailure == nil && d.Status.LastFailoverAt == nil {
 		return err
 	}
 	api, err := f.API()
 	if err != nil {
 		return err
 	}
-	return api.Status().Patch(ctx, d, client.RawPatch(types.MergePatchType, []byte(`{"status":{"lastFailure":null}}`)))
+	return api.Status().Patch(ctx, d, client.RawPatch(types.MergePatchType, []byte(`{"status":{"lastFailure":null,"lastFailoverAt":null}}`)))
 }

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -31,6 +32,7 @@ func TestS20TheTargetIsLostBeforeItHasTakenOver(t *testing.T) {
 	f.inject(t, fault.Fault{Kind: fault.Stop, Process: "guard", Center: primary})
 	first := f.order(t, "failover", application, "--to", standby)
 	f.comesTo(t, first, v1alpha1.RunFencing)
+	noError(t, f.awaitDataset(t.Context(), "the standbys are compared", func(d *v1alpha1.Dataset) bool { return slices.Contains(d.Status.SyncSet, standby) }))
 	f.inject(t, fault.Fault{Kind: fault.PowerOff, Center: standby})
 	f.inject(t, cont)
 	f.comesTo(t, first, v1alpha1.RunPaused, "--instead-of "+first)
@@ -62,6 +64,27 @@ func TestS20TheTargetIsLostBeforeItHasTakenOver(t *testing.T) {
 	}
 	after := f.settled(t, primary, standby)
 	if after.Status.Primary != primary || after.Status.Epoch != before.Status.Epoch+2 {
+		t.Errorf("the primary is %s at epoch %d, want %s at %d", after.Status.Primary, after.Status.Epoch, primary, before.Status.Epoch+2)
+	}
+	audit(t, b)
+}
+
+// S20: the target is lost before the standbys are compared, so only the old primary is known to have every write.
+func TestS20TheOldPrimaryResumesWhenTheTargetIsLostEarlier(t *testing.T) {
+	f, ctx := fleet(t), t.Context()
+	primary, standby, before := f.pair(t)
+	noError(t, f.LeadFrom(ctx, remoteCenter))
+	b := business(t, f)
+	noError(t, b.AwaitTransfers(ctx, 100, time.Minute))
+	f.inject(t, fault.Fault{Kind: fault.Stop, Process: "guard", Center: standby}) // It cannot detach its database.
+	run := f.order(t, "failover", application, "--to", standby)
+	f.comesTo(t, run, v1alpha1.RunFencing)
+	effect, err := f.Inject(ctx, fault.Fault{Kind: fault.PowerOff, Center: standby})
+	noError(t, err)
+	f.comesTo(t, run, v1alpha1.RunAborted)
+	noError(t, b.awaitAfter(ctx, effect.Monotonic, time.Minute))
+	noError(t, f.Repair(ctx))
+	if after := f.settled(t, primary, standby); after.Status.Primary != primary || after.Status.Epoch != before.Status.Epoch+2 {
 		t.Errorf("the primary is %s at epoch %d, want %s at %d", after.Status.Primary, after.Status.Epoch, primary, before.Status.Epoch+2)
 	}
 	audit(t, b)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/deploy/ledger"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/traffic"
 )
@@ -40,7 +41,7 @@ func TestS48LeavingIsRefusedOrAnnounced(t *testing.T) {
 // S48: docs/leaving.md under traffic, until the ledger runs on with nothing of Tripod around it.
 func TestS48EverythingLeaves(t *testing.T) {
 	record(t)
-	f, ctx := bootOwn(t, must(t)(filepath.Abs(folder+"/bin"))), t.Context()
+	f, ctx := bootOwn(t, must(t)(filepath.Abs(folder+"/bin")), ledger.Params{}), t.Context()
 	primary, standby, _ := f.pair(t)
 	b := business(t, f)
 	noError(t, b.AwaitTransfers(ctx, 100, time.Minute))

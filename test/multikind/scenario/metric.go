@@ -52,8 +52,8 @@ func recentLosses(center string) string {
 	return fmt.Sprintf("tripod_failover_recent_losses{center=%q}", center)
 }
 
-// AwaitNoLossBeside waits until the loss of a center would not open the breaker: for a
-// minute after another one was lost, people decide.
+// AwaitNoLossBeside waits until the loss of a center would not open the breaker, because the hub has
+// forgotten the outages of the other centers.
 func (f *Fleet) AwaitNoLossBeside(ctx context.Context, center string) error {
 	return f.await(ctx, 2*time.Minute, "no other center than "+center+" counts as lost", func(ctx context.Context) (string, error) {
 		leads := false

@@ -110,7 +110,7 @@ func (f *Fleet) protect(ctx context.Context, t *testing.T, p v1alpha1.Protection
 	for _, c := range f.Lab.Centers() {
 		clusters = append(clusters, ledger.Cluster{Name: c.Name, Region: c.Region, Address: c.Address.String()})
 	}
-	manifests, err := ledger.Render(ledger.Params{Clusters: clusters})
+	manifests, err := ledger.Render(ledger.Params{Clusters: clusters, AllowOneReplica: p != v1alpha1.ZeroLoss})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -174,7 +174,7 @@ func (w *watcher) checkRules() {
 
 // absentSeries matches the series of the features and states that S69 does not always exercise.
 var absentSeries = regexp.MustCompile(`tripod_(keyspace_|cell_|slot_move|service_route_state|run_break_glass|backup_retained)` +
-	`|tripod_dataset_(fault|stand_in|replica_difference|verification)` +
+	`|tripod_dataset_(fault|stand_in|commits_alone|replica_difference|verification)` +
 	`|tripod_(cluster_capacity_|placement_image|autoscaler_|fleet_quota|isolations|inspection_)` +
 	`|"(Maintenance|DrillOnSchedule|WALArchiving|Unavailable|Degraded\|Unknown)"`)
 

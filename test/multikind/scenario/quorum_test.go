@@ -48,6 +48,7 @@ func (b *Business) losesLinkAndThenPrimary(t *testing.T) (primary, standby strin
 func TestS91TheRemoteStandbyLeavesTheQuorum(t *testing.T) {
 	b := business(t, fleet(t))
 	f := b.fleet
+	f.allowOneReplica(t)
 	primary, standby, _ := f.pair(t)
 	noError(t, b.AwaitTransfers(t.Context(), 100, time.Minute))
 	began := time.Now()

@@ -387,7 +387,16 @@ func TestS156TheOfflineRoute(t *testing.T) {
 	for _, name := range []string{"alice", "bob"} {
 		must(t)(f.Tripodctl(ctx, "attest", run, "--powered-off", "north", "--kubeconfig", r.operators.kubeconfig(name)))
 	}
-	f.runExample(t, regexp.MustCompile(`kubectl -n \S+ patch dset ledger-c-db .*?}}'`).FindString(r.complaints("apps")))
+	for _, cell := range []string{"ledger-a", "ledger-b", "ledger-c"} {
+		offered, command := regexp.MustCompile(`tripodctl approve commit-alone\.\w+\.`+cell+`-db\.\d+`), ""
+		noError(t, f.await(ctx, 2*time.Minute, cell+" offers to commit alone", func(context.Context) (string, error) {
+			if command = offered.FindString(r.complaints("apps")); command == "" {
+				return "tripodctl apps shows no such command", nil
+			}
+			return "", nil
+		}))
+		f.runExample(t, command)
+	}
 	r.awaitWrites()
 }
 

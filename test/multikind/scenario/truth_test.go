@@ -47,11 +47,16 @@ type hubObserver struct {
 	runs map[string]*v1alpha1.RecoveryRun
 	// epoch is the wall time at which the clients' clock was zero.
 	epoch time.Time
+	// started is when the observation began, on the clients' clock.
+	started time.Duration
+	// mayCommitAlone is true once the Dataset has shown a reason for which writes need no standby.
+	mayCommitAlone bool
 }
 
 // observeHub returns a function that ends the observation and fails the test for each contradiction.
 func observeHub(t *testing.T, b *Business, namespace string) (check func()) {
 	o := &hubObserver{b: b, runs: map[string]*v1alpha1.RecoveryRun{}, epoch: time.Now().Add(-time.Duration(traffic.Monotonic()))}
+	o.started = time.Since(o.epoch)
 	ctx, cancel := context.WithCancel(t.Context())
 	var group wait.Group
 	group.Start(func() {
@@ -74,6 +79,7 @@ func observeHub(t *testing.T, b *Business, namespace string) (check func()) {
 			t.Error(wrong)
 		}
 		o.compareRTOs(t, acknowledged)
+		o.checkTwoReplicas(t, records)
 	}
 }
 
@@ -87,6 +93,10 @@ func (o *hubObserver) sample(ctx context.Context, namespace string) {
 		return
 	}
 	o.samples = append(o.samples, hubSample{time.Duration(traffic.Monotonic()), app.CurrentHealth()})
+	var d v1alpha1.Dataset
+	if api.Get(ctx, client.ObjectKey{Namespace: namespace, Name: "ledger-db"}, &d) == nil {
+		o.mayCommitAlone = o.mayCommitAlone || excusesOneReplica(&d, o.epoch.Add(o.started))
+	}
 	if last := app.Status.LastRun; last != nil && last.RTOSeconds != "" && o.runs[last.Name] == nil {
 		if run, err := o.b.fleet.recoveryRun(ctx, last.Name); err == nil {
 			o.runs[last.Name] = run

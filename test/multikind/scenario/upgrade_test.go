@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/deploy/ledger"
 	"tripod.dev/tripod/test/multikind/center"
 	"tripod.dev/tripod/test/multikind/lab"
 	"tripod.dev/tripod/test/multikind/traffic"
@@ -121,7 +122,7 @@ func bootRelease(t *testing.T, commit string) *upgrade {
 			}
 		}
 	}
-	u.Fleet = bootOwn(t, installed)
+	u.Fleet = bootOwn(t, installed, ledger.Params{AllowOneReplica: true}) // older releases lack the field
 	u.released = true
 	for _, program := range []string{"agent", "guard"} {
 		noError(t, u.Lab.LoadImage(t.Context(), "tripod.dev/"+program+":next", filepath.Join(bin, "tripod-"+program)))
@@ -130,12 +131,12 @@ func bootRelease(t *testing.T, commit string) *upgrade {
 }
 
 // bootOwn boots a fleet with the ledger for one scenario alone, in the shared lab's place.
-func bootOwn(t *testing.T, programs string) *Fleet {
+func bootOwn(t *testing.T, programs string, params ledger.Params) *Fleet {
 	discardLab(t)
 	t.Cleanup(func() { discardLab(t) })
 	f, err := Boot(t.Context(), lab.Config{Name: labName(), BinDir: programs, Nodes: lab.NodesReal}, func(line string) { t.Log(line) })
 	noError(t, err)
-	noError(t, f.Deploy(t.Context()))
+	noError(t, f.deploy(t.Context(), params))
 	return f
 }
 

@@ -82,13 +82,13 @@ func (c *client) try(ctx context.Context, r Record) error {
 	// fault or the client's habit makes an outcome unknown.
 	attempt, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.ledger.config.Attempt)
 	defer cancel()
-	timeline, err := c.transfer(attempt, r)
+	by, err := c.transfer(attempt, r)
 	r.Monotonic = Monotonic()
 	again := c.unsure != nil
 	c.unsure = nil
 	switch {
 	case err == nil:
-		r.Event, r.Timeline = Acknowledged, timeline
+		r.Event, r.Timeline, r.Alone = Acknowledged, by.timeline, by.alone
 		counters.Acknowledged.Add(1)
 		counters.LastAcknowledged.Store(r.Monotonic)
 	case errors.Is(err, errFound):
@@ -115,26 +115,26 @@ func (c *client) try(ctx context.Context, r Record) error {
 // transfer moves the money in one transaction, unless the database knows the id. Every
 // error before COMMIT was sent wraps errRefused: the server rolls back what was never
 // committed.
-func (c *client) transfer(ctx context.Context, r Record) (timeline int64, err error) {
+func (c *client) transfer(ctx context.Context, r Record) (by writer, err error) {
 	tx, err := c.conn.begin(ctx)
 	if err != nil {
-		return 0, fmt.Errorf("%w: begin: %w", errRefused, err)
+		return by, fmt.Errorf("%w: begin: %w", errRefused, err)
 	}
 	if err := c.habit.begin(ctx, tx); err != nil {
-		return 0, fmt.Errorf("%w: %w", errRefused, err)
+		return by, fmt.Errorf("%w: %w", errRefused, err)
 	}
 	fresh, err := tx.request(ctx, r.ID)
 	if err != nil {
-		return 0, fmt.Errorf("%w: %w", errRefused, err)
+		return by, fmt.Errorf("%w: %w", errRefused, err)
 	}
 	if !fresh {
-		return 0, errFound
+		return by, errFound
 	}
-	if timeline, err = tx.move(ctx, r); err != nil {
-		return 0, fmt.Errorf("%w: %w", errRefused, err)
+	if by, err = tx.move(ctx, r); err != nil {
+		return by, fmt.Errorf("%w: %w", errRefused, err)
 	}
 	if err := c.habit.commit(ctx, tx); err != nil {
-		return 0, fmt.Errorf("commit: %w", err)
+		return by, fmt.Errorf("commit: %w", err)
 	}
-	return timeline, nil
+	return by, nil
 }

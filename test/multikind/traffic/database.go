@@ -20,7 +20,7 @@ type transaction interface {
 	// request is false, and the transaction over, when the database knows the id.
 	request(ctx context.Context, id string) (fresh bool, err error)
 	// move books the transfer, and returns the timeline of the database that does it.
-	move(ctx context.Context, r Record) (timeline int64, err error)
+	move(ctx context.Context, r Record) (writer, error)
 	// commit fails with errRefused when the database has surely said no.
 	commit(ctx context.Context) error
 	quirks
@@ -55,3 +55,10 @@ var (
 	// errFound marks a transfer that an earlier attempt has made, as the database says.
 	errFound = errors.New("the database has it already")
 )
+
+// writer is what a database says about itself during a transfer.
+type writer struct {
+	timeline int64
+	// alone is true if commits wait for no standby.
+	alone bool
+}

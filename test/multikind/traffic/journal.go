@@ -43,9 +43,11 @@ type Record struct {
 	To        int    `json:"to,omitempty"`
 	Amount    int64  `json:"amount,omitempty"`
 	// Timeline of the database that accepted an acknowledged transfer.
-	Timeline int64  `json:"timeline,omitempty"`
-	Server   string `json:"server,omitempty"`
-	Error    string `json:"error,omitempty"`
+	Timeline int64 `json:"timeline,omitempty"`
+	// Alone is true if that database was configured to wait for no standby.
+	Alone  bool   `json:"alone,omitempty"`
+	Server string `json:"server,omitempty"`
+	Error  string `json:"error,omitempty"`
 }
 
 // Monotonic returns CLOCK_MONOTONIC in nanoseconds.

@@ -100,24 +100,24 @@ func (m mariadb) request(ctx context.Context, id string) (bool, error) {
 }
 
 // move takes for the timeline how many servers have written, this one included.
-func (m mariadb) move(ctx context.Context, r Record) (timeline int64, err error) {
+func (m mariadb) move(ctx context.Context, r Record) (by writer, err error) {
 	for _, leg := range legs(r) {
 		if err := m.exec(ctx, `UPDATE accounts SET balance = balance + ? WHERE id = ?`, leg[1], leg[0]); err != nil {
-			return 0, err
+			return by, err
 		}
 	}
-	query := `SELECT @@gtid_binlog_state, concat('-', @@server_id, '-')`
+	query := `SELECT @@gtid_binlog_state, concat('-', @@server_id, '-'), NOT @@GLOBAL.rpl_semi_sync_master_enabled`
 	if m.oracle {
-		query = `SELECT @@GLOBAL.gtid_executed, @@server_uuid`
+		query = `SELECT @@GLOBAL.gtid_executed, @@server_uuid, NOT @@GLOBAL.rpl_semi_sync_source_enabled`
 	}
 	var writers, self string
-	if err := m.QueryRowContext(ctx, query).Scan(&writers, &self); err != nil {
-		return 0, err
+	if err := m.QueryRowContext(ctx, query).Scan(&writers, &self, &by.alone); err != nil {
+		return by, err
 	}
-	if timeline = int64(strings.Count(writers, ",")) + 1; !strings.Contains(writers, self) {
-		timeline++
+	if by.timeline = int64(strings.Count(writers, ",")) + 1; !strings.Contains(writers, self) {
+		by.timeline++
 	}
-	return timeline, m.exec(ctx, `INSERT INTO transfers (id, source, target, amount, timeline) VALUES (?, ?, ?, ?, ?)`, r.ID, r.From, r.To, r.Amount, timeline)
+	return by, m.exec(ctx, `INSERT INTO transfers (id, source, target, amount, timeline) VALUES (?, ?, ?, ?, ?)`, r.ID, r.From, r.To, r.Amount, by.timeline)
 }
 
 func (m mariadb) commit(ctx context.Context) error { return m.exec(ctx, "COMMIT") }

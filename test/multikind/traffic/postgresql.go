@@ -59,16 +59,17 @@ func (p postgresTx) request(ctx context.Context, id string) (bool, error) {
 	return made.RowsAffected() > 0, err
 }
 
-func (p postgresTx) move(ctx context.Context, r Record) (timeline int64, err error) {
+func (p postgresTx) move(ctx context.Context, r Record) (by writer, err error) {
 	batch := &pgx.Batch{}
 	for _, leg := range legs(r) {
 		batch.Queue(`UPDATE accounts SET balance = balance + $2 WHERE id = $1`, leg[0], leg[1])
 	}
 	batch.Queue(`INSERT INTO transfers (id, source, target, amount, timeline)
 		SELECT $1, $2, $3, $4, ('x' || substr(pg_walfile_name(pg_current_wal_insert_lsn()), 1, 8))::bit(32)::bigint
-		RETURNING timeline`, r.ID, r.From, r.To, r.Amount).QueryRow(func(row pgx.Row) error { return row.Scan(&timeline) })
+		RETURNING timeline, current_setting('synchronous_standby_names') = ''`, r.ID, r.From, r.To, r.Amount).
+		QueryRow(func(row pgx.Row) error { return row.Scan(&by.timeline, &by.alone) })
 	err = p.tx.SendBatch(ctx, batch).Close()
-	return timeline, err
+	return by, err
 }
 
 func (p postgresTx) commit(ctx context.Context) error {

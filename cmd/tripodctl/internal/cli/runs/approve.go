@@ -37,7 +37,10 @@ normally.
 
 Re-cloning a replica that has diverged from its primary also requires approval. The dataset's
 condition Diverged shows what to pass as RUN. For a replica whose table contents differ,
-"tripodctl verify" and the condition ReplicasEqual show it.`,
+"tripodctl verify" and the condition ReplicasEqual show it.
+
+While a ZeroLoss primary blocks writes because it has no standby, the dataset's condition Available
+shows a RUN that lets it commit alone. That approval ends as soon as a standby has caught up.`,
 		Example: `  tripodctl approve pay.ledger.7
   tripodctl approve pay.ledger.7 --accept-loss 5
   tripodctl approve pay.ledger.7 --reject --comment 'false alarm'`,
@@ -49,8 +52,8 @@ condition Diverged shows what to pass as RUN. For a replica whose table contents
 				return err
 			}
 			step := strings.Join(args[1:], "")
-			if _, discard := v1alpha1.ParseDiscard(args[0]); discard {
-				return decideOnReplica(cmd, conn, v1alpha1.ApprovalSpec{Run: args[0], Step: step, Decision: decisionOf(reject), Comment: comment})
+			if v1alpha1.NamesDataset(args[0]) {
+				return decideOnDataset(cmd, conn, v1alpha1.ApprovalSpec{Run: args[0], Step: step, Decision: decisionOf(reject), Comment: comment})
 			}
 			approval, err := sendAnswer(cmd.Context(), api, reject,
 				&hubv1.AnswerRunRequest{Name: hubconn.RunName(args[0]), Step: step, Comment: comment, AcceptLoss: loss})
@@ -88,8 +91,8 @@ func sendAnswer(ctx context.Context, api hubconn.API, reject bool, request *hubv
 	return api.ApproveRun(ctx, request)
 }
 
-// decideOnReplica records the decision about a diverged replica, which has no run.
-func decideOnReplica(cmd *cobra.Command, conn *hubconn.Connection, spec v1alpha1.ApprovalSpec) error {
+// decideOnDataset records the decision about a re-clone or a waiver, which has no run.
+func decideOnDataset(cmd *cobra.Command, conn *hubconn.Connection, spec v1alpha1.ApprovalSpec) error {
 	objects, err := conn.Client()
 	if err != nil {
 		return err

@@ -30,6 +30,19 @@ func (r Request) named(name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: r.Set.Namespace, Name: name}
 }
 
+// verificationSchedule compares the replicas with the primary at 03:00 UTC every Sunday.
+const verificationSchedule = "0 3 * * 0"
+
+// datasetSpec requires two replicas for every write if a failover leaves that many.
+func (r Request) datasetSpec(driver string, members []v1alpha1.DatasetMember) v1alpha1.DatasetSpec {
+	spec := v1alpha1.DatasetSpec{Driver: driver, Protection: r.Protection, Members: members,
+		Verification: &v1alpha1.VerificationPolicy{Schedule: verificationSchedule}}
+	if r.Protection == v1alpha1.ZeroLoss && len(members) > 2 {
+		spec.MinimumReplicas = 2
+	}
+	return spec
+}
+
 // manifests are the hub's objects. The StatefulSet comes last: a hub that has it has all.
 func (r Request) manifests(set *appsv1.StatefulSet, s survey, members []v1alpha1.DatasetMember, needs []client.Object,
 	budget ...client.Object) []client.Object {
@@ -44,7 +57,7 @@ func (r Request) manifests(set *appsv1.StatefulSet, s survey, members []v1alpha1
 			Type: corev1.ServiceTypeNodePort, Selector: map[string]string{appsv1.StatefulSetPodNameLabel: name + "-0"}, PublishNotReadyAddresses: true,
 			Ports: []corev1.ServicePort{{Name: s.driver(), Port: s.standardPort(), TargetPort: intstr.FromInt(s.Port), NodePort: r.Port}}}},
 		r.placement(name, r.all(), r.placed()),
-		&v1alpha1.Dataset{ObjectMeta: r.named(name), Spec: v1alpha1.DatasetSpec{Driver: s.driver(), Protection: r.Protection, Members: members}},
+		&v1alpha1.Dataset{ObjectMeta: r.named(name), Spec: r.datasetSpec(s.driver(), members)},
 	}
 	if r.Host != "" {
 		objects, app.Spec.Services = append(objects, r.globalService(members)), []string{name}

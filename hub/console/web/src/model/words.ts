@@ -228,8 +228,8 @@ export const protectionText = dictionary({
     "每笔写入须经另一中心确认后才生效；同步副本不可用时，写入将等待。",
   ],
   CommitsAlone: [
-    "ZeroLoss is suspended, because a region is out of service. The primary commits without a standby until one has caught up, so another failure may lose writes.",
-    "因有区域停止服务，ZeroLoss 已暂停。在备库追平之前，主库单独提交，再次故障可能丢失写入。",
+    "Operators have suspended ZeroLoss. The primary commits without a standby until one has caught up, so another failure may lose writes.",
+    "运维人员已暂停 ZeroLoss。在备库追平之前，主库单独提交，再次故障可能丢失写入。",
   ],
   MaxAvailability: [
     "A write is acknowledged after a second center has it. If the synchronous standby stays unavailable, writes continue without it.",

@@ -190,21 +190,46 @@ function Standby({ app }: { app: Application }) {
   );
 }
 
-function Copies({ dataset }: { dataset: Dataset }) {
-  const [discarding, setDiscarding] = useState<string>();
-  const copies = copiesOf(dataset);
-  const diverged = condition(dataset, "Diverged");
-  const cluster = dataset.status?.members?.find((member) => member.state === "Diverged")?.cluster;
-  const subject = cluster && mayApprove() && discardSubject(dataset, cluster);
-  const discard = () =>
+interface ApprovalProps {
+  /** What the Approval names in spec.run. */
+  subject: string;
+  button: string;
+  title: string;
+  cause: string | undefined;
+  effect: string;
+}
+
+/** Approves a request that belongs to a dataset instead of a run. The dialog keeps the subject with which it was opened. */
+function DatasetApproval({ subject, button, title, cause, effect }: ApprovalProps) {
+  const [shown, setShown] = useState<string>();
+  const approve = () =>
     request(`${tripod}/approvals`, {
       body: {
         apiVersion: "tripod.dev/v1alpha1",
         kind: "Approval",
-        metadata: { generateName: `${discarding}-` },
-        spec: { run: discarding, decision: "Approve" },
+        metadata: { generateName: `${shown}-` },
+        spec: { run: shown, decision: "Approve" },
       },
     });
+  return (
+    <>
+      <button onClick={() => setShown(subject)}>{button}</button>
+      {shown && (
+        <Dialog title={title} confirm={t("Approve", "批准")} danger act={approve} close={() => setShown(undefined)}>
+          <Said text={cause} />
+          <p>{effect}</p>
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+function Copies({ dataset }: { dataset: Dataset }) {
+  const copies = copiesOf(dataset);
+  const diverged = dataset.status?.members?.find((member) => member.state === "Diverged")?.cluster;
+  const available = condition(dataset, "Available")?.message;
+  // As Dataset.WaiverSubject in hub/api/v1alpha1. The hub offers it while writes wait for a standby.
+  const waiver = `commit-alone.${dataset.metadata.namespace}.${dataset.metadata.name}.${dataset.status?.epoch}`;
   return (
     <div class="stack">
       <h3>
@@ -217,17 +242,29 @@ function Copies({ dataset }: { dataset: Dataset }) {
         ))}
       </div>
       {copies.map((copy) => copy.tone !== "good" && copy.message && <Said text={`${copy.cluster}: ${copy.message}`} />)}
-      {subject && <button onClick={() => setDiscarding(subject)}>{t("Re-clone the diverged replica", "重建分叉副本")}</button>}
-      {discarding && (
-        <Dialog title={t("Re-clone", "重建副本")} confirm={t("Approve", "批准")} danger act={discard} close={() => setDiscarding(undefined)}>
-          <Said text={diverged?.message} />
-          <p>
-            {t(
-              "The replica's current data is set aside, and the replica is re-cloned from the primary.",
-              "该副本现有数据将另行保留，随后从主库重新复制。",
-            )}
-          </p>
-        </Dialog>
+      {diverged && mayApprove() && (
+        <DatasetApproval
+          subject={discardSubject(dataset, diverged)}
+          button={t("Re-clone the diverged replica", "重建分叉副本")}
+          title={t("Re-clone", "重建副本")}
+          cause={condition(dataset, "Diverged")?.message}
+          effect={t(
+            "The replica's current data is set aside, and the replica is re-cloned from the primary.",
+            "该副本现有数据将另行保留，随后从主库重新复制。",
+          )}
+        />
+      )}
+      {available?.includes(waiver) && mayApprove() && (
+        <DatasetApproval
+          subject={waiver}
+          button={t("Continue without a standby", "在没有备库时继续")}
+          title={t("Commit alone", "单独提交")}
+          cause={available}
+          effect={t(
+            "The primary commits alone until a standby has caught up. Another failure can then lose writes.",
+            "在备库追平之前，主库单独提交。此时再次故障可能丢失写入。",
+          )}
+        />
       )}
     </div>
   );
