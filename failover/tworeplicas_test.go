@@ -117,6 +117,20 @@ func TestAFailoverWaitsForAUsableStandbyOfEveryDatabase(t *testing.T) {
 	}
 }
 
+func TestTheRTOIncludesTheWaitForAStandby(t *testing.T) {
+	w := databaseWorld(t, likePostgreSQL)
+	w.db().Spec.MinimumReplicas = 2
+	w.fails(v1alpha1.FaultCannotStart, time.Minute)
+	w.alter("south-1", func(o *Observed) { o.State = v1alpha1.StateStopped })
+	w.at(v1alpha1.DatasetSteady, 2)
+	if w.without(false, "north-1", "south-1"); w.run().Status.Timeline.RoutedAt != nil {
+		t.Fatalf("while writes are blocked, the run reports %+v", w.run().Status.Measured)
+	}
+	if w.without(false, "north-1"); w.run().Status.Phase != v1alpha1.RunCompleted {
+		t.Errorf("with a standby, the run is %s", w.run().Status.Phase)
+	}
+}
+
 func TestAProtectedPrimaryNeverCommitsAloneAgain(t *testing.T) {
 	for _, driver := range []traits.Set{likePostgreSQL, likeMariaDB} {
 		w := databaseWorld(t, driver)

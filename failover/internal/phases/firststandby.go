@@ -3,7 +3,6 @@ package phases
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/failover/internal/snapshot"
@@ -45,20 +44,27 @@ func attach(x *runstate.Step, d *v1alpha1.Dataset, first *v1alpha1.FirstStandby)
 	x.Commands = append(x.Commands, c)
 }
 
-// awaitsStandby is true while a switchover's target cannot commit, because no standby replicates from it.
+// standbyMayDelayWrites is true if the outage lasts until a standby has connected to the new primary. A standby that
+// attaches during a failover's promotion is faster than the report that would prove it.
+func standbyMayDelayWrites(c *runstate.Case, d *v1alpha1.Dataset) bool {
+	st, traits := d.Status, c.TraitsOf(d)
+	attached := !c.IsPlanned() && traits.QuickAttach && st.FirstStandby != nil && st.FirstStandby.Cluster != st.PreviousPrimary
+	return d.EffectiveProtection() == v1alpha1.ZeroLoss && traits.StreamsLog && len(st.SyncTarget) > 0 && !attached
+}
+
+// awaitsStandby is true while the new primary cannot commit, because it waits for a standby that does not replicate from it.
 func (x routing) awaitsStandby(d *v1alpha1.Dataset) bool {
 	st := d.Status
-	if !snapshot.RequiresTwoReplicas(d) || len(st.SyncTarget) == 0 {
+	o, fresh := snapshot.FreshObservation(x.Snapshot, d, st.Primary)
+	commits := fresh && o.Epoch == st.Epoch && len(o.Streaming) > 0 &&
+		!slices.ContainsFunc(o.Acknowledges, func(name string) bool { return !slices.Contains(o.Streaming, name) })
+	if commits || !standbyMayDelayWrites(x.Case, d) {
 		return false
 	}
-	o, ok := snapshot.FreshObservation(x.Snapshot, d, st.Primary)
-	if ok && o.Epoch == st.Epoch && slices.ContainsFunc(st.SyncTarget, func(name string) bool { return slices.Contains(o.Streaming, name) }) {
-		return false
-	}
-	// A standby normally connects within a few seconds, and a message would only add a write to the pause.
+	// A standby normally connects within a few seconds, and a message would only add a write to the outage.
 	if promoted := x.Status().Timeline.PromotedAt; promoted != nil && x.Now.Sub(promoted.Time) >= x.Config.Detach {
-		x.Wait("", fmt.Sprintf("writes to dataset %s are blocked until the standby in cluster %s replicates from the new primary. "+
-			"To continue without a standby until one has caught up: %s", snapshot.Key(d), strings.Join(st.SyncTarget, " or "), snapshot.WaiveStandby(d)))
+		x.Wait("", fmt.Sprintf("writes to dataset %s are blocked until a standby replicates from the new primary. "+
+			"To continue without a standby until one has caught up: %s", snapshot.Key(d), snapshot.WaiveStandby(d)))
 	}
 	return true
 }

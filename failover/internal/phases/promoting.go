@@ -167,7 +167,8 @@ func (x promoting) promoted() {
 	}
 	// If no service points to the application, there is no route to wait for.
 	const direct = "no traffic had to be redirected, because the application has no GlobalService"
-	unrouted := len(x.Committed.Services) == 0 && !x.IsPlanned()
+	unrouted := len(x.Committed.Services) == 0 && !x.IsPlanned() &&
+		!slices.ContainsFunc(x.Next.Datasets, func(d *v1alpha1.Dataset) bool { return standbyMayDelayWrites(x.Case, d) })
 	if unrouted {
 		recordRestored(x.Step, direct)
 	}

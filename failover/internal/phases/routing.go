@@ -18,7 +18,7 @@ import (
 // routing is the phase in which the routes follow the primary.
 type routing struct{ *runstate.Step }
 
-// advance ends when every route is committed, and a switchover's target open.
+// advance ends when every route is committed, and every target can commit.
 func (x routing) advance() {
 	if o := runstate.RollbackStarted(x.Case); o != nil {
 		x.Apply(o)
@@ -94,19 +94,19 @@ func startVerifying(x *runstate.Step, how string) {
 }
 
 // openTargets makes the targets of a switchover wait for their first standby instead of the stopped source. It returns
-// true once all of them can commit.
+// true once the targets of any run can commit.
 func (x routing) openTargets() bool {
-	if !x.IsPlanned() {
-		return true
-	}
-	open := runstate.AllOpened(x.Case)
+	open, timeline := runstate.AllOpened(x.Case), x.Status().Timeline
 	for _, rd := range x.Status().Datasets {
 		d := x.Committed.Dataset(rd.Name)
-		if d == nil || d.Status.Epoch > rd.Epoch || x.Status().Timeline.OpenedAt != nil {
+		if d == nil || d.Status.Epoch > rd.Epoch || timeline.OpenedAt != nil || timeline.RoutedAt != nil {
 			continue
 		}
-		if x.awaitsStandby(d) {
-			open = false
+		awaits := x.awaitsStandby(d)
+		if open = open && !awaits; !x.IsPlanned() {
+			continue
+		}
+		if awaits {
 			x.attachThirdReplica(d)
 		}
 		if !x.Succeeded(snapshot.StepOpen, rd.Name) {

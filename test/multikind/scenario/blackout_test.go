@@ -1,10 +1,12 @@
 package scenario
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -34,6 +36,7 @@ func TestS170AllCentersLosePower(t *testing.T) {
 	t.Cleanup(func() { drop(t, f, "hub", "-n", "default", "configmaps", "-l", blackoutLabel) })
 
 	noError(t, outage.checkGuards(t))
+	noError(t, outage.checkHubDisks(t))
 	noError(t, outage.checkHub(t))
 	noError(t, f.Repair(t.Context()))
 	noError(t, b.AwaitTransfers(t.Context(), 100, 3*time.Minute))
@@ -47,7 +50,7 @@ func TestS171AMissingFsyncInTheGuardOrHubIsFound(t *testing.T) {
 	_, standby, _ := f.pair(t)
 	must(t)(f.Tripodctl(t.Context(), "switchover", application, "--to", standby))
 	outage := f.blackOut(t)
-	for part, err := range map[string]error{"guard": outage.checkGuards(t), "hub": outage.checkHub(t)} {
+	for part, err := range map[string]error{"guard": outage.checkGuards(t), "hub": outage.checkHubDisks(t)} {
 		if t.Logf("the %s's check returned: %v", part, err); !errors.Is(err, errWriteLost) {
 			t.Errorf("the missing fsync in the %s was not found", part)
 		}
@@ -155,18 +158,35 @@ func (o blackout) checkGuards(t *testing.T) (all error) {
 	return all
 }
 
+// checkHubDisks looks for the last acknowledged object on the disks of a majority, before a hub member can copy it from another.
+// Members that have lost their Raft logs would not form a hub again.
+func (o blackout) checkHubDisks(t *testing.T) error {
+	last, holders := []byte(o.acknowledged[len(o.acknowledged)-1]), map[string]bool{}
+	for _, center := range o.fleet.others() {
+		noError(t, filepath.WalkDir(filepath.Join(o.fleet.Lab.Folder(center), "disk", "lib", "tripod-hub"), func(path string, entry fs.DirEntry, err error) error {
+			if err != nil || !entry.Type().IsRegular() || !strings.Contains(path, "raft") {
+				return err
+			}
+			content, err := os.ReadFile(path)
+			if bytes.Contains(content, last) {
+				holders[center] = true
+			}
+			return err
+		}))
+	}
+	if len(holders) < 2 {
+		return fmt.Errorf("%w: the acknowledged object %s is in the Raft logs of %v", errWriteLost, last, holders)
+	}
+	return nil
+}
+
 // checkHub starts only the hub members, and looks for the objects that they acknowledged last.
 func (o blackout) checkHub(t *testing.T) error {
 	f := o.fleet
 	for _, center := range f.others() {
 		noError(t, f.Lab.ReplaceHubMember(t.Context(), center))
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if err := f.Lab.AwaitHub(ctx); err != nil {
-		for _, center := range f.others() {
-			t.Logf("%s: %s", center, tail(readText(t, filepath.Join(f.Lab.Folder(center), "logs", "hub.log")), 2500))
-		}
+	if err := f.Lab.AwaitHub(t.Context()); err != nil {
 		return err
 	}
 	stored, err := f.atHub(t, "-n", "default", "get", "configmaps", "-l", blackoutLabel, "-o", "name")
@@ -176,5 +196,3 @@ func (o blackout) checkHub(t *testing.T) error {
 	}
 	return err
 }
-
-func tail(s string, n int) string { return s[max(0, len(s)-n):] }

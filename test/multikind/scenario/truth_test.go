@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -151,7 +152,7 @@ func (o *hubObserver) compareRTOs(t *testing.T, acknowledged []time.Duration) {
 			continue
 		}
 		// Clients can be back before the hub has recorded the promotion, but not before the fence.
-		from, to := gapAround(acknowledged, run.Status.Timeline.FencedAt.Sub(o.epoch))
+		from, to := gapAround(acknowledged, cmp.Or(run.Status.Timeline.FencedAt, promoted).Sub(o.epoch))
 		if other := ended[outage{from, to}]; from >= o.samples[0].at && to > 0 && (other == nil || other.Status.Timeline.PromotedAt.Before(promoted)) {
 			ended[outage{from, to}] = run
 		}
