@@ -31,19 +31,19 @@ func enterPIDNamespace() error {
 }
 
 func TestNoGuardOutlivesTestsThatPanic(t *testing.T) {
-	const childVariable, started = "TRIPOD_TEST_PANIC", "the guard has started"
+	const childVariable = "TRIPOD_TEST_PANIC"
 	if os.Getenv(childVariable) != "" {
 		f := newFleet(t, "north-1")
 		f.commit(func() { f.primary, f.epoch = "north-1", 1 })
 		f.comeBack("north-1")
-		go panic(started) // as after a timeout, no cleanup runs
+		go panic(childVariable) // as after a timeout, no cleanup runs
 		select {}
 	}
 	t.Parallel()
 	dir := t.TempDir()
 	child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
 	child.Env = append(os.Environ(), childVariable+"=1", "TRIPOD_GUARD="+guardBinary, "TMPDIR="+dir)
-	if out, _ := child.CombinedOutput(); !strings.Contains(string(out), started) {
+	if out, _ := child.CombinedOutput(); !strings.Contains(string(out), childVariable) {
 		t.Fatalf("the child did not start a guard:\n%s", out)
 	}
 	wait(t, 10*time.Second, "the child's guard has ended", func() bool {
