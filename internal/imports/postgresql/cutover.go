@@ -47,7 +47,8 @@ func (i Importer) Cutover(ctx context.Context, database string, options workflow
 			"Nothing was changed: add --yes to perform these steps.", database, o.Source["host"])
 		return nil
 	}
-	return workflow.InOrder(ctx, c.copyRoles, c.copySettings, c.checkClients, c.checkContents, c.refreshViews, c.awaitLowLag, c.switchWrites, c.cleanUp)
+	return workflow.InOrder(ctx, c.copyRoles, c.copyServerSettings, c.copySettings, c.checkClients, c.checkContents, c.refreshViews, c.awaitLowLag,
+		c.switchWrites, c.cleanUp)
 }
 
 func (c cutover) checkContents(ctx context.Context) error {

@@ -65,7 +65,11 @@ func (s starter) precheck(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return workflow.Refusal(fmt.Sprintf("database %q cannot be imported", s.database), append(problems, missing...))
+	_, unusable, err := s.differentServerSettings(ctx)
+	if err != nil {
+		return err
+	}
+	return workflow.Refusal(fmt.Sprintf("database %q cannot be imported", s.database), slices.Concat(problems, missing, unusable))
 }
 
 func (s starter) missingInImage(ctx context.Context, info databaseInfo) ([]string, error) {
