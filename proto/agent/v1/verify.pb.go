@@ -40,6 +40,9 @@ const (
 	VerifyStep_VERIFY_STEP_READ VerifyStep = 6
 	// CLOSE releases the snapshot. A guard also releases a snapshot that is not used.
 	VerifyStep_VERIFY_STEP_CLOSE VerifyStep = 7
+	// LIST_OBJECTS returns one page of a database's sequences, or of the accounts if the database is
+	// empty. It reads the current state, outside any snapshot.
+	VerifyStep_VERIFY_STEP_LIST_OBJECTS VerifyStep = 8
 )
 
 // Enum value maps for VerifyStep.
@@ -53,6 +56,7 @@ var (
 		5: "VERIFY_STEP_IMPORT",
 		6: "VERIFY_STEP_READ",
 		7: "VERIFY_STEP_CLOSE",
+		8: "VERIFY_STEP_LIST_OBJECTS",
 	}
 	VerifyStep_value = map[string]int32{
 		"VERIFY_STEP_UNSPECIFIED":    0,
@@ -63,6 +67,7 @@ var (
 		"VERIFY_STEP_IMPORT":         5,
 		"VERIFY_STEP_READ":           6,
 		"VERIFY_STEP_CLOSE":          7,
+		"VERIFY_STEP_LIST_OBJECTS":   8,
 	}
 )
 
@@ -91,6 +96,55 @@ func (x VerifyStep) Number() protoreflect.EnumNumber {
 // Deprecated: Use VerifyStep.Descriptor instead.
 func (VerifyStep) EnumDescriptor() ([]byte, []int) {
 	return file_agent_v1_verify_proto_rawDescGZIP(), []int{0}
+}
+
+// VerifyScope says what a comparison covers. Each scope includes the earlier ones.
+type VerifyScope int32
+
+const (
+	// UNSPECIFIED covers tables. MySQL and MariaDB omit their generated columns.
+	VerifyScope_VERIFY_SCOPE_UNSPECIFIED VerifyScope = 0
+	// OBJECTS adds stored generated columns, and the step LIST_OBJECTS.
+	VerifyScope_VERIFY_SCOPE_OBJECTS VerifyScope = 1
+)
+
+// Enum value maps for VerifyScope.
+var (
+	VerifyScope_name = map[int32]string{
+		0: "VERIFY_SCOPE_UNSPECIFIED",
+		1: "VERIFY_SCOPE_OBJECTS",
+	}
+	VerifyScope_value = map[string]int32{
+		"VERIFY_SCOPE_UNSPECIFIED": 0,
+		"VERIFY_SCOPE_OBJECTS":     1,
+	}
+)
+
+func (x VerifyScope) Enum() *VerifyScope {
+	p := new(VerifyScope)
+	*p = x
+	return p
+}
+
+func (x VerifyScope) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (VerifyScope) Descriptor() protoreflect.EnumDescriptor {
+	return file_agent_v1_verify_proto_enumTypes[1].Descriptor()
+}
+
+func (VerifyScope) Type() protoreflect.EnumType {
+	return &file_agent_v1_verify_proto_enumTypes[1]
+}
+
+func (x VerifyScope) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use VerifyScope.Descriptor instead.
+func (VerifyScope) EnumDescriptor() ([]byte, []int) {
+	return file_agent_v1_verify_proto_rawDescGZIP(), []int{1}
 }
 
 type ChunkState int32
@@ -139,11 +193,11 @@ func (x ChunkState) String() string {
 }
 
 func (ChunkState) Descriptor() protoreflect.EnumDescriptor {
-	return file_agent_v1_verify_proto_enumTypes[1].Descriptor()
+	return file_agent_v1_verify_proto_enumTypes[2].Descriptor()
 }
 
 func (ChunkState) Type() protoreflect.EnumType {
-	return &file_agent_v1_verify_proto_enumTypes[1]
+	return &file_agent_v1_verify_proto_enumTypes[2]
 }
 
 func (x ChunkState) Number() protoreflect.EnumNumber {
@@ -152,7 +206,7 @@ func (x ChunkState) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ChunkState.Descriptor instead.
 func (ChunkState) EnumDescriptor() ([]byte, []int) {
-	return file_agent_v1_verify_proto_rawDescGZIP(), []int{1}
+	return file_agent_v1_verify_proto_rawDescGZIP(), []int{2}
 }
 
 type VerifyRequest struct {
@@ -167,11 +221,15 @@ type VerifyRequest struct {
 	// position is the result of EXPORT. Only guards interpret it.
 	Position []byte `protobuf:"bytes,5,opt,name=position,proto3" json:"position,omitempty"`
 	// cursor is empty for a table's first chunk, and otherwise the next_cursor of an earlier chunk.
+	// For LIST_OBJECTS, it is the name of the previous page's last object.
 	Cursor []byte `protobuf:"bytes,6,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// limit is the size of the chunk, in the unit of VerifyTable.chunk_size.
 	Limit int64 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`
 	// strict makes READ prove that no DDL has touched the table since the snapshot was taken.
-	Strict        bool `protobuf:"varint,8,opt,name=strict,proto3" json:"strict,omitempty"`
+	// It makes a primary's LIST_OBJECTS ensure that later snapshots include the listed state.
+	Strict bool `protobuf:"varint,8,opt,name=strict,proto3" json:"strict,omitempty"`
+	// scope is the widest scope that both guards support.
+	Scope         VerifyScope `protobuf:"varint,9,opt,name=scope,proto3,enum=tripod.agent.v1.VerifyScope" json:"scope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -262,16 +320,26 @@ func (x *VerifyRequest) GetStrict() bool {
 	return false
 }
 
+func (x *VerifyRequest) GetScope() VerifyScope {
+	if x != nil {
+		return x.Scope
+	}
+	return VerifyScope_VERIFY_SCOPE_UNSPECIFIED
+}
+
 type VerifyResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Databases []string               `protobuf:"bytes,1,rep,name=databases,proto3" json:"databases,omitempty"`
 	Tables    []*VerifyTable         `protobuf:"bytes,2,rep,name=tables,proto3" json:"tables,omitempty"`
-	// more is true when another page of tables follows.
+	// more is true when another page of tables or objects follows.
 	More     bool         `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`
 	Position []byte       `protobuf:"bytes,4,opt,name=position,proto3" json:"position,omitempty"`
 	Chunk    *VerifyChunk `protobuf:"bytes,5,opt,name=chunk,proto3" json:"chunk,omitempty"`
 	// copy_id identifies the data directory that answered; see GuardStatus.copy_id.
-	CopyId        string `protobuf:"bytes,6,opt,name=copy_id,json=copyId,proto3" json:"copy_id,omitempty"`
+	CopyId string `protobuf:"bytes,6,opt,name=copy_id,json=copyId,proto3" json:"copy_id,omitempty"`
+	// scope is the widest scope that the guard supports.
+	Scope         VerifyScope     `protobuf:"varint,7,opt,name=scope,proto3,enum=tripod.agent.v1.VerifyScope" json:"scope,omitempty"`
+	Objects       []*VerifyObject `protobuf:"bytes,8,rep,name=objects,proto3" json:"objects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -348,6 +416,94 @@ func (x *VerifyResponse) GetCopyId() string {
 	return ""
 }
 
+func (x *VerifyResponse) GetScope() VerifyScope {
+	if x != nil {
+		return x.Scope
+	}
+	return VerifyScope_VERIFY_SCOPE_UNSPECIFIED
+}
+
+func (x *VerifyResponse) GetObjects() []*VerifyObject {
+	if x != nil {
+		return x.Objects
+	}
+	return nil
+}
+
+// VerifyObject is a sequence, an account, a password or a grant.
+type VerifyObject struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// name includes the kind, for example "sequence shop.public.orders_id_seq".
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// checksum covers the definition.
+	Checksum uint64 `protobuf:"fixed64,2,opt,name=checksum,proto3" json:"checksum,omitempty"`
+	// exempt is true if the object can differ between healthy servers.
+	Exempt bool `protobuf:"varint,3,opt,name=exempt,proto3" json:"exempt,omitempty"`
+	// next_value is the decimal number at which a sequence would continue after a crash. It is
+	// negated for a descending sequence, and is empty if it cannot be read now.
+	NextValue     string `protobuf:"bytes,4,opt,name=next_value,json=nextValue,proto3" json:"next_value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VerifyObject) Reset() {
+	*x = VerifyObject{}
+	mi := &file_agent_v1_verify_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VerifyObject) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VerifyObject) ProtoMessage() {}
+
+func (x *VerifyObject) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_verify_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VerifyObject.ProtoReflect.Descriptor instead.
+func (*VerifyObject) Descriptor() ([]byte, []int) {
+	return file_agent_v1_verify_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *VerifyObject) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *VerifyObject) GetChecksum() uint64 {
+	if x != nil {
+		return x.Checksum
+	}
+	return 0
+}
+
+func (x *VerifyObject) GetExempt() bool {
+	if x != nil {
+		return x.Exempt
+	}
+	return false
+}
+
+func (x *VerifyObject) GetNextValue() string {
+	if x != nil {
+		return x.NextValue
+	}
+	return ""
+}
+
 type VerifyTable struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// schema is empty for a database family that has no schemas within a database.
@@ -363,7 +519,7 @@ type VerifyTable struct {
 
 func (x *VerifyTable) Reset() {
 	*x = VerifyTable{}
-	mi := &file_agent_v1_verify_proto_msgTypes[2]
+	mi := &file_agent_v1_verify_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -375,7 +531,7 @@ func (x *VerifyTable) String() string {
 func (*VerifyTable) ProtoMessage() {}
 
 func (x *VerifyTable) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_verify_proto_msgTypes[2]
+	mi := &file_agent_v1_verify_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -388,7 +544,7 @@ func (x *VerifyTable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyTable.ProtoReflect.Descriptor instead.
 func (*VerifyTable) Descriptor() ([]byte, []int) {
-	return file_agent_v1_verify_proto_rawDescGZIP(), []int{2}
+	return file_agent_v1_verify_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *VerifyTable) GetSchema() string {
@@ -445,7 +601,7 @@ type VerifyChunk struct {
 
 func (x *VerifyChunk) Reset() {
 	*x = VerifyChunk{}
-	mi := &file_agent_v1_verify_proto_msgTypes[3]
+	mi := &file_agent_v1_verify_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -457,7 +613,7 @@ func (x *VerifyChunk) String() string {
 func (*VerifyChunk) ProtoMessage() {}
 
 func (x *VerifyChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_verify_proto_msgTypes[3]
+	mi := &file_agent_v1_verify_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -470,7 +626,7 @@ func (x *VerifyChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyChunk.ProtoReflect.Descriptor instead.
 func (*VerifyChunk) Descriptor() ([]byte, []int) {
-	return file_agent_v1_verify_proto_rawDescGZIP(), []int{3}
+	return file_agent_v1_verify_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *VerifyChunk) GetState() ChunkState {
@@ -547,7 +703,7 @@ var File_agent_v1_verify_proto protoreflect.FileDescriptor
 
 const file_agent_v1_verify_proto_rawDesc = "" +
 	"\n" +
-	"\x15agent/v1/verify.proto\x12\x0ftripod.agent.v1\"\x8e\x02\n" +
+	"\x15agent/v1/verify.proto\x12\x0ftripod.agent.v1\"\xc2\x02\n" +
 	"\rVerifyRequest\x12/\n" +
 	"\x04step\x18\x01 \x01(\x0e2\x1b.tripod.agent.v1.VerifyStepR\x04step\x12\x1a\n" +
 	"\bsnapshot\x18\x02 \x01(\tR\bsnapshot\x12\x1a\n" +
@@ -556,14 +712,23 @@ const file_agent_v1_verify_proto_rawDesc = "" +
 	"\bposition\x18\x05 \x01(\fR\bposition\x12\x16\n" +
 	"\x06cursor\x18\x06 \x01(\fR\x06cursor\x12\x14\n" +
 	"\x05limit\x18\a \x01(\x03R\x05limit\x12\x16\n" +
-	"\x06strict\x18\b \x01(\bR\x06strict\"\xe1\x01\n" +
+	"\x06strict\x18\b \x01(\bR\x06strict\x122\n" +
+	"\x05scope\x18\t \x01(\x0e2\x1c.tripod.agent.v1.VerifyScopeR\x05scope\"\xce\x02\n" +
 	"\x0eVerifyResponse\x12\x1c\n" +
 	"\tdatabases\x18\x01 \x03(\tR\tdatabases\x124\n" +
 	"\x06tables\x18\x02 \x03(\v2\x1c.tripod.agent.v1.VerifyTableR\x06tables\x12\x12\n" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12\x1a\n" +
 	"\bposition\x18\x04 \x01(\fR\bposition\x122\n" +
 	"\x05chunk\x18\x05 \x01(\v2\x1c.tripod.agent.v1.VerifyChunkR\x05chunk\x12\x17\n" +
-	"\acopy_id\x18\x06 \x01(\tR\x06copyId\"w\n" +
+	"\acopy_id\x18\x06 \x01(\tR\x06copyId\x122\n" +
+	"\x05scope\x18\a \x01(\x0e2\x1c.tripod.agent.v1.VerifyScopeR\x05scope\x127\n" +
+	"\aobjects\x18\b \x03(\v2\x1d.tripod.agent.v1.VerifyObjectR\aobjects\"u\n" +
+	"\fVerifyObject\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
+	"\bchecksum\x18\x02 \x01(\x06R\bchecksum\x12\x16\n" +
+	"\x06exempt\x18\x03 \x01(\bR\x06exempt\x12\x1d\n" +
+	"\n" +
+	"next_value\x18\x04 \x01(\tR\tnextValue\"w\n" +
 	"\vVerifyTable\x12\x16\n" +
 	"\x06schema\x18\x01 \x01(\tR\x06schema\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1d\n" +
@@ -588,7 +753,7 @@ const file_agent_v1_verify_proto_rawDesc = "" +
 	"\blast_key\x18\t \x01(\tR\alastKey\x12\x1d\n" +
 	"\n" +
 	"size_bytes\x18\n" +
-	" \x01(\x03R\tsizeBytes*\xdc\x01\n" +
+	" \x01(\x03R\tsizeBytes*\xfa\x01\n" +
 	"\n" +
 	"VerifyStep\x12\x1b\n" +
 	"\x17VERIFY_STEP_UNSPECIFIED\x10\x00\x12\x1e\n" +
@@ -598,7 +763,11 @@ const file_agent_v1_verify_proto_rawDesc = "" +
 	"\x12VERIFY_STEP_EXPORT\x10\x04\x12\x16\n" +
 	"\x12VERIFY_STEP_IMPORT\x10\x05\x12\x14\n" +
 	"\x10VERIFY_STEP_READ\x10\x06\x12\x15\n" +
-	"\x11VERIFY_STEP_CLOSE\x10\a*\xad\x01\n" +
+	"\x11VERIFY_STEP_CLOSE\x10\a\x12\x1c\n" +
+	"\x18VERIFY_STEP_LIST_OBJECTS\x10\b*E\n" +
+	"\vVerifyScope\x12\x1c\n" +
+	"\x18VERIFY_SCOPE_UNSPECIFIED\x10\x00\x12\x18\n" +
+	"\x14VERIFY_SCOPE_OBJECTS\x10\x01*\xad\x01\n" +
 	"\n" +
 	"ChunkState\x12\x1b\n" +
 	"\x17CHUNK_STATE_UNSPECIFIED\x10\x00\x12\x14\n" +
@@ -620,27 +789,32 @@ func file_agent_v1_verify_proto_rawDescGZIP() []byte {
 	return file_agent_v1_verify_proto_rawDescData
 }
 
-var file_agent_v1_verify_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_agent_v1_verify_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_agent_v1_verify_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_agent_v1_verify_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_agent_v1_verify_proto_goTypes = []any{
 	(VerifyStep)(0),        // 0: tripod.agent.v1.VerifyStep
-	(ChunkState)(0),        // 1: tripod.agent.v1.ChunkState
-	(*VerifyRequest)(nil),  // 2: tripod.agent.v1.VerifyRequest
-	(*VerifyResponse)(nil), // 3: tripod.agent.v1.VerifyResponse
-	(*VerifyTable)(nil),    // 4: tripod.agent.v1.VerifyTable
-	(*VerifyChunk)(nil),    // 5: tripod.agent.v1.VerifyChunk
+	(VerifyScope)(0),       // 1: tripod.agent.v1.VerifyScope
+	(ChunkState)(0),        // 2: tripod.agent.v1.ChunkState
+	(*VerifyRequest)(nil),  // 3: tripod.agent.v1.VerifyRequest
+	(*VerifyResponse)(nil), // 4: tripod.agent.v1.VerifyResponse
+	(*VerifyObject)(nil),   // 5: tripod.agent.v1.VerifyObject
+	(*VerifyTable)(nil),    // 6: tripod.agent.v1.VerifyTable
+	(*VerifyChunk)(nil),    // 7: tripod.agent.v1.VerifyChunk
 }
 var file_agent_v1_verify_proto_depIdxs = []int32{
 	0, // 0: tripod.agent.v1.VerifyRequest.step:type_name -> tripod.agent.v1.VerifyStep
-	4, // 1: tripod.agent.v1.VerifyRequest.table:type_name -> tripod.agent.v1.VerifyTable
-	4, // 2: tripod.agent.v1.VerifyResponse.tables:type_name -> tripod.agent.v1.VerifyTable
-	5, // 3: tripod.agent.v1.VerifyResponse.chunk:type_name -> tripod.agent.v1.VerifyChunk
-	1, // 4: tripod.agent.v1.VerifyChunk.state:type_name -> tripod.agent.v1.ChunkState
-	5, // [5:5] is the sub-list for method output_type
-	5, // [5:5] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	6, // 1: tripod.agent.v1.VerifyRequest.table:type_name -> tripod.agent.v1.VerifyTable
+	1, // 2: tripod.agent.v1.VerifyRequest.scope:type_name -> tripod.agent.v1.VerifyScope
+	6, // 3: tripod.agent.v1.VerifyResponse.tables:type_name -> tripod.agent.v1.VerifyTable
+	7, // 4: tripod.agent.v1.VerifyResponse.chunk:type_name -> tripod.agent.v1.VerifyChunk
+	1, // 5: tripod.agent.v1.VerifyResponse.scope:type_name -> tripod.agent.v1.VerifyScope
+	5, // 6: tripod.agent.v1.VerifyResponse.objects:type_name -> tripod.agent.v1.VerifyObject
+	2, // 7: tripod.agent.v1.VerifyChunk.state:type_name -> tripod.agent.v1.ChunkState
+	8, // [8:8] is the sub-list for method output_type
+	8, // [8:8] is the sub-list for method input_type
+	8, // [8:8] is the sub-list for extension type_name
+	8, // [8:8] is the sub-list for extension extendee
+	0, // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_verify_proto_init() }
@@ -653,8 +827,8 @@ func file_agent_v1_verify_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_v1_verify_proto_rawDesc), len(file_agent_v1_verify_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   4,
+			NumEnums:      3,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
