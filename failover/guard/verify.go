@@ -59,6 +59,8 @@ type verification struct {
 	prepared PreparedSnapshot
 	// released is closed when another command needs the snapshot to end.
 	released <-chan struct{}
+	// objects holds the pages of a LIST_OBJECTS that have not been requested yet.
+	objects objectPages
 }
 
 func (v *verification) serve(ctx context.Context) {
@@ -97,7 +99,7 @@ func (v *verification) closeSnapshot() {
 }
 
 func (v *verification) answer(ctx context.Context, cmd *agentv1.GuardCommand) *agentv1.GuardResult {
-	response := &agentv1.VerifyResponse{}
+	response := &agentv1.VerifyResponse{Scope: v.scope()}
 	err := v.admit(cmd, response)
 	if err == nil {
 		ctx, cancel := context.WithTimeout(ctx, cmp.Or(time.Duration(cmd.GetDeadlineMillis())*time.Millisecond, defaultDeadline))
@@ -141,6 +143,8 @@ func (v *verification) step(ctx context.Context, r *agentv1.VerifyRequest, respo
 		tables, err := v.parts.Verifier.Tables(ctx, r.GetDatabase())
 		response.Tables, response.More = pageAfter(tables, r.GetTable())
 		return err
+	case agentv1.VerifyStep_VERIFY_STEP_LIST_OBJECTS:
+		return v.listObjects(ctx, r, response)
 	case agentv1.VerifyStep_VERIFY_STEP_CLOSE:
 		if r.GetSnapshot() == v.id {
 			v.closeSnapshot()

@@ -38,22 +38,22 @@ func compareNames(a, b table) int {
 }
 
 // listTables returns the tables of both copies. The lists only name candidates: whether a table
-// exists is decided in a snapshot.
+// exists is decided in a snapshot. It also sets the scope of the comparison.
 func (c *comparison) listTables(ctx context.Context) (tables []table, err error) {
+	c.scope = agentv1.VerifyScope_VERIFY_SCOPE_OBJECTS
 	for _, side := range []Copy{c.primary, c.replica} {
-		var listed *agentv1.VerifyResponse
-		if err := c.retry(ctx, func() (err error) {
-			listed, err = side(ctx, &agentv1.VerifyRequest{Step: agentv1.VerifyStep_VERIFY_STEP_LIST_DATABASES})
-			return err
-		}); err != nil {
+		listed, err := c.listDatabases(ctx, side)
+		if err != nil {
 			return nil, err
 		}
+		c.scope = min(c.scope, listed.GetScope())
 		for _, database := range listed.GetDatabases() {
 			found, err := c.listDatabase(ctx, side, database)
 			if errors.Is(err, ErrRefused) || ctx.Err() != nil {
 				return nil, cmp.Or(context.Cause(ctx), err)
 			} else if err != nil {
 				c.addSkipped(table{database: database}.String()+".*", err)
+				c.unreadable = append(c.unreadable, database)
 			}
 			// The sort is stable, so the primary's estimates are kept.
 			tables = append(tables, found...)
@@ -64,6 +64,14 @@ func (c *comparison) listTables(ctx context.Context) (tables []table, err error)
 		}
 	}
 	return tables, nil
+}
+
+func (c *comparison) listDatabases(ctx context.Context, side Copy) (listed *agentv1.VerifyResponse, err error) {
+	err = c.retry(ctx, func() (err error) {
+		listed, err = side(ctx, &agentv1.VerifyRequest{Step: agentv1.VerifyStep_VERIFY_STEP_LIST_DATABASES})
+		return err
+	})
+	return listed, err
 }
 
 func (c *comparison) listDatabase(ctx context.Context, side Copy, database string) (tables []table, err error) {

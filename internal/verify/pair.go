@@ -13,7 +13,10 @@ import (
 
 const closeTimeout = 5 * time.Second
 
-var errRecloned = fmt.Errorf("the replica was re-cloned during the verification: %w", ErrRefused)
+var (
+	errRecloned   = fmt.Errorf("the replica was re-cloned during the verification: %w", ErrRefused)
+	errDowngraded = fmt.Errorf("tripod-guard was downgraded during the verification: %w", ErrRefused)
+)
 
 // pair holds one snapshot open on both copies.
 type pair struct {
@@ -25,6 +28,8 @@ type pair struct {
 	copyID string
 	// position replaces the snapshot for copies that can read past revisions.
 	position []byte
+	// scope is the widest scope that both guards support.
+	scope agentv1.VerifyScope
 	// busy is the time that the databases have worked since the last pause.
 	busy time.Duration
 }
@@ -54,6 +59,9 @@ func (p *pair) open(ctx context.Context, database string) (err error) {
 		return err
 	}
 	p.busy += time.Since(began)
+	if min(prepared.GetScope(), exported.GetScope()) < p.scope {
+		return errDowngraded
+	}
 	if _, err := p.replica(ctx, request(agentv1.VerifyStep_VERIFY_STEP_IMPORT, exported.GetPosition())); err != nil {
 		return err
 	}
@@ -87,7 +95,7 @@ func (p *pair) read(ctx context.Context, t table, cursor []byte, limit int64, st
 	for i, side := range []Copy{p.primary, p.replica} {
 		reads.Go(func() {
 			responses[i], failures[i] = side(ctx, &agentv1.VerifyRequest{Step: agentv1.VerifyStep_VERIFY_STEP_READ,
-				Snapshot: p.snapshot, Position: p.position, Table: t.VerifyTable, Cursor: cursor, Limit: limit, Strict: strict})
+				Snapshot: p.snapshot, Position: p.position, Table: t.VerifyTable, Cursor: cursor, Limit: limit, Strict: strict, Scope: p.scope})
 		})
 	}
 	reads.Wait()

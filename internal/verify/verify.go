@@ -1,4 +1,4 @@
-// Package verify compares the table contents of a replica with its primary while clients write.
+// Package verify compares the tables, sequences and accounts of a replica with its primary while clients write.
 //
 // Both copies open the same snapshot and checksum each table in chunks. A mismatch counts as a
 // difference only when it appears again in a second snapshot, for which both copies prove that no
@@ -83,8 +83,9 @@ type Progress struct {
 
 // Finding describes a table that differs or that was not compared.
 type Finding struct {
+	// Table is empty for a key, a sequence or an account.
 	Table string
-	// KeyRange locates the first difference in the table. It may be empty.
+	// KeyRange locates the first difference in the table, and may be empty. Without a table, it names the object.
 	KeyRange string
 	Message  string
 }
@@ -113,13 +114,17 @@ type comparison struct {
 	done, total int64
 	// vanished names the listed tables that neither copy had in its snapshot.
 	vanished []string
+	// unreadable names the databases that are already reported as not compared.
+	unreadable []string
 }
 
 // Compare returns when every table has been compared, a copy stays unavailable, or ctx ends.
 func Compare(ctx context.Context, primary, replica Copy, options Options) Report {
 	c := newComparison(primary, replica, options)
 	defer c.close(ctx)
-	c.report.Err = c.run(ctx)
+	if c.report.Err = c.run(ctx); c.report.Err == nil && c.scope >= agentv1.VerifyScope_VERIFY_SCOPE_OBJECTS {
+		c.report.Err = c.compareObjects(ctx)
+	}
 	c.report.CopyID = c.copyID
 	return c.report
 }
@@ -194,8 +199,12 @@ func sleep(ctx context.Context, d time.Duration) error {
 }
 
 func (c *comparison) addSkipped(name string, reason error) {
+	c.skip(Finding{Table: name, Message: reason.Error()})
+}
+
+func (c *comparison) skip(f Finding) {
 	if c.report.SkippedTables++; len(c.report.Skipped) < MaxFindings {
-		c.report.Skipped = append(c.report.Skipped, Finding{Table: name, Message: reason.Error()})
+		c.report.Skipped = append(c.report.Skipped, f)
 	}
 }
 

@@ -23,6 +23,9 @@ const (
 // memoryCopy holds tables whose keys are row numbers. The tests in member-agent/effector use real databases.
 type memoryCopy struct {
 	tables map[string][]uint64
+	// scope is that of the guard, and objects returns the accounts and sequences if the scope has them.
+	scope   agentv1.VerifyScope
+	objects func(*agentv1.VerifyRequest) []*agentv1.VerifyObject
 	// before may fail a request.
 	before    func(*agentv1.VerifyRequest) error
 	snapshots int
@@ -42,8 +45,10 @@ func (m *memoryCopy) serve(ctx context.Context, r *agentv1.VerifyRequest) (*agen
 	if err := errors.Join(ctx.Err(), m.before(r)); err != nil {
 		return nil, err
 	}
-	response := &agentv1.VerifyResponse{Databases: []string{"db"}}
+	response := &agentv1.VerifyResponse{Databases: []string{"db"}, Scope: m.scope}
 	switch r.GetStep() {
+	case agentv1.VerifyStep_VERIFY_STEP_LIST_OBJECTS:
+		response.Objects = m.objects(r)
 	case agentv1.VerifyStep_VERIFY_STEP_LIST_TABLES: // one table on each page
 		for _, name := range slices.Sorted(maps.Keys(m.tables)) {
 			if name > r.GetTable().GetName() {

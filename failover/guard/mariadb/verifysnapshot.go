@@ -47,7 +47,9 @@ const verifySettings = `SET NAMES utf8mb4, character_set_results = NULL, time_zo
 type verifier struct{ mysqlfamily.Scanner }
 
 func newVerifier(p *place) verifier {
-	return verifier{mysqlfamily.Scanner{Place: p.Place, Settings: verifySettings, NotGenerated: "is_generated = 'NEVER'", JustStarted: "time_ms < 1000"}}
+	return verifier{mysqlfamily.Scanner{Place: p.Place, Settings: verifySettings, NotGenerated: "is_generated = 'NEVER'", JustStarted: "time_ms < 1000",
+		// The period columns of a system-versioned table can hold transaction IDs, which differ between servers.
+		StoredGenerated: "extra LIKE '%STORED GENERATED%' AND generation_expression NOT IN ('ROW START', 'ROW END')"}}
 }
 
 func (v verifier) newSnapshot(ctx context.Context, database string) (s *snapshot, err error) {

@@ -33,7 +33,8 @@ type verifier struct {
 }
 
 func newVerifier(e *engine) verifier {
-	return verifier{mysqlfamily.Scanner{Place: e.Place, Settings: verifySettings, NotGenerated: "generation_expression = ''", JustStarted: "time <= 1"}, e}
+	return verifier{mysqlfamily.Scanner{Place: e.Place, Settings: verifySettings, NotGenerated: "generation_expression = ''", JustStarted: "time <= 1",
+		StoredGenerated: "extra LIKE '%STORED GENERATED%'"}, e}
 }
 
 // snapshot implements guard.PreparedSnapshot.

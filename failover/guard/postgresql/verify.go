@@ -1,6 +1,7 @@
 package postgresql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +42,7 @@ func (v verifier) connect(ctx context.Context, database string) (localConn, erro
 	if err != nil {
 		return localConn{}, err
 	}
-	config.Host, config.Port, config.Database = v.volume.Path("run"), uint16(v.cfg.Port), database
+	config.Host, config.Port, config.Database = v.volume.Path("run"), uint16(v.cfg.Port), cmp.Or(database, "postgres")
 	config.RuntimeParams = parameters.Session()
 	maps.Copy(config.RuntimeParams, verifySettings)
 	conn, err := pgconn.ConnectConfig(ctx, config)

@@ -15,8 +15,8 @@ type Scanner struct {
 	*Place
 	// Settings is a SET statement that makes every replica return a value as the same bytes.
 	Settings string
-	// NotGenerated is a condition on information_schema.COLUMNS.
-	NotGenerated string
+	// NotGenerated and StoredGenerated are conditions on information_schema.COLUMNS.
+	NotGenerated, StoredGenerated string
 	// JustStarted is a condition on information_schema.PROCESSLIST: the statement has run for about a second at most.
 	JustStarted string
 }

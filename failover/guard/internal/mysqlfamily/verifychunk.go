@@ -104,7 +104,7 @@ func (s *Reader) lockTable(ctx context.Context, r *agentv1.VerifyRequest) (table
 	if errors.As(err, &failure) && (failure.Number == noSuchTable || failure.Number == noSuchDatabase) {
 		err = nil
 	} else if err == nil {
-		table, err = s.describe(ctx, name)
+		table, err = s.describe(ctx, name, r.GetScope())
 	}
 	if err == nil && r.GetStrict() {
 		err = s.checkNoDDL(ctx, name)

@@ -15,6 +15,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"tripod.dev/tripod/internal/mysql/server"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 var (
@@ -43,7 +44,7 @@ type tableDefinition struct {
 }
 
 // describe must be called while the session holds the table's metadata lock. It returns nil for a view.
-func (s *Reader) describe(ctx context.Context, name string) (*tableDefinition, error) {
+func (s *Reader) describe(ctx context.Context, name string, scope agentv1.VerifyScope) (*tableDefinition, error) {
 	const where = " WHERE table_schema = ? AND table_name = ?"
 	found, err := s.Query(ctx, "SELECT engine, avg_row_length FROM information_schema.TABLES"+where+" AND table_type <> 'VIEW'", s.database, name)
 	if err != nil || len(found) == 0 {
@@ -51,8 +52,12 @@ func (s *Reader) describe(ctx context.Context, name string) (*tableDefinition, e
 	}
 	t := &tableDefinition{name: server.Quote(s.database, name), engine: found[0][0]}
 	_, _ = fmt.Sscan(found[0][1], &t.rowBytes) // only an estimate of the progress depends on it
+	compared := s.scanner.NotGenerated
+	if scope >= agentv1.VerifyScope_VERIFY_SCOPE_OBJECTS {
+		compared += " OR " + s.scanner.StoredGenerated
+	}
 	columns, err := s.Query(ctx, "SELECT column_name, data_type, character_set_name FROM information_schema.COLUMNS"+where+
-		" AND "+s.scanner.NotGenerated+" ORDER BY ordinal_position", s.database, name)
+		" AND ("+compared+") ORDER BY ordinal_position", s.database, name)
 	if err != nil {
 		return nil, err
 	}
