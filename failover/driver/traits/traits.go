@@ -43,6 +43,10 @@ const GuardCheck = "Guard"
 // after a crash. While the check fails, the hub does not promote the replica.
 const CrashRecoveryCheck = "CrashRecovery"
 
+// MissingTransactionsCheck names a driver's preflight check that fails while a replica is known to have lost
+// transactions that it had received. The hub does not promote that replica.
+const MissingTransactionsCheck = "MissingTransactions"
+
 // NodeCheck names the agent's preflight check that reports a replica on an isolated node. The hub switches a primary
 // away from such a node.
 const NodeCheck = "Node"

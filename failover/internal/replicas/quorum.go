@@ -15,7 +15,7 @@ func AbsentFromQuorum(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1
 	for _, name := range d.Status.Quorum.Members() {
 		_, failed := Failure(s, d, name)
 		if det.Unreachable(name) || det.Classes[name] == detection.Unobservable || failed ||
-			snapshot.Member(d, name) == nil || WhyIncomplete(s, d, name) != "" {
+			snapshot.Member(d, name) == nil || WhyIncomplete(s, d, name) != "" || WhyGuardRefuses(s, d, name) != "" {
 			return name
 		}
 	}

@@ -123,7 +123,7 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 		} else if why != "" {
 			return c, why
 		}
-		if why := cmp.Or(replicas.CollationMismatch(s, d, name), replicas.WhyUncheckedAfterCrash(s, d, name)); why != "" {
+		if why := cmp.Or(replicas.CollationMismatch(s, d, name), replicas.WhyGuardRefuses(s, d, name)); why != "" {
 			return c, why
 		}
 		if why := cmp.Or(replicas.WhyIncomplete(s, d, name), replicas.WhyNoStorageAccess(s, d, name)); why != "" {
