@@ -15,7 +15,7 @@ const (
 	FaultDiskFull FaultReason = "DiskFull"
 	// FaultStorageError means that a write to the volume has failed.
 	FaultStorageError FaultReason = "StorageError"
-	// FaultStorageTimeout means that a write to the volume hangs.
+	// FaultStorageTimeout means that writes to the volume hang or crawl.
 	FaultStorageTimeout FaultReason = "StorageTimeout"
 	// FaultUnresponsive means that the database is running, but makes no progress and accepts no connection.
 	FaultUnresponsive FaultReason = "Unresponsive"
@@ -49,7 +49,8 @@ type PrimaryFailurePolicy struct {
 	// RestartSeconds is how long the primary's pod may take to restart after it has terminated. The default is 20.
 	// +kubebuilder:validation:Minimum=1
 	RestartSeconds int32 `json:"restartSeconds,omitempty"`
-	// StorageTimeoutSeconds is how long one small write to the primary's volume may take. The default is 30.
+	// StorageTimeoutSeconds is how long small writes to the primary's volume may hang, or each take more than a second.
+	// The default is 30.
 	// +kubebuilder:validation:Minimum=1
 	StorageTimeoutSeconds int32 `json:"storageTimeoutSeconds,omitempty"`
 	// CrashLimit is the number of crashes within one minute at which a primary is considered failed. The default is 3.

@@ -149,8 +149,7 @@ func operations() []Scenario {
 		{ID: "S20", Disaster: "The new primary is cut off before it has a synchronous standby",
 			Passes: "No second failover starts automatically, and no data is lost.",
 			variants: []variant{
-				{"The standby's center loses power just before the standby is promoted",
-					"The failover waits until operators choose another replica. No data is lost."},
+				{"The standby's center loses power just before the standby is promoted", "The failover waits until operators choose another replica. No data is lost."},
 				{"That center loses power before the standbys have been compared", "The old primary resumes automatically. No data is lost."},
 			},
 			Proofs: []Proof{sometimes("TestS20ASecondFailoverBeforeTheFirstHasSettled"), sometimes("TestS20TheTargetIsLostBeforeItHasTakenOver"),

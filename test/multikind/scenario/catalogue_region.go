@@ -20,7 +20,7 @@ func regionScenarios() []Scenario {
 			Passes: "Two commands bring up all of them in the south.",
 			Proofs: []Proof{sometimes("TestS155ARegionWithManyApplications")}},
 		{ID: "S156", Disaster: "The north is lost, and operators use the offline commands",
-			Passes: "The waiting runs write nothing. After one approval, two attestations and a waiver of the standby for each cell, all cells accept writes in the south.",
+			Passes: "The waiting runs write nothing. After one approval, two attestations and a waiver for each cell, all cells accept writes in the south.",
 			Proofs: []Proof{sometimes("TestS156TheOfflineRoute")}},
 		{ID: "S157", Disaster: "The north is lost with a MariaDB, a mirrored volume and a standby application",
 			Passes: "One statement starts all of them in the south, and they return. The north's unreplicated files and replaced objects are saved.",
