@@ -44,6 +44,7 @@ func newMySQLImportRig(t *testing.T) *mysqlImportRig {
 	r := &mysqlImportRig{t: t, onOutput: map[string]func(){}, source: newTakeoverRig(t, "mysql",
 		imageLayout{"official", "data", "gtid-mode=ON\nenforce-gtid-consistency=ON\ninnodb-buffer-pool-size=32M\nlog-bin-trust-function-creators"})}
 	r.source.programs = cmp.Or(*mysqlSourcePrograms, *mysqlPrograms)
+	r.source.centers["north-1"].env = []string{"TZ=UTC"} // an import requires the Dataset's time zone
 	r.container = r.source.startOriginal("north-1")
 	r.target = newMySQLs(t, "north-1", "north-2").form()
 	r.onTarget("DROP TABLE ledger.transfer")

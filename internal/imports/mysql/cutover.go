@@ -37,7 +37,9 @@ func (i Importer) Cutover(ctx context.Context, database string, options workflow
 	if err := workflow.InOrder(ctx, c.connectSource, c.checkServers); err != nil {
 		return err
 	}
-	if err := requireAll(ctx, "the cutover cannot start", checker{o}.events, checker{o}.definers, checker{o}.clients); err != nil {
+	check := checker{o}
+	if err := requireAll(ctx, "the cutover cannot start", check.events, check.definers, check.references, check.timeZone, check.generatedValues,
+		check.clients); err != nil {
 		return err
 	}
 	if options.DryRun {

@@ -48,30 +48,26 @@ func (o *operation) precheck(ctx context.Context) error {
 	if err := cmp.Or(runScript(ctx, o.pod, &scriptLog{}, "check"), requireAll(ctx, summary, c.permissions)); err != nil {
 		return err
 	}
-	if err := requireAll(ctx, summary, c.sourceState, c.compatibility, c.emptyTarget, c.events, c.definers, c.floats); err != nil {
+	if err := requireAll(ctx, summary, c.sourceState, c.compatibility, c.emptyTarget, c.events, c.definers, c.references,
+		c.timeZone, c.dumpedValues, c.generatedValues); err != nil {
 		return err
 	}
 	accounts, err := targetDatabase{o}.writers(ctx)
 	if len(accounts) > 0 {
 		o.printf("During the copy, these accounts of the Dataset are locked and disconnected: %s.", strings.Join(accounts, ", "))
 	}
-	return cmp.Or(err, c.warnAboutSettings(ctx))
+	return cmp.Or(err, c.warnAboutSQLMode(ctx))
 }
 
-// warnAboutSettings names the differences that do not affect the import, but change the results of the clients' statements.
-func (c checker) warnAboutSettings(ctx context.Context) error {
-	const query = "SELECT IF(@@GLOBAL.time_zone = 'SYSTEM', @@system_time_zone, @@GLOBAL.time_zone) AS time_zone, @@GLOBAL.sql_mode AS sql_mode"
-	source, sourceErr := c.source.row(ctx, query)
-	target, targetErr := c.target.row(ctx, query)
-	if err := cmp.Or(sourceErr, targetErr); err != nil {
-		return err
+// warnAboutSQLMode names a difference that does not affect the import, but changes the results of the clients' statements.
+func (c checker) warnAboutSQLMode(ctx context.Context) error {
+	source, sourceErr := c.source.value(ctx, "@@GLOBAL.sql_mode")
+	target, targetErr := c.target.value(ctx, "@@GLOBAL.sql_mode")
+	err := cmp.Or(sourceErr, targetErr)
+	if err == nil && source != target {
+		c.printf("Warning: sql_mode is %q on the source, and %q in the Dataset. Server settings are not imported.", source, target)
 	}
-	for _, name := range []string{"time_zone", "sql_mode"} {
-		if source[name] != target[name] {
-			c.printf("Warning: %s is %q on the source, and %q in the Dataset. Server settings are not imported.", name, source[name], target[name])
-		}
-	}
-	return nil
+	return err
 }
 
 // checkServers fails unless an import in the phase Following can continue.
@@ -207,23 +203,4 @@ func (c checker) clients(ctx context.Context) (problems []string, err error) {
 		}
 	}
 	return problems, cmp.Or(targetErr, err)
-}
-
-// floats finds the values that a dump would round. The comparison would find them only after the copy.
-func (c checker) floats(ctx context.Context) (problems []string, err error) {
-	columns, err := c.source.rows(ctx, c.source.sql("columns"))
-	for _, column := range columns {
-		if column["type"] != "float" {
-			continue
-		}
-		table, name := c.source.qualified(column["tbl"]), identifier(column["name"])
-		rounded, err := c.source.isTrue(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE CAST(%[2]s AS DOUBLE) <> CAST(concat(%[2]s) AS FLOAT) LIMIT 1", table, name))
-		if err != nil {
-			return nil, err
-		}
-		if rounded {
-			problems = append(problems, fmt.Sprintf("column %s.%s has FLOAT values that mysqldump would round. Change its type to DOUBLE", table, name))
-		}
-	}
-	return problems, err
 }

@@ -126,8 +126,8 @@ func (c comparison) compareRows(ctx context.Context) error {
 		switch column["type"] {
 		case "float": // Its text has only six digits.
 			value = "CAST(" + value + " AS DOUBLE)"
-		case "json": // A dump turns the decimal 1.50 inside a document into the number 1.5.
-			value = "CAST(CAST(" + value + " AS CHAR) AS JSON)"
+		case "json": // A dump turns the decimal 1.50 inside a document into the equal number 1.5. The condition exposes any other change.
+			value = fmt.Sprintf("concat(%s, CAST(CAST(%s AS CHAR) AS JSON))", survivesDump(value, "json"), value)
 		}
 		hashes[table] = append(hashes[table], "ifnull(sha2("+value+", 256), '-')")
 	}
