@@ -8,6 +8,7 @@ import (
 	"time"
 
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 func TestChangedSettingsReachEveryCopy(t *testing.T) {
@@ -97,6 +98,7 @@ func TestNewPasswordsCutNothing(t *testing.T) {
 }
 
 func TestAStandbyThatStandsStillIsSeen(t *testing.T) {
+	exhaustive.Only(t)
 	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 // otherLibc returns an environment in which the C library reports another version, as it does
@@ -39,6 +40,7 @@ func (f *fleet) collationCheck(name, words string, advisory bool) {
 }
 
 func TestCollationVersionsAreChecked(t *testing.T) {
+	exhaustive.Only(t)
 	t.Parallel()
 	const (
 		fails, warns = false, true

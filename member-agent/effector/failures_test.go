@@ -9,6 +9,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 // hasFault waits until a copy has had a fault for a second, or, without a reason, until it runs without one.
@@ -87,6 +88,7 @@ func TestTheFaultsOfAMariaDBPrimaryAreFound(t *testing.T) {
 
 // The hub adds the stand-in while commits wait for the lost standby, and removes that one afterwards.
 func TestARemoteReplicaTakesThePlaceOfAFrozenStandby(t *testing.T) {
+	exhaustive.Only(t)
 	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 // formedQuorum has north-1 wait for north-2 or south-1.
@@ -81,6 +82,7 @@ func TestAQuorumWritesWithEitherStandbyAndEndsWithTheOneThatAnswers(t *testing.T
 
 // PostgreSQL lists a frozen standby as streaming until its sender times out.
 func TestCommitsNeverWaitForAStandbyThatFrozeBeforeItWasAdded(t *testing.T) {
+	exhaustive.Only(t)
 	t.Parallel()
 	f, l := newFleet(t, "north-1", "north-2", "south-1"), &ledger{}
 	f.form()

@@ -131,6 +131,7 @@ func (f *fleet) neverCopied(name string) func() {
 const eightMegabytes = "INSERT INTO bulk SELECT g, repeat(md5(g::text), 30) FROM generate_series(1, 8000) g"
 
 func TestPatienceWithALongReplay(t *testing.T) {
+	exhaustive.Only(t)
 	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
@@ -154,6 +155,7 @@ func TestPatienceWithALongReplay(t *testing.T) {
 }
 
 func TestPatienceWithASlowCopyAndASlowReader(t *testing.T) {
+	exhaustive.Only(t)
 	t.Parallel()
 	f := newFleet(t, "north-1", "north-2")
 	f.commit(func() {

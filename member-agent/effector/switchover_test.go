@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 // decide commits a state and returns what a directive of that decision carries.
@@ -123,6 +124,7 @@ func TestAPlannedSwitchoverLosesNothingWhetherItReturnsOrNot(t *testing.T) {
 // A replica connects by itself to the former primary's address, and receives the new primary's
 // log from there until the moment at which it is stopped. That log is no divergence.
 func TestAReplicaThatReceivesUntilItIsStoppedIsNotAhead(t *testing.T) {
+	exhaustive.Only(t)
 	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()

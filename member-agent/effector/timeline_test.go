@@ -70,6 +70,7 @@ func (f *fleet) tail(primary string) {
 // to stream from its old address again. Whoever believes that counts it as a
 // standby that holds writes of which it has not seen one.
 func TestAStandbyAheadOnAnOlderTimelineIsNeverCounted(t *testing.T) {
+	exhaustive.Only(t)
 	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
@@ -187,6 +188,7 @@ func (f *fleet) received(name string) (at int64) {
 // other, both begin timeline 2 at the same place. PostgreSQL cannot tell the two
 // apart, and would let a replica of the one go on with the log of the other.
 func TestTwoPromotionsToOneTimelineNumberAreToldApart(t *testing.T) {
+	exhaustive.Only(t)
 	t.Parallel()
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()
