@@ -181,8 +181,9 @@ spec:
                         minimum: 1
                         type: integer
                       storageTimeoutSeconds:
-                        description: StorageTimeoutSeconds is how long one small write
-                          to the primary's volume may take. The default is 30.
+                        description: |-
+                          StorageTimeoutSeconds is how long small writes to the primary's volume may hang, or each take more than a second.
+                          The default is 30.
                         format: int32
                         minimum: 1
                         type: integer
