@@ -112,6 +112,7 @@ func (c checker) timeZone(ctx context.Context) (problems []string, err error) {
 	const name = "IF(@@GLOBAL.time_zone = 'SYSTEM', @@system_time_zone, @@GLOBAL.time_zone)"
 	sourceName, sourceErr := c.source.value(ctx, name)
 	targetName, targetErr := c.target.value(ctx, name)
-	return []string{fmt.Sprintf("time_zone is %s on the source, and %s in the Dataset. Set default_time_zone in the Dataset's parameter my.cnf to the source's zone",
+	return []string{fmt.Sprintf("time_zone is %s on the source, and %s in the Dataset. "+
+		"Set default_time_zone in the Dataset's parameter my.cnf to the source's zone",
 		sourceName, targetName)}, cmp.Or(sourceErr, targetErr)
 }
