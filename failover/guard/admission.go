@@ -174,8 +174,11 @@ func (c *Core) admitWaitFor(w *agentv1.WaitFor) error {
 		return c.admitQuorum(w)
 	}
 	if w.GetConfirmed() {
-		c.memory.WaitsFor = slices.Clone(w.GetStandbys())
+		c.memory.WaitsFor, c.memory.Incoming = slices.Clone(w.GetStandbys()), nil
 		return nil
+	}
+	if w.GetReplace() || len(c.memory.Incoming) > 0 {
+		c.memory.Incoming = slices.Clone(w.GetStandbys())
 	}
 	if w.GetReplace() {
 		c.memory.WaitsFor = slices.DeleteFunc(slices.Clone(c.memory.WaitsFor), func(s string) bool { return !slices.Contains(w.GetStandbys(), s) })

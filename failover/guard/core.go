@@ -51,7 +51,7 @@ func NewCore(memory Memory, margin time.Duration) *Core {
 // Memory returns what must be durable.
 func (c *Core) Memory() Memory {
 	m := c.memory
-	m.WaitsFor, m.Alternates = slices.Clone(m.WaitsFor), slices.Clone(m.Alternates)
+	m.WaitsFor, m.Incoming, m.Alternates = slices.Clone(m.WaitsFor), slices.Clone(m.Incoming), slices.Clone(m.Alternates)
 	m.Known.SyncSet = slices.Clone(m.Known.SyncSet)
 	m.Lineage = slices.Clone(m.Lineage)
 	return m
@@ -190,6 +190,9 @@ func (c *Core) Waits(self string, asked []string) []string {
 		waits = append(waits, c.memory.WaitsFor...)
 	}
 	waits = slices.DeleteFunc(waits, func(s string) bool { return s == self })
+	if len(waits) == 0 && c.memory.Held == c.memory.Epoch {
+		waits = slices.Clone(c.memory.Incoming)
+	}
 	slices.Sort(waits)
 	return slices.Compact(waits)
 }

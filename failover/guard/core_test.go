@@ -307,9 +307,15 @@ func TestTheCheckerOfNoWriterWithoutProofFindsAPlantedBug(t *testing.T) {
 }
 
 func TestAReplacedStandbyIsForgottenAndItsSuccessorIsNotSureYet(t *testing.T) {
-	c := NewCore(Memory{WaitsFor: []string{"north-2"}}, time.Second)
+	c := NewCore(Memory{Held: 1, WaitsFor: []string{"north-2"}}, time.Second)
 	c.SetMode(agentv1.DatabaseMode_DATABASE_MODE_PRIMARY)
 	if err := c.Admit(command(1, 0, &agentv1.WaitFor{Standbys: []string{"south-1"}, Replace: true}), 0); err != nil || len(c.Memory().WaitsFor) > 0 {
 		t.Errorf("the volume remembers %v (%v)", c.Memory().WaitsFor, err)
+	}
+	if got := NewCore(c.Memory(), time.Second).Waits("north-1", nil); !slices.Equal(got, []string{"south-1"}) {
+		t.Errorf("a primary that restarts during the replacement waits for %v", got)
+	}
+	if err := c.Admit(command(1, 0, &agentv1.WaitFor{Confirmed: true}), 0); err != nil || len(c.Waits("north-1", nil)) > 0 {
+		t.Errorf("after the hub has ended the wait, a restart waits for %v (%v)", c.Waits("north-1", nil), err)
 	}
 }

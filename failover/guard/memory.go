@@ -38,6 +38,9 @@ type Memory struct {
 	// wait for, grows after they have caught up and shrinks before the database
 	// stops waiting.
 	WaitsFor []string `json:"waitsFor,omitempty"`
+	// Incoming is the unconfirmed standby that replaces WaitsFor. A primary that restarts
+	// meanwhile waits for it, so that it never commits alone.
+	Incoming []string `json:"incoming,omitempty"`
 	// Alternates may have acknowledged a write in the place of WaitsFor, which is then no longer sure
 	// to hold it. WaitsFor still names whose pledge the primary needs.
 	Alternates []string `json:"alternates,omitempty"`
@@ -88,7 +91,7 @@ func (m *Memory) MayRun(driver string) error {
 // commit back until its standbys have it.
 func (m *Memory) holds(epoch int64, enforced bool) {
 	if m.Held != epoch {
-		m.WaitsFor, m.Alternates = nil, nil
+		m.WaitsFor, m.Incoming, m.Alternates = nil, nil, nil
 		m.Commits = Commits{Epoch: epoch, Enforced: true}
 	}
 	m.Commits.Enforced = m.Commits.Enforced && enforced
@@ -132,6 +135,6 @@ func (m *Memory) rewound(source *agentv1.SourceFacts) {
 
 // forgetRoles drops what the copy knew as a primary and as a replica, because its log was replaced.
 func (m *Memory) forgetRoles() {
-	m.Held, m.WaitsFor, m.Alternates, m.Closed, m.Commits = 0, nil, nil, 0, Commits{}
+	m.Held, m.WaitsFor, m.Incoming, m.Alternates, m.Closed, m.Commits = 0, nil, nil, nil, 0, Commits{}
 	m.Known = Known{}
 }
