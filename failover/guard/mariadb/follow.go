@@ -48,7 +48,7 @@ func (f follower) OnDisk(ctx context.Context, primary *server.Client) (transacti
 		err = f.checkOtherDomains(ctx, state.History)
 	}
 	// A transaction that somebody has made on the replica does not count as one of the primary's.
-	for _, received := range r.ReceivedPosition {
+	for _, received := range r.ReceivedPosition() {
 		transactions += min(r.OnDisk(state.History).In(received.Domain).End().Sequence, received.Sequence)
 	}
 	return transactions, true, err
@@ -129,7 +129,7 @@ func detach(ctx context.Context, c *server.Client) error {
 	if err != nil {
 		return err
 	}
-	if err := awaitApplied(ctx, c, r.ReceivedPosition); err != nil {
+	if err := awaitApplied(ctx, c, r.ReceivedPosition()); err != nil {
 		return err
 	}
 	return resetReplication(ctx, c)

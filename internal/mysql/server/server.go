@@ -244,9 +244,10 @@ func writable(readOnly string) bool { return readOnly == "0" || readOnly == "OFF
 // Replication is how a replica does; zero if it follows nobody.
 type Replication struct {
 	Receives, Applies bool
-	// ReceivedPosition has the last whole transaction of each domain in the relay log, and Received is that of the main domain.
-	ReceivedPosition gtid.History
-	Received         gtid.ID
+	// Received is the last whole transaction of the main domain in the relay log.
+	Received gtid.ID
+	// receivedPosition is a valid GTID position. It is text, because the released type is comparable.
+	receivedPosition string
 	// Confirms is true for the standby that the primary waits for. No other flushes its relay log.
 	Confirms bool
 	// Behind is in seconds, nil if not known.
@@ -260,10 +261,16 @@ type Replication struct {
 	Error      string
 }
 
+// ReceivedPosition has the last whole transaction of each domain in the relay log.
+func (r Replication) ReceivedPosition() gtid.History {
+	position, _ := gtid.Parse(r.receivedPosition)
+	return position
+}
+
 // OnDisk is the history that the replica would hold after a loss of power.
 func (r Replication) OnDisk(applied gtid.History) gtid.History {
 	if r.Confirms {
-		return applied.Union(r.ReceivedPosition).With(r.Received)
+		return applied.Union(r.ReceivedPosition()).With(r.Received)
 	}
 	return applied
 }
@@ -277,7 +284,7 @@ func (c *Client) Replication(ctx context.Context) (Replication, error) {
 	}
 	received, err := gtid.Parse(row["Gtid_IO_Pos"])
 	r := Replication{Receives: row["Slave_IO_Running"] == "Yes", Applies: row["Slave_SQL_Running"] == "Yes",
-		ReceivedPosition: received, Received: received.In(received.MainDomain()).End(),
+		receivedPosition: row["Gtid_IO_Pos"], Received: received.In(received.MainDomain()).End(),
 		Confirms: strings.HasPrefix(row["Master_User"], StandbyPrefix), LogGone: row.Int("Last_IO_Errno") == fatalErrorReadingBinlog, Error: row["Last_SQL_Error"]}
 	r.Denied, r.OutOfOrder = row.Int("Last_IO_Errno") == accessDenied, row.Int("Last_SQL_Errno") == strictOutOfOrder
 	if r.Error == "" {
