@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 )
@@ -65,4 +66,18 @@ func (p *place) apart(ctx context.Context, args []string, work func(*daemon) err
 		return err
 	}
 	return d.shutDown(ctx)
+}
+
+// acknowledgementTimeout bounds the wait for a standby that may be gone.
+const acknowledgementTimeout = 5 * time.Second
+
+// awaitAcknowledgements returns when no commit waits for the standby. A shutdown stops reading acknowledgements,
+// and closing a socket with unread data resets the connection. The standby would then lack the end of the binlog.
+func (d *daemon) awaitAcknowledgements(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, acknowledgementTimeout)
+	defer cancel()
+	return mysqlfamily.Every(ctx, 10*time.Millisecond, func() (bool, error) {
+		waiting, err := d.Status(ctx, "Rpl_semi_sync_master_wait_sessions")
+		return err == nil && waiting.Int("Value") == 0, err
+	})
 }

@@ -182,6 +182,9 @@ func (e *engine) Stop(ctx context.Context) error {
 		if writable, _ := e.Writable(); writable {
 			release, err := d.blockCommits(ctx)
 			defer release()
+			if err == nil {
+				err = d.awaitAcknowledgements(ctx)
+			}
 			if err != nil {
 				slog.Warn("the primary is shutting down while commits may still be in progress", "error", err)
 			}
