@@ -17,6 +17,7 @@ const breakerOpen = "tripod_failover_breaker_open"
 // person may decide, and does.
 func TestS12MostClustersAreSilentAtOnce(t *testing.T) {
 	f := fleet(t)
+	f.allowOneReplica(t)
 	f.withoutStandIn(t) // With a quorum, the silent remote standby could have commits that the target lacks.
 	primary, standby, before := f.pair(t)
 	placed, err := f.placedObjects(t.Context())

@@ -14,10 +14,9 @@ import (
 	"tripod.dev/tripod/test/multikind/traffic"
 )
 
-// withoutStandIn makes the ledger's writes wait for its standby until the test ends. A failover then finds no standby.
+// withoutStandIn makes the ledger's writes wait for its standby until the test ends.
 func (f *Fleet) withoutStandIn(t *testing.T) {
 	t.Helper()
-	f.allowOneReplica(t)
 	patch := func(ctx context.Context, policy string) (string, error) {
 		return f.Kubectl(ctx, nil, "--context", "hub", "-n", ledger.Namespace, "patch", "dset", "ledger-db", "--type",
 			"merge", "-p", `{"spec":{"standIn":`+policy+`}}`)

@@ -121,6 +121,13 @@ func (f *Fleet) cancelCommits(ctx context.Context, center string, config traffic
 
 func TestS71MariaDBIsCutOff(t *testing.T) {
 	f := mariadbFleet(t)
+	// Without a stand-in, the failover finds no standby.
+	setMinimum := func(ctx context.Context, replicas int) {
+		must(t)(f.Kubectl(ctx, nil, "--context", "hub", "-n", "pay", "patch", "dset", "ledger-db", "--type", "merge", "-p",
+			fmt.Sprintf(`{"spec":{"minimumReplicas":%d}}`, replicas)))
+	}
+	setMinimum(t.Context(), 1)
+	t.Cleanup(func() { setMinimum(context.WithoutCancel(t.Context()), 2) })
 	f.withoutStandIn(t)
 	primary, standby, _ := f.pair(t)
 	cancelling := mariadbBusiness(t, f, true)

@@ -30,6 +30,7 @@ func TestS29ThePrimaryRestartsWhileCommitsWait(t *testing.T) {
 // loseWaiting loses the primary's center after its commits have waited in vain.
 func loseWaiting(t *testing.T, meanwhile func(f *Fleet, primary string)) {
 	f := fleet(t)
+	f.allowOneReplica(t)
 	f.withoutStandIn(t)
 	primary, standby, _ := f.pair(t)
 	if err := f.LeadFrom(t.Context(), remoteCenter); err != nil {
