@@ -311,7 +311,7 @@ var legal = map[[2]v1alpha1.DatasetPhase][]int64{
 	{v1alpha1.DatasetPromoting, v1alpha1.DatasetFencing}: {1}, // a switchover returns, or another copy is taken
 }
 
-// planned judges the changes of a switchover, and the return to an old primary.
+// planned checks the changes of a switchover, and the return to an old primary.
 func (c *checker) planned(a, b v1alpha1.DatasetStatus) {
 	if b.Epoch == a.Epoch || a.Phase == v1alpha1.DatasetForming || a.Phase == v1alpha1.DatasetSteady {
 		return

@@ -35,13 +35,19 @@ const restartAllowance = 5
 // attaching is true while a first standby still has time to connect to the new primary.
 func (p *reconciler) attaching(name string) bool {
 	f, timeout := p.asFirstStandby(name), p.Config.Fresh
-	if _, faulty := replicas.CurrentFault(p.Snapshot, p.committed, name); f == nil || faulty || p.detection.Unreachable(name) {
-		return f != nil && f.Since == nil
+	if f == nil {
+		return false
+	}
+	if f.Since == nil {
+		return true
+	}
+	if _, faulty := replicas.CurrentFault(p.Snapshot, p.committed, name); faulty || p.detection.Unreachable(name) {
+		return false
 	}
 	if !p.TraitsOf(p.committed).QuickAttach {
 		timeout *= restartAllowance
 	}
-	return f.Since == nil || p.Now.Sub(f.Since.Time).Abs() < timeout
+	return p.Now.Sub(f.Since.Time).Abs() < timeout
 }
 
 // lacksEarlierWrites is true for a first standby that may not have the writes of earlier epochs yet.

@@ -253,9 +253,13 @@ func (p *reconciler) discardApproved(cluster string) bool {
 	if p.ReturnsAfterLoss(cluster) && p.TraitsOf(p.committed).SavesDiscarded {
 		return true
 	}
+	return p.countApprovals(DiscardSubject(p.committed, cluster), p.committed.CreationTimestamp.Time).Enough
+}
+
+// countApprovals counts the approvals of a re-clone or a waiver that were given since a time. One is enough.
+func (p *reconciler) countApprovals(subject string, since time.Time) approvals.Approved {
 	policy := v1alpha1.ApprovalPolicy{Required: 1, ExpireSeconds: 900}
-	return approvals.CountApprovals(p.Snapshot, policy, DiscardSubject(p.committed, cluster), "", &v1alpha1.RecoveryRunSpec{},
-		p.committed.CreationTimestamp.Time, nil).Enough
+	return approvals.CountApprovals(p.Snapshot, policy, subject, "", &v1alpha1.RecoveryRunSpec{}, since, nil)
 }
 
 // reportWritesWait sets the condition WritesWait. Without a report from the current primary the condition keeps

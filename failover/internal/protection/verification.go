@@ -7,7 +7,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"tripod.dev/tripod/failover/internal/approvals"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -49,8 +48,7 @@ func (p verification) obsolete(r v1alpha1.ReplicaVerification) bool {
 
 // approved counts only approvals that were given after the difference was recorded.
 func (p verification) approved(r *v1alpha1.ReplicaVerification) bool {
-	policy := v1alpha1.ApprovalPolicy{Required: 1, ExpireSeconds: 900}
-	return approvals.CountApprovals(p.Snapshot, policy, DiscardSubject(p.committed, r.Cluster), "", &v1alpha1.RecoveryRunSpec{}, r.CheckedAt.Time, nil).Enough
+	return p.countApprovals(DiscardSubject(p.committed, r.Cluster), r.CheckedAt.Time).Enough
 }
 
 // reclone waits while commits depend on the replica: a rollout takes it out of the sync set first.

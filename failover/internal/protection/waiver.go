@@ -7,7 +7,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"tripod.dev/tripod/failover/internal/approvals"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -48,8 +47,7 @@ func (p *reconciler) waiverApprovers() []string {
 	if last := p.next.Status.StandbyWaiver; last != nil {
 		since = last.Until.Truncate(time.Second).Add(time.Second) // both times are stored in whole seconds
 	}
-	policy := v1alpha1.ApprovalPolicy{Required: 1, ExpireSeconds: 900}
-	if result := approvals.CountApprovals(p.Snapshot, policy, p.next.WaiverSubject(), "", &v1alpha1.RecoveryRunSpec{}, since, nil); result.Enough {
+	if result := p.countApprovals(p.next.WaiverSubject(), since); result.Enough {
 		return result.By
 	}
 	return nil
