@@ -148,6 +148,7 @@ reasons:
   FenceCoverage: The hub could not prove automatically that the primary has stopped.
   Forbidden: The agent is not allowed to write an object of the route, or a cell template's author is not allowed to write one of its objects.
   ForeignServiceImport: Tripod ignores the ServiceExport, because someone else created the ServiceImport of that name.
+  FormerPrimaryNotFenced: A former primary without a guard was attested to be powered off, and will accept writes when it starts again.
   Forming: A dataset is being initialized and has no primary yet.
   GatewayMissing: The cluster lacks the Gateway that the GlobalService names.
   GatewayPodsMissing: The agent finds no ready pod of the gateway.
@@ -295,6 +296,7 @@ reasons:
   Rule: A header or cookie rule selects the destination.
   RunWaits: A run of the application waits for an operator.
   Scheduled: Clusters have been selected for the placement.
+  SecondPrimary: A standby's cluster runs a second primary that has not been fenced yet.
   SelectedTwice: Another application selects some of the same objects.
   ServiceIsBackend: The Service exposes the local replica to other clusters, so it cannot follow the primary.
   ServiceMissing: A GlobalService that the application names does not exist.

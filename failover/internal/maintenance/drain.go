@@ -136,9 +136,10 @@ func (x *Run) leavesOneReplica(d *v1alpha1.Dataset) bool {
 	return len(outside) == 1 && len(d.Spec.Members) > 1
 }
 
-// isProtected is true when a standby holds every acknowledged write.
+// isProtected is true when a standby holds every acknowledged write. Waiting would not repair a failed safety check.
 func isProtected(d *v1alpha1.Dataset) bool {
-	return len(d.Status.SyncSet) > 1 || meta.IsStatusConditionTrue(d.Status.Conditions, v1alpha1.ConditionProtected)
+	c := meta.FindStatusCondition(d.Status.Conditions, v1alpha1.ConditionProtected)
+	return len(d.Status.SyncSet) > 1 || c != nil && (c.Status == metav1.ConditionTrue || c.Reason == snapshot.ReasonSafetyCheckFailed)
 }
 
 // namesLeft returns the names that still resolve to a cluster inside, although they have an endpoint

@@ -109,6 +109,9 @@ func (p *reconciler) conditions() {
 	}
 	p.reportWritesWait()
 	protected, reason, message := p.protected()
+	if hazard, description := (hazards{p}).first(); protected && hazard != "" {
+		protected, reason, message = false, hazard, description
+	}
 	p.condition(v1alpha1.ConditionProtected, protected, reason, message)
 	waitReporter{p}.upToDate()
 	verification{p}.report()

@@ -66,6 +66,9 @@ func (a *Answers) why() string {
 	return ". Tripod cannot enforce synchronous commits here: " + a.Reason
 }
 
+// ReasonSafetyCheckFailed means that a dataset is replicated as required, but that a replica has reported a way to lose data or get two writers.
+const ReasonSafetyCheckFailed = "SafetyCheckFailed"
+
 // FailedCheck returns the problem of the first of the named checks that a copy has failed, or "".
 func (o Observed) FailedCheck(names ...string) string {
 	for _, c := range o.Checks {

@@ -1,0 +1,24 @@
+package traits
+
+// Names of the safety checks. While a replica reports a problem for one of them, acknowledged data could be lost or get two
+// writers, so the hub sets the Dataset's condition Protected to False. An advisory safety check blocks no promotion.
+const (
+	// DataSafetyCheck is for any driver or guard that needs no name of its own.
+	DataSafetyCheck = "DataSafety"
+	// CommitModuleCheck fails for a PostgreSQL primary whose clients can end their wait for a synchronous standby.
+	CommitModuleCheck = "CommitModule"
+	// WritePermissionsCheck and StoreVersionCheck fail for an etcd cluster whose fence would not stop every client.
+	WritePermissionsCheck = "WritePermissions"
+	StoreVersionCheck     = "StoreVersion"
+	// AdmissionPolicyCheck fails for a standby that Kubernetes does not keep from becoming a second writer.
+	AdmissionPolicyCheck = "AdmissionPolicy"
+)
+
+// IsSafetyCheck reports whether a failure of the named check withdraws the condition Protected.
+func IsSafetyCheck(name string) bool {
+	switch name {
+	case DataSafetyCheck, CommitModuleCheck, WritePermissionsCheck, StoreVersionCheck, AdmissionPolicyCheck:
+		return true
+	}
+	return false
+}

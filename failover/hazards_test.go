@@ -1,0 +1,89 @@
+package failover
+
+import (
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/failover/driver/traits"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// wantHazard requires that Protected is False for a reason, or True if the reason is empty.
+func (w *world) wantHazard(reason string) {
+	w.t.Helper()
+	c := meta.FindStatusCondition(w.db().Status.Conditions, v1alpha1.ConditionProtected)
+	if (c.Status == metav1.ConditionTrue) != (reason == "") || reason != "" && c.Reason != reason {
+		w.t.Errorf("Protected is %+v, want the reason %q", c, reason)
+	}
+}
+
+func (w *world) reportCheck(cluster string, check CopyCheck) {
+	w.alter(cluster, func(o *Observed) { o.Checks = []CopyCheck{check} })
+	w.beats(1)
+}
+
+func TestAFailedSafetyCheckWithdrawsProtectedUntilItPasses(t *testing.T) {
+	for _, protection := range []v1alpha1.Protection{v1alpha1.ZeroLoss, v1alpha1.Asynchronous} {
+		for _, cluster := range []string{"north-1", "south-1"} {
+			w := newWorld(t).steady()
+			w.db().Spec.Protection = protection
+			w.reportCheck(cluster, CopyCheck{Name: "Certificate", Problem: "planted"})
+			w.wantHazard("")
+			w.reportCheck(cluster, CopyCheck{Name: traits.DataSafetyCheck, Problem: "planted", Advisory: true})
+			w.wantHazard("SafetyCheckFailed")
+			w.reportCheck(cluster, CopyCheck{Name: traits.DataSafetyCheck})
+			w.wantHazard("")
+		}
+	}
+}
+
+func TestSilenceDoesNotRepairAFailedSafetyCheck(t *testing.T) {
+	w := newWorld(t).steady()
+	w.reportCheck("south-1", CopyCheck{Name: traits.DataSafetyCheck, Problem: "planted"})
+	w.pass(time.Minute, "south-1")
+	w.turn()
+	w.wantHazard("SafetyCheckFailed")
+	clear(w.s.Observed) // A new leader has no observations.
+	w.turn()
+	w.wantHazard("SafetyCheckFailed")
+}
+
+func TestAFailedSafetyCheckDelaysNoFailover(t *testing.T) {
+	w := newWorld(t).steady()
+	for _, cluster := range []string{"north-1", "north-2"} {
+		w.reportCheck(cluster, CopyCheck{Name: traits.DataSafetyCheck, Problem: "planted", Advisory: true})
+	}
+	w.lose("north-1")
+	w.turns(12)
+	if st := w.db().Status; st.Primary != "north-2" || w.run().Status.Phase != v1alpha1.RunCompleted {
+		t.Errorf("the primary is %s, and the run is %+v", st.Primary, w.run().Status)
+	}
+}
+
+func TestProtectedIsFalseUntilAnAttestedPrimaryIsFenced(t *testing.T) {
+	w := newWorld(t).steady()
+	w.db().Spec.Protection = v1alpha1.Asynchronous
+	w.unguard()
+	w.order("north-2")
+	w.lies(map[Verb]bool{VerbFence: true})
+	w.goOn()
+	w.attest("cleo", "north-1")
+	w.attest("ben", "north-1")
+	w.approve("ben", 600)
+	for range 5 {
+		w.goOn("north-1")
+	}
+	if st := w.db().Status; st.Primary != "north-2" || st.FenceProof != v1alpha1.FenceAttested {
+		t.Fatalf("the dataset is %+v, and the run is %+v", st, w.run().Status)
+	}
+	w.wantHazard("FormerPrimaryNotFenced")
+	w.alter("north-1", func(o *Observed) { o.Age = 0 }) // The cluster returns with its primary running.
+	w.beats(1)
+	w.wantHazard("SecondPrimary")
+	w.alter("north-1", func(o *Observed) { o.Role, o.State, o.Epoch = v1alpha1.RoleNone, v1alpha1.StateFenced, 2 })
+	w.beats(1)
+	w.wantHazard("")
+}

@@ -1,0 +1,78 @@
+package protection
+
+import (
+	"fmt"
+
+	"tripod.dev/tripod/failover/driver/traits"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+const (
+	reasonSecondPrimary          = "SecondPrimary"
+	reasonFormerPrimaryNotFenced = "FormerPrimaryNotFenced"
+)
+
+// hazards finds the ways in which a fully replicated dataset could still lose data or get two writers. They withdraw
+// the condition Protected, but delay no role change.
+type hazards struct{ *reconciler }
+
+// first returns the most urgent hazard. The reason is empty if there is none.
+func (p hazards) first() (reason, message string) {
+	if cluster := p.secondPrimary(); cluster != "" {
+		return reasonSecondPrimary, fmt.Sprintf("cluster %s runs a second primary, and its writes will not be replicated. "+
+			"Keep clients away from it until its agent has fenced it. Currently, %s", cluster, waitReporter(p).describe(cluster))
+	}
+	if cluster := p.unfencedFormerPrimary(); cluster != "" {
+		return reasonFormerPrimaryNotFenced, fmt.Sprintf("the former primary in cluster %s will accept writes when it is powered on, until its agent "+
+			"has fenced it. Keep clients away from it. If the cluster is lost permanently, remove it from spec.members", cluster)
+	}
+	if message := p.failedCheck(); message != "" {
+		return snapshot.ReasonSafetyCheckFailed, message
+	}
+	return "", ""
+}
+
+// secondPrimary returns a standby's cluster that reports a running primary without a guard, or "".
+func (p hazards) secondPrimary() string {
+	if p.committed.Status.Phase != v1alpha1.DatasetSteady || p.next.Status.Epoch != p.committed.Status.Epoch {
+		return ""
+	}
+	for _, m := range p.committed.Spec.Members {
+		o, fresh := snapshot.FreshObservation(p.Snapshot, p.committed, m.Cluster)
+		if fresh && m.Cluster != p.next.Status.Primary && o.Role == v1alpha1.RolePrimary && o.State == v1alpha1.StateRunning && o.Guarded == v1alpha1.Unguarded {
+			return m.Cluster
+		}
+	}
+	return ""
+}
+
+// unfencedFormerPrimary returns the previous primary while only an attestation says that it has stopped, or "". A guard
+// starts no primary without a lease, and synchronousStorage covers fenced storage.
+func (p hazards) unfencedFormerPrimary() string {
+	st := &p.next.Status
+	ms := snapshot.MemberStatus(p.next, st.PreviousPrimary)
+	if st.FenceProof != v1alpha1.FenceAttested || ms == nil || ms.Cluster == st.Primary || ms.Epoch >= st.Epoch || ms.Guarded == v1alpha1.Guarded ||
+		p.next.StoragePeer(ms.Cluster) != "" {
+		return ""
+	}
+	return ms.Cluster
+}
+
+// failedCheck describes the first failed safety check of this epoch, or is empty. Silence repairs nothing, so a report
+// counts at any age, and the condition keeps its value while the primary reports no checks.
+func (p hazards) failedCheck() string {
+	for _, m := range p.committed.Spec.Members {
+		o, fresh := snapshot.FreshObservation(p.Snapshot, p.committed, m.Cluster)
+		for _, c := range o.Checks {
+			if c.Problem != "" && traits.IsSafetyCheck(c.Name) && (fresh || o.Epoch == p.next.Status.Epoch) {
+				return fmt.Sprintf("the check %s has failed in cluster %s: %s", c.Name, m.Cluster, c.Problem)
+			}
+		}
+	}
+	previous := snapshot.FalseCondition(p.committed.Status.Conditions, v1alpha1.ConditionProtected)
+	if _, running := p.primary(); !running && previous != nil && previous.Reason == snapshot.ReasonSafetyCheckFailed {
+		return previous.Message
+	}
+	return ""
+}
