@@ -180,3 +180,20 @@ func TestAnIntactOldPrimaryResumesWhenTheFailoverCouldOnlyLoseWrites(t *testing.
 		})
 	}
 }
+
+func TestAStandbyWhoseAPIServerIsDownTakesOverIfItsGuardEndsThePledges(t *testing.T) {
+	for _, guardPledges := range []bool{true, false} {
+		w := quorumWorld(t, new(true))
+		w.alter("north-2", func(o *Observed) { o.GuardPledges = guardPledges })
+		for range 70 {
+			w.pass(100*time.Millisecond, "north-1")
+			sighting := w.s.Fleet.Sightings["north-2"]
+			sighting.Unobservable = "the API server does not respond"
+			w.s.Fleet.Sightings["north-2"] = sighting
+			w.turn()
+		}
+		if st := w.run().Status; w.promoted("north-2") != guardPledges || guardPledges && st.Loss != nil {
+			t.Errorf("with guard pledges %t, the run is %s (%s): %s", guardPledges, st.Phase, st.Reason, st.Message)
+		}
+	}
+}

@@ -73,6 +73,9 @@ type Config struct {
 	// Probes lists the networks and ports in which the leader may probe the endpoints of global services. It must be the
 	// same on every member. By default, nothing is probed.
 	Probes []ProbeConfig `json:"probes,omitempty"`
+	// ClientProbers lists Prometheus blackbox exporters that run where the clients are. They probe the endpoints that
+	// probes allows. The list must be the same on every member.
+	ClientProbers []ClientProberConfig `json:"clientProbers,omitempty"`
 	// StoreQuota limits the used size of the hub's database. Above the limit, the hub refuses writes that add data. It
 	// must be the same on every member. The default is 8Gi.
 	StoreQuota *resource.Quantity `json:"storeQuota,omitempty"`
@@ -253,7 +256,7 @@ func (c Config) validateListeners() error {
 	if _, err := c.probeable(); err != nil {
 		wrong = append(wrong, err)
 	}
-	return errors.Join(append(wrong, c.validateTraffic())...)
+	return errors.Join(append(wrong, c.validateTraffic(), c.validateClientProbers())...)
 }
 
 // self returns this member's own entry.

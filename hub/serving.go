@@ -137,7 +137,7 @@ func (m *Member) openSessions(ctx context.Context) error {
 			m.senses.observations.Hear(cluster, heartbeat)
 			m.caRotation.Agents.Record(cluster, heartbeat)
 		},
-		Leaser:  m.senses.leaser,
+		Leaser: m.senses.leaser, AskClientProber: m.config.askClientProber,
 		View:    m.senses.view,
 		Desired: m.services.renderer,
 		Applied: m.services.reports, Directory: m.directory, Routes: m.services.routes,

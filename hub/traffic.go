@@ -86,7 +86,10 @@ func (m *Member) authorizeProbe() func(cluster string, target netip.AddrPort) er
 
 // openTraffic makes the traffic drivers and the watch that gives them routes.
 func (m *Member) openTraffic() error {
-	probes := probe.Config{Refusal: m.authorizeProbe()}
+	probes := probe.Config{Refusal: m.authorizeProbe(), ClientProbers: m.config.clientProberNames(),
+		AskClientProber: func(ctx context.Context, name string, targets []string) ([]bool, error) {
+			return m.sessions.AskClientProber(ctx, name, targets) // the sessions are opened later
+		}}
 	services, err := switchboard.ServicesAt(m.apiserver.Loopback())
 	if err != nil {
 		return err

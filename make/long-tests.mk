@@ -7,7 +7,7 @@ WITH_MYSQL = TRIPOD_MYSQL=$${TRIPOD_MYSQL:-$$($(AS_ROOT) test/mysql/programs.sh 
 CORPUS ?= test/arrive/testdata
 corpus = "$(abspath $(or $(FOLDER),$(CORPUS)/$(1)))"
 
-SCENARIO_PROGRAMS = cloudnative-pg mcs-conformance otlp-receiver velero
+SCENARIO_PROGRAMS = blackbox-exporter cloudnative-pg mcs-conformance otlp-receiver velero
 
 .PHONY: otlp-receiver
 otlp-receiver:

@@ -25,10 +25,17 @@ clients: prometheus traefik ## Build the third-party clients that the tests use 
 	cd test/clients && $(GO) build -o ../../bin/ tool
 	[ -x bin/grpcurl ] || GOBIN=$(CURDIR)/bin $(GO) install github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.3
 
+# unpack_binaries copies binaries of a toolbox set into bin/, unless the first is there.
+unpack_binaries = [ -x bin/$(firstword $(2)) ] || { mkdir -p bin && work=$$(mktemp -d) && trap 'rm -rf $$work' EXIT && \
+	$(GO) run ./test/toolbox unpack $(1) $$($(GO) env GOARCH) $$work && install $(addprefix $$work/usr/bin/,$(2)) bin/; }
+
+.PHONY: blackbox-exporter
+blackbox-exporter:
+	@$(call unpack_binaries,$@,prometheus-blackbox-exporter)
+
 .PHONY: prometheus
 prometheus: ## Put the toolbox's prometheus and promtool into bin/, for the tests of alerts and dashboards
-	@[ -x bin/promtool ] || { mkdir -p bin && work=$$(mktemp -d) && trap 'rm -rf $$work' EXIT && \
-		$(GO) run ./test/toolbox unpack prometheus $$($(GO) env GOARCH) $$work && install $$work/usr/bin/prometheus $$work/usr/bin/promtool bin/; }
+	@$(call unpack_binaries,$@,promtool prometheus)
 
 .PHONY: traefik
 traefik: ## Put conda-forge's Traefik into bin/, for the lab's gateways; needs micromamba, mamba, conda or Traefik 3.7 on the PATH

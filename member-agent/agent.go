@@ -40,6 +40,7 @@ type Agent struct {
 	config       Config
 	local        kubernetes.Interface
 	datasets     kubernetes.Interface // for what is asked for each dataset
+	leases       kubernetes.Interface // for the election, which nothing else may delay
 	credentials  *credentials
 	enrolment    *enrolment
 	memory       *memory
@@ -80,6 +81,9 @@ func New(config Config) (*Agent, error) {
 	forImages, err := kubernetes.NewForConfig(local)
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the Kubernetes client for image checks: %w", err)
+	}
+	if a.leases, err = kubernetes.NewForConfig(local); err != nil {
+		return nil, fmt.Errorf("cannot create the Kubernetes client for leader election: %w", err)
 	}
 	a.images = imagecheck.New(forImages, config.Logger)
 	a.enrolment = &enrolment{
@@ -189,7 +193,7 @@ func (a *Agent) assemble(incarnation uint64, revision int64) (*assembled, error)
 		HubCurrent:   func() bool { return time.Now().Before(sessions.Deadline()) },
 		SplitChanged: func(namespace string) { orders.RecheckPodUpdates(namespace) },
 	})
-	election := &election{config: config, local: a.local, log: log, became: func(active bool) { hall.became(active); router.SetActive(active) }}
+	election := &election{config: config, local: a.leases, log: log, became: func(active bool) { hall.became(active); router.SetActive(active) }}
 	election.renewed.Store(never)
 	hall.active = election.isActive
 	tunnels, err := tunnel.New(tunnel.Config{
@@ -237,9 +241,11 @@ func (a *Agent) parts(made *assembled) (err error) {
 	if err != nil {
 		return err
 	}
+	secrets := effector.NewClusterSecrets(a.datasets)
+	secrets.Offline = func() bool { return a.probe.unobservable() != "" }
 	acting, err := effector.New(effector.Config{
 		Cluster: config.Cluster, Replica: config.Replica, Listen: config.GuardListen,
-		Identity: a.credentials, Certificates: a.enrolment, Secrets: effector.NewClusterSecrets(a.datasets), Hubs: a.knownHubs,
+		Identity: a.credentials, Certificates: a.enrolment, Secrets: secrets, Hubs: a.knownHubs,
 		Drills: drill.NewCenter(a.datasets), Pods: pods.New(a.datasets),
 		Sockets: config.Drivers, Namespace: config.Namespace, RESTConfig: config.RESTConfig, Settings: config.DriverSettings,
 		Pledges: promises, Serve: promises.Register,
@@ -248,6 +254,7 @@ func (a *Agent) parts(made *assembled) (err error) {
 	if err != nil {
 		return err
 	}
+	promises.UseGuards(acting.GuardPledges())
 	hall.pledges, hall.effector, made.recall = promises, acting, acting.Recall
 	names := dns.NewFallback(log)
 	made.serveDNS = func(ctx context.Context) error { return a.serveDNS(ctx, names) }

@@ -30,6 +30,7 @@ func (p *part) Carry(context.Context, *agentv1.Directive) *agentv1.DirectiveResu
 func (p *part) Observations() ([]*agentv1.DatasetObservation, []int64) {
 	return []*agentv1.DatasetObservation{{State: "Running"}}, []int64{7}
 }
+func (p *part) Caretaker() bool                                                    { return false }
 func (p *part) GuardsBehind() []string                                             { return nil }
 func (p *part) DescribeGuards(*agentv1.Heartbeat)                                  {}
 func (p *part) Subscribe(context.Context, func(*agentv1.AgentMessage) error) error { return nil }

@@ -25,12 +25,14 @@ type effecting interface {
 	Run(ctx context.Context) error
 	Grant(grant *agentv1.Grant, deadline time.Time)
 	Carry(ctx context.Context, directive *agentv1.Directive) *agentv1.DirectiveResult
-	Observations() (all []*agentv1.DatasetObservation, agesMillis []int64)
 	guarding
 }
 
 // guarding is what a heartbeat says of the cluster's guards.
 type guarding interface {
+	Observations() (all []*agentv1.DatasetObservation, agesMillis []int64)
+	// Caretaker is true while this replica manages the guarded databases without being the active one.
+	Caretaker() bool
 	// GuardsBehind are those that do not follow the hub's CAs yet, in words.
 	GuardsBehind() []string
 	// DescribeGuards adds what every replica says of its guards.
@@ -79,7 +81,7 @@ func (h *hall) Desired(_ string, state *agentv1.DesiredState) { h.applier.Desire
 
 // Carry implements session.Receiver.
 func (h *hall) Carry(ctx context.Context, directive *agentv1.Directive) *agentv1.DirectiveResult {
-	if !h.active() {
+	if !h.active() && !h.effector.Caretaker() {
 		return &agentv1.DirectiveResult{
 			Id: directive.GetId(), Outcome: agentv1.Outcome_OUTCOME_FAILED, Message: "the hub's command reached an agent pod that is not " +
 				"the active (leader) pod. Try again",
@@ -103,11 +105,14 @@ func (h *hall) became(active bool) {
 // heartbeat is a new one, without number.
 func (h *hall) heartbeat() *agentv1.Heartbeat {
 	reason := h.unobservable()
-	beat := &agentv1.Heartbeat{Active: h.active(), Observable: reason == "", UnobservableReason: reason, Pledges: true, Quorums: true}
+	beat := &agentv1.Heartbeat{Active: h.active(), Observable: reason == "", UnobservableReason: reason, Pledges: true, Quorums: true,
+		GuardPledges: true, Caretaker: h.effector.Caretaker()}
 	h.effector.DescribeGuards(beat)
 	var behind []string
-	if beat.Active {
+	if beat.ManagesDatabases() {
 		beat.Datasets, beat.AgesMillis = h.effector.Observations()
+	}
+	if beat.Active {
 		behind = h.effector.GuardsBehind()
 	}
 	beat.Authorities = h.progress(behind)

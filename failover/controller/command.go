@@ -51,7 +51,7 @@ func (c *Controller) direct(ctx context.Context, cmd failover.Command, d *agentv
 
 func directive(cmd failover.Command, d *v1alpha1.Dataset) *agentv1.Directive {
 	key := &agentv1.DatasetKey{Namespace: d.Namespace, Name: d.Name}
-	role := &agentv1.RoleGrant{Dataset: key, Epoch: cmd.Epoch, Role: verbRoles[cmd.Verb], Driver: d.Spec.Driver,
+	role := &agentv1.RoleGrant{Dataset: key, Uid: string(d.UID), Epoch: cmd.Epoch, Role: verbRoles[cmd.Verb], Driver: d.Spec.Driver,
 		Primary: cmd.Primary, SyncSet: cmd.SyncSet, Alternates: cmd.Alternates, Protection: protections[d.Spec.Protection], LosslessEpochs: d.Status.LosslessEpochs}
 	for _, m := range d.Spec.Members {
 		if m.Cluster == cmd.Cluster {

@@ -246,6 +246,10 @@ type Observation struct {
 	// Stalled are those of Streaming that have stopped acknowledging. Only a QuorumDriver tells these.
 	Quorum, Stalled []string
 	SupportsQuorum  bool
+	// GuardPledges is set by the agent if the guard can end its cluster's pledges.
+	GuardPledges bool
+	// WriteLatency is set by the agent if the guard's test writes are slow.
+	WriteLatency time.Duration
 	// Guarded: every process that can write would be killed at the deadline.
 	// GuardKnown is false while no guard answers.
 	Guarded    bool

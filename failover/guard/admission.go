@@ -14,11 +14,8 @@ import (
 // incarnation and epoch. What Memory returns afterwards must be durable before
 // the command has an effect, also when it was refused.
 func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
-	if cmd.GetIncarnation() < c.memory.Incarnation {
-		return fmt.Errorf("the hub was recovered in the meantime: %w", ErrOlder)
-	}
-	if cmd.GetEpoch() < c.memory.Epoch {
-		return fmt.Errorf("the hub reassigned the primary role in the meantime: %w", ErrOlder)
+	if err := c.checkCurrent(cmd); err != nil {
+		return err
 	}
 	c.advance(cmd.GetIncarnation(), cmd.GetEpoch())
 	if l := lineageOf(cmd); len(l) > 0 && !json.Valid(l) {
@@ -60,6 +57,17 @@ func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 	return fmt.Errorf("tripod-guard is older than the agent and does not recognize its command; "+
 		"update the tripod-guard image in the StatefulSet (command ID %s): %w",
 		cmd.GetId(), ErrRefused)
+}
+
+// checkCurrent rejects a command that is older than what the guard has seen.
+func (c *Core) checkCurrent(cmd *agentv1.GuardCommand) error {
+	if cmd.GetIncarnation() < c.memory.Incarnation {
+		return fmt.Errorf("the hub was recovered in the meantime: %w", ErrOlder)
+	}
+	if cmd.GetEpoch() < c.memory.Epoch {
+		return fmt.Errorf("the hub reassigned the primary role in the meantime: %w", ErrOlder)
+	}
+	return nil
 }
 
 func lineageOf(cmd *agentv1.GuardCommand) []byte {

@@ -23,15 +23,21 @@ type job struct {
 // worker is the one goroutine that does commands, and the door to it.
 type worker struct{ *Guard }
 
-// command takes one command; reply is called once, from another goroutine. A
+// command takes one command; reply is called once, perhaps from another goroutine. A
 // finished command is answered again without being done again.
 func (g worker) command(cmd *agentv1.GuardCommand, reply func(*agentv1.GuardResult)) {
-	if cmd.GetVerify() != nil {
+	switch cmd.GetWork().(type) {
+	case *agentv1.GuardCommand_Verify:
 		enqueue(g.verifyJobs, job{cmd, reply})
 		return
-	}
-	if _, isCell := cmd.GetWork().(*agentv1.GuardCommand_Cell); isCell {
+	case *agentv1.GuardCommand_Cell:
 		enqueue(g.cellJobs, job{cmd, reply})
+		return
+	case *agentv1.GuardCommand_WithholdPledges:
+		enqueue(g.withholdJobs, job{cmd, reply})
+		return
+	case *agentv1.GuardCommand_ConfirmPledge:
+		reply(pledgeServer(g).confirm(cmd))
 		return
 	}
 	g.parts.Dialect.Hear(cmd)

@@ -56,8 +56,8 @@ type Guard struct {
 	cfg   Config
 	parts Parts
 	work  chan job
-	// verifyJobs and cellJobs are done beside work, so that they never delay it.
-	verifyJobs, cellJobs chan job
+	// These jobs are done beside work, so that they never delay it.
+	verifyJobs, cellJobs, withholdJobs chan job
 
 	// saving orders writes of the memory; it is never held with mu.
 	saving sync.Mutex
@@ -83,6 +83,7 @@ type Guard struct {
 	progress   *agentv1.WorkProgress
 	size, free int64 // of the volume
 	health     health
+	pledges    pledgeWindow
 	// cancelVerify is set while a snapshot is open, and releases it.
 	cancelVerify context.CancelFunc
 }
@@ -103,6 +104,7 @@ func New(cfg Config, parts Parts) (*Guard, error) {
 	memory.Driver = cfg.Driver
 	return &Guard{
 		cfg: cfg, parts: parts.withDefaults(), work: make(chan job, 16), verifyJobs: make(chan job, 4), cellJobs: make(chan job, 16),
+		withholdJobs: make(chan job, 4), pledges: pledgeWindow{guardStarted: cfg.Clock()},
 		core: NewCore(memory, cfg.Margin), askEvery: cfg.Tick, results: map[string]*agentv1.GuardResult{},
 		lastStop: "the database has not run since its container started", changed: make(chan struct{}), ended: make(chan struct{}, 1),
 	}, nil
@@ -131,6 +133,7 @@ func (g *Guard) Run(ctx context.Context) error {
 	group.Go(func() error { return caller{g}.attach(ctx) })
 	group.Go(func() error { (&verification{Guard: g}).serve(ctx); return nil })
 	group.Go(func() error { cellServer{g}.serve(ctx); return nil })
+	group.Go(func() error { pledgeServer{g}.serve(ctx.Done()); return nil })
 	group.Go(func() error { g.countCancelled(watching); return nil })
 	group.Go(func() error { meter{g}.watchRoom(ctx); return nil })
 	group.Go(func() error { monitor{g}.watchStorage(ctx); return nil })
@@ -310,7 +313,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 		ClientsAwait: awaits, Progress: g.progress, Settings: settings, VolumeBytes: g.size, FreeBytes: g.free,
 		CopyId: m.CopyID, CanVerify: g.parts.Verifier != nil, Verifying: g.cancelVerify != nil || crashCheck != nil && !crashCheck.GetReplayStopped(),
 		Health: g.health.report(g.cfg.Clock(), g.cfg.Tick), SupportsQuorum: true, CanOwnSlots: g.parts.Cell != nil,
-		SupportsSemisyncQuorum: g.parts.SemisyncQuorum, CrashCheck: crashCheck, UnqueryableStandby: unqueryable,
+		SupportsSemisyncQuorum: g.parts.SemisyncQuorum, CrashCheck: crashCheck, UnqueryableStandby: unqueryable, ConfirmsPledges: true,
 	}
 	if len(m.Alternates) > 0 {
 		status.WaitsFor, status.Quorum = nil, slices.Concat(m.WaitsFor, m.Alternates)

@@ -3,6 +3,7 @@ package guard
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"time"
@@ -14,6 +15,13 @@ import (
 // crashWindow is how long a crash counts.
 const crashWindow = time.Minute
 
+const (
+	// latencySamples is how many test writes the reported latency summarizes.
+	latencySamples = 30
+	// minReportedLatency keeps the reports of a healthy disk unchanged.
+	minReportedLatency = 10 * time.Millisecond
+)
+
 // health is what the guard knows of its database's faults. The agent turns it into a diagnosis,
 // and the hub decides.
 type health struct {
@@ -23,19 +31,36 @@ type health struct {
 	storageError    string
 	writing         bool // a test write is under way
 	writeBegan      Instant
-	slow            bool // the last test write took more than a tick
+	slow            bool            // the last test write took more than a tick
+	latencies       []time.Duration // of the last test writes
 	idle, suspended bool
+	starting        bool // an existing primary is starting
+	startBegan      Instant
 }
 
 func (h *health) crashed(now Instant) { h.crashes = append(h.crashes, now) }
 
 func (h *health) report(now Instant, tick time.Duration) *agentv1.DatabaseHealth {
 	h.crashes = slices.DeleteFunc(h.crashes, func(at Instant) bool { return at.Add(crashWindow) < now })
+	var starting time.Duration
+	if h.starting {
+		starting = time.Duration(now - h.startBegan)
+	}
 	return &agentv1.DatabaseHealth{
 		FailedStarts: h.failedStarts, StartError: h.startError, Crashes: int32(len(h.crashes)),
 		StorageError: h.storageError, StorageStalled: h.slow || h.writing && h.writeBegan.Add(tick) < now,
-		Idle: h.idle, Suspended: h.suspended,
+		Idle: h.idle, Suspended: h.suspended, StartingMillis: starting.Milliseconds(), WriteMillis: h.writeLatency().Milliseconds(),
 	}
+}
+
+func (h *health) writeLatency() time.Duration {
+	if len(h.latencies) < latencySamples {
+		return 0
+	}
+	if median := slices.Sorted(slices.Values(h.latencies))[latencySamples/2]; median >= minReportedLatency {
+		return median
+	}
+	return 0
 }
 
 // monitor keeps the guard's health up to date.
@@ -69,10 +94,14 @@ func (g monitor) watchStorage(ctx context.Context) {
 		return
 	}
 	g.everyTick(ctx, func() {
+		// A throttled volume grants its budget periodically, so writes at a fixed interval could all find it idle.
+		<-time.After(rand.N(g.cfg.Tick / 10))
 		var due bool
 		g.set(func() {
 			due = g.core.MayBePrimary(g.cfg.Clock()) || g.health.storageError != "" || g.health.slow
-			g.health.writing, g.health.writeBegan = due, g.cfg.Clock()
+			if g.health.writing, g.health.writeBegan = due, g.cfg.Clock(); !due {
+				g.health.latencies = nil
+			}
 		})
 		if !due {
 			return
@@ -82,8 +111,9 @@ func (g monitor) watchStorage(ctx context.Context) {
 			problem = err.Error()
 		}
 		g.report(func(h *health) bool {
-			was := h.storageError
-			h.writing, h.storageError, h.slow = false, problem, h.writeBegan.Add(g.cfg.Tick) < g.cfg.Clock()
+			was, took := h.storageError, time.Duration(g.cfg.Clock()-h.writeBegan)
+			h.writing, h.storageError, h.slow = false, problem, took > g.cfg.Tick
+			h.latencies = append(h.latencies[max(0, len(h.latencies)+1-latencySamples):], took)
 			return was != problem
 		})
 	})

@@ -101,6 +101,8 @@ func (g worker) startPrimary(ctx context.Context, epoch int64, w *agentv1.StartP
 		g.stopped(err)
 		return err
 	}
+	g.set(func() { g.health.starting, g.health.startBegan = !w.GetForm(), g.cfg.Clock() })
+	defer g.set(func() { g.health.starting = false })
 	if err := g.parts.Engine.Start(ctx, primary, s, g.exits()); err != nil {
 		return g.abandon(err)
 	}

@@ -14,6 +14,10 @@ func (s *site) carry(c failover.Command, answer func(failover.Result)) {
 	if !s.works() {
 		return
 	}
+	if s.unattended() {
+		answer(failover.Result{Outcome: failover.Failed, Message: "no replica of the agent is active"})
+		return
+	}
 	if s.older(c) {
 		answer(failover.Result{Outcome: failover.Refused, Message: "older than what was seen"})
 		return
@@ -37,7 +41,11 @@ func (s *site) carry(c failover.Command, answer func(failover.Result)) {
 				answer(failover.Result{Outcome: failover.Failed, Message: "the database has a fault"})
 				return
 			}
-			answer(do())
+			result := do()
+			if s.apiDown && c.Verb == failover.VerbPromote && result.Outcome == failover.Done {
+				s.w.result.PromotedWithoutAPI++
+			}
+			answer(result)
 		})
 	}
 	s.perform(c, finish, answer)

@@ -308,6 +308,7 @@ func (m *member) fleet() failover.Fleet {
 		if at, ever := m.book.Lapsed(name); ever && m.w.opt.Bug != BreakerForgets {
 			s.Lapsed = m.now() - at
 		}
+		m.w.lanes[0].sites[i].reportAPIOutage(&s)
 		f.Sightings[name] = s
 	}
 	if !m.judged {

@@ -58,7 +58,7 @@ func (s *site) askPledgers() {
 	for _, name := range role.Pledgers {
 		t := s.lane.sites[siteOf(name)]
 		s.w.send(s.id, t.id, func() {
-			if !t.works() || !t.pledge(role) {
+			if !t.works() || t.apiDown || !t.pledge(role) {
 				return
 			}
 			s.w.send(t.id, s.id, func() {

@@ -25,6 +25,9 @@ func (w *world) schedule() {
 			w.client(l, i, i*1_000_000)
 		}
 	}
+	if w.opt.APIOutage {
+		w.scheduleAPIOutage()
+	}
 	if w.opt.Flap {
 		w.flaps()
 		return
@@ -323,6 +326,7 @@ func (w *world) heal() {
 	w.trace("everything heals")
 	w.cut, w.deaf, w.slow, w.loss = [centers][centers]bool{}, [centers]bool{}, false, 0
 	for i := range centers {
+		w.lanes[0].sites[i].apiDown = false
 		w.powerOn(i)
 		w.restartAgent(i)
 		w.restartMember(i)

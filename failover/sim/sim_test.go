@@ -24,6 +24,7 @@ var (
 	inRollout  = flag.Bool("rollout", false, "with -seed: every copy must restart")
 	failures   = flag.Bool("failures", false, "with -seed: a database, a link or the standby's center fails")
 	inQuorum   = flag.Bool("quorum", false, "with -seed: the primary fails after a standby of its quorum")
+	apiOutage  = flag.Bool("api-outage", false, "with -seed: an API server also stops")
 	onStorage  = flag.Bool("storage", false, "with -seed: a volume on a metro pair")
 	inDisaster = flag.Bool("disaster", false, "with -seed: centers are destroyed, and an operator responds")
 	fast       = flag.Bool("fast", false, "with -seed: the Fast profile")
@@ -54,6 +55,9 @@ func judge(t *testing.T, n uint64, opt Options, add func(Result)) (failed int) {
 	}
 	if opt.Quorum {
 		flags += " -quorum"
+	}
+	if opt.APIOutage {
+		flags += " -api-outage"
 	}
 	if opt.Storage {
 		flags += " -storage"
@@ -204,7 +208,7 @@ func TestReplay(t *testing.T) {
 	if *seed == 0 {
 		t.Skip("give -seed N to replay one schedule")
 	}
-	r := Run(Options{Seed: *seed, Bug: Bug(*bug), Pledges: *onPledges, Rollout: *inRollout, Failures: *failures,
+	r := Run(Options{Seed: *seed, Bug: Bug(*bug), Pledges: *onPledges, Rollout: *inRollout, Failures: *failures, APIOutage: *apiOutage,
 		Quorum: *inQuorum, Storage: *onStorage, Disaster: *inDisaster, Fast: *fast, Plans: *withPlans, People: *withPeople, Trace: func(l string) { t.Log(l) }})
 	for _, v := range r.Violations {
 		t.Error(v)

@@ -29,6 +29,7 @@ type site struct {
 	lane *lane
 	id   int
 
+	apiDown   bool
 	agentUp   bool
 	agentBoot int
 	clock     clock
@@ -232,7 +233,8 @@ func (s *site) powerOn() {
 func (s *site) observe() failover.Observed {
 	db := &s.db
 	o := failover.Observed{Role: v1alpha1.RoleNone, State: v1alpha1.StateStopped, Epoch: db.epoch, Guarded: v1alpha1.Unguarded,
-		PositionBytes: int64(len(db.log)), Outdated: s.outdated, KnownSyncSet: s.knownSyncSet(db.epoch), SupportsQuorum: s.w.quorums()}
+		PositionBytes: int64(len(db.log)), Outdated: s.outdated, KnownSyncSet: s.knownSyncSet(db.epoch), SupportsQuorum: s.w.quorums(),
+		GuardPledges: s.guarded}
 	if s.guarded {
 		o.Guarded = v1alpha1.Guarded
 	}

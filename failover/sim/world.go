@@ -50,6 +50,8 @@ type Options struct {
 	Failures bool
 	// Quorum: a standby of a quorum fails, and then the primary.
 	Quorum bool
+	// APIOutage: one cluster's API server also stops.
+	APIOutage bool
 	// Storage: the dataset is a volume on a metro pair, with a third asynchronous member.
 	Storage bool
 	// Disaster: centers are destroyed for good, and an operator runs the commands that the hub offers.
@@ -104,6 +106,8 @@ type Result struct {
 	Quorum bool
 	// Fetched counts the targets that fetched WAL from another standby.
 	Fetched int
+	// PromotedWithoutAPI counts the promotions that a caretaker has executed.
+	PromotedWithoutAPI int
 	// Resumed counts the failovers that gave the role back to an intact old primary.
 	Resumed int
 	// StorageFences counts the fences of a metro pair, and Unsynchronized the targets that its storage did not confirm.

@@ -17,7 +17,7 @@ type contact struct {
 // after returns the record after another heartbeat. A gap is remembered for a few times late.
 func (c contact) after(heartbeat *agentv1.Heartbeat, late, now time.Duration) contact {
 	c.last = now
-	if !heartbeat.GetActive() {
+	if !heartbeat.ManagesDatabases() {
 		return c
 	}
 	if gap := now - c.lastActive; c.lastActive > 0 && (gap > c.gap || now-c.gapAt > 3*late) {

@@ -86,12 +86,17 @@ func (o *Observations) note(cluster string, heartbeat *agentv1.Heartbeat, own bo
 	now := o.clock()
 	o.agents.note(cluster, heartbeat, own, now)
 	o.contacts[cluster] = o.contacts[cluster].after(heartbeat, o.late, now)
-	if !heartbeat.GetActive() || len(heartbeat.GetDatasets()) == 0 || !o.agents.news(cluster, heartbeat, o.late, now) {
+	if !heartbeat.ManagesDatabases() || len(heartbeat.GetDatasets()) == 0 || !o.agents.news(cluster, heartbeat, o.late, now) {
 		return
 	}
 	for i, d := range heartbeat.GetDatasets() {
 		key := CopyKey{types.NamespacedName{Namespace: d.GetDataset().GetNamespace(), Name: d.GetDataset().GetName()}, cluster}
 		old, ok := o.copies[key]
+		if was := old.observation.GetUid(); was != "" && d.GetUid() != "" && was != d.GetUid() { // the name belongs to a new Dataset
+			old, ok = noted{}, false
+			delete(o.trails, key.Dataset)
+			delete(o.progress, key.Dataset)
+		}
 		next := noted{d, now, now - delta.Age(heartbeat, i), now, old.advanced}
 		if ok && d.GetPositionBytes() > old.observation.GetPositionBytes() && old.observation.GetPositionBytes() > 0 {
 			next.advanced = now

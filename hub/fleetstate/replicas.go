@@ -16,9 +16,13 @@ type replicas map[replica]heardReplica
 type replica struct{ cluster, name string }
 
 type heardReplica struct {
-	at      time.Duration
-	pledges bool
-	quorums bool
+	at           time.Duration
+	pledges      bool
+	quorums      bool
+	guardPledges bool
+
+	active, observable bool
+	managed            time.Duration // when it was last active or the caretaker
 
 	own   time.Duration // when this member heard it itself
 	hears bool          // it did
@@ -35,6 +39,10 @@ func (r replicas) note(cluster string, heartbeat *agentv1.Heartbeat, own bool, n
 	who := replica{cluster, heartbeat.GetReplica()}
 	heard := r[who]
 	heard.at, heard.pledges, heard.quorums = now, heartbeat.GetPledges(), heartbeat.GetQuorums()
+	heard.guardPledges, heard.active, heard.observable = heartbeat.GetGuardPledges(), heartbeat.GetActive(), heartbeat.GetObservable()
+	if heartbeat.ManagesDatabases() {
+		heard.managed = now
+	}
 	if own {
 		heard.own, heard.hears = now, true
 	}

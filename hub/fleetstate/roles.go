@@ -29,6 +29,7 @@ func rolesOf(d *v1alpha1.Dataset, terms Terms) iter.Seq2[string, *agentv1.RoleGr
 func roleGrant(d *v1alpha1.Dataset, self *v1alpha1.DatasetMember) *agentv1.RoleGrant {
 	grant := &agentv1.RoleGrant{
 		Dataset:    &agentv1.DatasetKey{Namespace: d.Namespace, Name: d.Name},
+		Uid:        string(d.UID),
 		Epoch:      d.Status.Epoch,
 		Role:       roleOf(d, self.Cluster),
 		Driver:     d.Spec.Driver,

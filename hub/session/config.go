@@ -139,11 +139,13 @@ type Config struct {
 	// Heard is told of every heartbeat that this member hears itself, leader or
 	// not: a new leader so has the last word of a side that died together with
 	// the old one. It must not block. Optional.
-	Heard   func(cluster string, heartbeat *agentv1.Heartbeat)
-	Leaser  Leaser
-	View    ViewSink
-	Desired DesiredSource
-	Applied AppliedSink
+	Heard func(cluster string, heartbeat *agentv1.Heartbeat)
+	// AskClientProber reports for each ADDRESS:PORT whether a client prober can connect to it. Only Server.AskClientProber requires it.
+	AskClientProber func(ctx context.Context, name string, targets []string) ([]bool, error)
+	Leaser          Leaser
+	View            ViewSink
+	Desired         DesiredSource
+	Applied         AppliedSink
 	// Directory is optional: without it agents get none.
 	Directory DirectorySource
 	// Routes is optional: without it agents get no routes.

@@ -124,7 +124,7 @@ func (s *Server) beat(session *agentSession, said *agentv1.Heartbeat) error {
 	}
 	s.metrics.heartbeats.WithLabelValues(session.cluster).Inc()
 	heartbeat.Replica, heartbeat.Guard = session.replica, false
-	s.registry.heard(session, heartbeat.GetActive(), time.Now())
+	s.registry.heard(session, heartbeat.ManagesDatabases(), time.Now())
 	s.config.Heard(session.cluster, heartbeat)
 	for {
 		select {

@@ -176,6 +176,9 @@ func (l *Leaser) grant(r *round, h *hubv1.RelayedHeartbeat) *agentv1.Grant {
 		g.TtlMillis = short.TTL.Milliseconds()
 		g.Pace = &agentv1.Pace{TickMillis: short.Tick.Milliseconds(), MarginMillis: short.GuardMargin.Milliseconds()}
 	}
+	if !h.GetHeartbeat().GetGuard() {
+		l.config.Observations.Appoint(g, h.GetCluster(), h.GetHeartbeat().GetReplica())
+	}
 	r.roles.Grant(g, h.GetCluster(), h.GetHeartbeat().GetRoles())
 	return g
 }

@@ -41,7 +41,7 @@ func (e certifier) certify(ctx context.Context, s *replica) error {
 	s.mu.Lock()
 	good := now.Sub(s.certified) < certificateCheckInterval
 	s.mu.Unlock()
-	if good {
+	if good || e.Caretaker() {
 		return nil
 	}
 	defer e.certifying.Add(-1)

@@ -88,7 +88,7 @@ func (e *Effector) proofInsteadOfWrite(d *agentv1.Directive) string {
 }
 
 func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.Observation, string, error) {
-	if !e.cfg.Active() {
+	if !e.executes(d) {
 		return nil, "", fmt.Errorf("the command reached agent pod %s in cluster %s, but only the active (leader) agent pod executes commands",
 			e.cfg.Replica, e.cfg.Cluster)
 	}
@@ -108,6 +108,9 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 	}
 	if d.GetVerb() == agentv1.Verb_VERB_DRILL_STOP {
 		return e.stopDrill(ctx, d, role) // at any epoch, because leftovers must be removed
+	}
+	if err := s.checkUID(role.GetUid()); err != nil {
+		return nil, "", err
 	}
 	if err := s.admit(d.GetIncarnation(), d.GetEpoch(), revision); err != nil {
 		return nil, "", err

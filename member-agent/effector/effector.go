@@ -159,9 +159,17 @@ func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
 // Grant records a grant whose lease ends at deadline. The deadline is on this process's clock, and counts
 // from the agent's request.
 func (e *Effector) Grant(g *agentv1.Grant, deadline time.Time) {
+	caretaker := e.Caretaker()
 	if e.grants.update(g, deadline) {
+		for _, role := range g.GetRoles() {
+			e.replica(keyOf(role.GetDataset())).assign(role.GetUid())
+		}
 		e.cfg.Pledges.Granted(g, time.Until(deadline))
 		e.guards.push()
+	}
+	if e.Caretaker() != caretaker {
+		e.cfg.Log.Info("this agent replica began or stopped managing the databases without leader election", "caretaker", !caretaker)
+		e.cfg.Hurry()
 	}
 }
 
@@ -191,19 +199,22 @@ func (e *Effector) reconcileLoop(ctx context.Context) {
 			k := keyOf(role.GetDataset())
 			// A passive agent replica examines the primaries too, because the active one may die with
 			// their node.
-			if s := e.replica(k); whole && (active || role.GetRole() == agentv1.Role_ROLE_PRIMARY) {
+			s, manages := e.replica(k), e.manages(role)
+			if whole && (manages || role.GetRole() == agentv1.Role_ROLE_PRIMARY) {
 				once(&s.examining, &work, func() { examiner{e}.examine(ctx, s, role) })
 			}
-			if old := seen[k]; !active || !all && (old == role || proto.Equal(old, role)) {
+			if whole && !active && e.guarded(role) {
+				once(&s.maintaining, &work, func() { maintainer{e}.preloadCredentials(ctx, s, role) })
+			}
+			if old := seen[k]; !manages || !all && (old == role || proto.Equal(old, role)) {
 				continue
 			}
 			seen[k] = role
-			s := e.replica(k)
 			if !all || !many.add(role) {
 				once(&s.observing, &work, func() { e.observe(ctx, s, role) })
 			}
 			once(&s.reconciling, &work, func() { reconciler{e}.reconcile(ctx, s, role) })
-			if d, can := e.drivers[role.GetDriver()].(driver.Maintainer); can {
+			if d, can := e.drivers[role.GetDriver()].(driver.Maintainer); can && active {
 				once(&s.maintaining, &work, func() { maintainer{e}.maintain(ctx, s, d, role) })
 			}
 		}
@@ -224,7 +235,11 @@ func (e *Effector) reconcileLoop(ctx context.Context) {
 // unchanged observation is the same message as before, so the caller must not modify it.
 func (e *Effector) Observations() (all []*agentv1.DatasetObservation, agesMillis []int64) {
 	now := time.Now()
+	caretaker := e.Caretaker()
 	for _, role := range e.grants.roles() {
+		if caretaker && !e.guarded(role) {
+			continue
+		}
 		o, at := e.replica(keyOf(role.GetDataset())).observation(e.cfg.Pledges.Pledgers(role.GetDataset()))
 		if o != nil {
 			all, agesMillis = append(all, o), append(agesMillis, max(0, now.Sub(at)).Milliseconds())

@@ -17,6 +17,9 @@ import (
 // less than 1 % of its size.
 const minimumFreeBytes = 16 << 20
 
+// quickStart is how long a primary may take to start before that is reported as a fault.
+const quickStart = 5 * time.Second
+
 // symptoms are the findings of one examination.
 type symptoms struct {
 	// status is the guard's last report, or nil if no guard is connected. silent is true when
@@ -58,6 +61,8 @@ func diagnose(s symptoms, answers func() bool) (reason v1alpha1.FaultReason, mes
 		return v1alpha1.FaultStorageTimeout, "writes to the volume are hanging or very slow"
 	case (health.GetSuspended() || health.GetIdle() && s.queriesFail) && !answers():
 		return v1alpha1.FaultUnresponsive, "the database is running, but makes no progress and does not respond to connections"
+	case s.established && health.GetStartingMillis() >= quickStart.Milliseconds():
+		return v1alpha1.FaultRecovering, "the database has restarted, and is still in crash recovery"
 	}
 	return "", ""
 }
@@ -102,7 +107,7 @@ func (e examiner) examineSince(ctx context.Context, s *replica, role *agentv1.Ro
 	found := symptoms{
 		status: status, silent: status != nil && age > overdue, previous: s.faults.reason,
 		established: role.GetRole() == agentv1.Role_ROLE_PRIMARY && len(role.GetSyncSet()) > 0,
-		queriesFail: e.cfg.Active() && (observation.GetState() == string(driver.StateUnknown) || now.Sub(observedAt) > overdue),
+		queriesFail: e.manages(role) && (observation.GetState() == string(driver.StateUnknown) || now.Sub(observedAt) > overdue),
 	}
 	switch {
 	case status == nil:
@@ -113,6 +118,9 @@ func (e examiner) examineSince(ctx context.Context, s *replica, role *agentv1.Ro
 	onset := now.Add(-min(now.Sub(started), 2*e.cfg.Tick))
 	reason, message := diagnose(found, func() bool { return answersConnection(ctx, address, e.cfg.Tick*3/4) })
 	lasted := s.faults.record(reason, role.GetEpoch(), onset, time.Now(), 3*e.cfg.Tick)
+	if reason == v1alpha1.FaultRecovering { // the guard knows when the recovery began, and an earlier fault does not count
+		lasted = time.Duration(status.GetHealth().GetStartingMillis()) * time.Millisecond
+	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -29,6 +29,8 @@ func TestDiagnose(t *testing.T) {
 		"two failed starts":                         {symptoms{status: with(&agentv1.DatabaseHealth{FailedStarts: 2})}, false, v1alpha1.FaultCannotStart},
 		"a recovery after failed starts": {symptoms{status: &agentv1.GuardStatus{Formed: true, Progress: &agentv1.WorkProgress{DoneBytes: 1},
 			Health: &agentv1.DatabaseHealth{FailedStarts: 2}}}, false, ""},
+		"a quick restart":                         {symptoms{status: with(&agentv1.DatabaseHealth{StartingMillis: 4000}), established: true}, true, ""},
+		"a long crash recovery":                   {symptoms{status: with(&agentv1.DatabaseHealth{StartingMillis: 6000}), established: true}, true, v1alpha1.FaultRecovering},
 		"an empty volume before the first start":  {symptoms{status: &agentv1.GuardStatus{}}, false, ""},
 		"a primary's volume that was lost":        {symptoms{status: &agentv1.GuardStatus{}, established: true}, false, v1alpha1.FaultCannotStart},
 		"a large volume that is 99.9 % full":      {symptoms{status: &agentv1.GuardStatus{VolumeBytes: 1 << 40, FreeBytes: 1 << 30}}, true, ""},

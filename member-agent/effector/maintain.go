@@ -34,9 +34,9 @@ type maintainer struct{ *Effector }
 
 // maintenanceState is the maintainer's state for one replica. Only the running round uses it.
 type maintenanceState struct {
-	next    time.Time
-	secret  [sha256.Size]byte
-	failure string
+	next, nextPreload time.Time
+	secret            [sha256.Size]byte
+	failure           string
 }
 
 func statefulSet(role *agentv1.RoleGrant) types.NamespacedName {
@@ -47,12 +47,20 @@ func credentialsSecret(role *agentv1.RoleGrant) string {
 	return v1alpha1.CredentialsSecretOf(role.GetDataset().GetName(), role.GetParameters())
 }
 
-func (e maintainer) maintain(ctx context.Context, s *replica, d driver.Maintainer, role *agentv1.RoleGrant) {
-	if time.Now().Before(s.maintenance.next) {
-		return
+// due is true when next has passed, and then schedules the following round.
+func (e maintainer) due(next *time.Time) bool {
+	if time.Now().Before(*next) {
+		return false
 	}
 	ticks := max(maintainTicks, len(e.grants.roles())/maintainedPerTick)
-	s.maintenance.next = time.Now().Add(time.Duration(ticks)*e.cfg.Tick - e.cfg.Tick/2)
+	*next = time.Now().Add(time.Duration(ticks)*e.cfg.Tick - e.cfg.Tick/2)
+	return true
+}
+
+func (e maintainer) maintain(ctx context.Context, s *replica, d driver.Maintainer, role *agentv1.RoleGrant) {
+	if !e.due(&s.maintenance.next) {
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, maintainTimeout)
 	defer cancel()
 	var peers []string
@@ -60,7 +68,7 @@ func (e maintainer) maintain(ctx context.Context, s *replica, d driver.Maintaine
 		peers = append(peers, p.GetCluster())
 	}
 	var err error
-	if e.cfg.Catalog.Find(role.GetDriver()).Guard != nil {
+	if e.guarded(role) {
 		err = e.maintainGuarded(ctx, s, d, role, peers)
 	} else if p := e.grants.proof(s.key, time.Now()); p.GetRole() != nil {
 		err = d.Maintain(ctx, e.call(p.GetRole(), p.GetIncarnation()), peers)

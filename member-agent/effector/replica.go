@@ -34,6 +34,7 @@ type replica struct {
 	pod         atomic.Pointer[podState]
 
 	mu              sync.Mutex
+	uid             string                      // of the Dataset in the newest grant
 	latest          *agentv1.DatasetObservation // the same message while nothing changes
 	at              time.Time
 	messageAt       time.Time                   // when the progress message in latest was set
@@ -210,6 +211,7 @@ func (e *Effector) keep(s *replica, o driver.Observation) *agentv1.DatasetObserv
 	o.CopyID, o.Crashes = cmp.Or(status.GetCopyId(), o.CopyID), status.GetHealth().GetCrashes()
 	o.GuardSilent = o.GuardKnown && !o.Guarded && (status == nil || status.GetInit())
 	o.Epoch = max(o.Epoch, s.foreignEpoch(e.grants.proof(s.key, time.Now())))
+	o.GuardPledges, o.WriteLatency = status.GetConfirmsPledges(), time.Duration(status.GetHealth().GetWriteMillis())*time.Millisecond
 	return s.keep(o, time.Now())
 }
 
@@ -219,7 +221,7 @@ func (s *replica) keep(o driver.Observation, at time.Time) *agentv1.DatasetObser
 	seen := observed(s.key, o)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if at.Before(s.at) {
+	if seen.Uid = s.uid; at.Before(s.at) {
 		return seen
 	}
 	if was := s.latest.GetWaits(); was != "" && seen.Waits != "" && at.Sub(s.messageAt) < messageMinInterval && seen.State == s.latest.GetState() {

@@ -2,6 +2,7 @@ package effector
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"sync"
@@ -18,6 +19,9 @@ var madeByAgent = labels.Set{"app.kubernetes.io/managed-by": "tripod-agent"}
 // ClusterSecrets accesses the Secrets of the agent's own cluster. It answers from memory while the API
 // server is unavailable.
 type ClusterSecrets struct {
+	// Offline, if it is set, is true while the API server is known to be unavailable. Reads then do not wait for it.
+	Offline func() bool
+
 	client kubernetes.Interface
 
 	mu    sync.Mutex
@@ -31,7 +35,7 @@ func NewClusterSecrets(client kubernetes.Interface) *ClusterSecrets {
 
 // Secret returns nil data for a Secret that does not exist.
 func (c *ClusterSecrets) Secret(ctx context.Context, namespace, name string) (map[string][]byte, error) {
-	secret, err := c.client.CoreV1().Secrets(namespace).Get(ctx, name, metav1.GetOptions{})
+	secret, err := c.get(ctx, namespace, name)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -46,6 +50,16 @@ func (c *ClusterSecrets) Secret(ctx context.Context, namespace, name string) (ma
 	}
 	c.known[key{namespace, name}] = secret.Data
 	return maps.Clone(secret.Data), nil
+}
+
+func (c *ClusterSecrets) get(ctx context.Context, namespace, name string) (*corev1.Secret, error) {
+	c.mu.Lock()
+	_, known := c.known[key{namespace, name}]
+	c.mu.Unlock()
+	if known && c.Offline != nil && c.Offline() {
+		return nil, errors.New("the API server is unavailable")
+	}
+	return c.client.CoreV1().Secrets(namespace).Get(ctx, name, metav1.GetOptions{})
 }
 
 // PutSecret creates or replaces a Secret.

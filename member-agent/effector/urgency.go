@@ -58,7 +58,7 @@ func (u *urgency) round(ctx context.Context, work *sync.WaitGroup) {
 			s, started := u.replica(k), since[k]
 			once(&s.examining, work, func() { examiner{u.Effector}.examineSince(ctx, s, role, started) })
 			s.ageFault(now, u.cfg.Tick)
-			if u.cfg.Active() {
+			if u.manages(role) {
 				once(&s.reconciling, work, func() { reconciler{u.Effector}.reconcile(ctx, s, role) })
 			}
 		}

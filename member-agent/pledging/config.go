@@ -1,6 +1,7 @@
 package pledging
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -78,7 +79,7 @@ type Epoch struct {
 type Record interface {
 	// Promises returns what was stored last, by any replica.
 	Promises(ctx context.Context) (Promises, error)
-	// Keep merges p into what is stored, so that nothing in it ever gets less, and
+	// Keep merges p into what is stored, so that no Dataset's epoch ever decreases, and
 	// returns the result. It is durable on return, in the whole cluster.
 	Keep(ctx context.Context, p Promises) (Promises, error)
 }
@@ -87,6 +88,22 @@ type Record interface {
 type Promises struct {
 	// Epochs are the highest seen, by NAMESPACE/NAME.
 	Epochs map[string]int64
+	// Owners say to which Dataset of that name each epoch belongs. Releases up to 3a31c92 store none. Their epochs
+	// are taken to belong to the first Dataset that is seen.
+	Owners map[string]Owner
 	// TTL is the longest that a pledge was given for.
 	TTL time.Duration
+}
+
+// Owner identifies one of the Datasets that have had the same name.
+type Owner struct {
+	UID string `json:"uid"`
+	// Incarnation and Revision are those of a grant that named the Dataset. They order the owners of a name.
+	Incarnation uint64 `json:"incarnation"`
+	Revision    int64  `json:"revision"`
+}
+
+// replaces is true if o is a later Dataset than other.
+func (o Owner) replaces(other Owner) bool {
+	return o.UID != "" && other.UID != "" && o.UID != other.UID && cmp.Or(cmp.Compare(o.Incarnation, other.Incarnation), cmp.Compare(o.Revision, other.Revision)) > 0
 }

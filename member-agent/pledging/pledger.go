@@ -26,6 +26,9 @@ type named struct {
 // pledger is the side that promises. It is safe for concurrent use.
 type pledger struct {
 	config Config
+	guards Guards // or nil
+	// storing is held during a write of the record.
+	storing chan struct{}
 
 	mu      sync.Mutex
 	wanted  bool // this replica is the active one, as far as it was told
@@ -35,14 +38,15 @@ type pledger struct {
 	durable Promises      // stored
 	// What the hub has said since this process started; it outlives a book.
 	incarnation uint64
-	epochs      map[string]int64
+	seen        Promises
 	grant       map[string]named // nil before the first grant, of this life or an earlier one
-	ttl         time.Duration
-	wake        chan struct{} // there is something to store
+	wake        chan struct{}    // there is something to store
+	// guardPledges is true if, according to the newest grant, no replica of the agent pledges without the guard.
+	guardPledges bool
 }
 
 func newPledger(c Config) *pledger {
-	return &pledger{config: c, epochs: map[string]int64{}, ttl: c.Lease.TTL, wake: make(chan struct{}, 1)}
+	return &pledger{config: c, seen: Promises{Epochs: map[string]int64{}, TTL: c.Lease.TTL}, wake: make(chan struct{}, 1), storing: make(chan struct{}, 1)}
 }
 
 func keyOf(d *agentv1.DatasetKey) string { return d.GetNamespace() + "/" + d.GetName() }
@@ -92,63 +96,71 @@ func (p *pledger) run(ctx context.Context) error {
 func (p *pledger) open(ctx context.Context) error {
 	p.mu.Lock()
 	term, begun, wanted := p.terms, p.book != nil, p.wanted
-	seen, stored := p.seenLocked()
+	_, unstored := p.durable.with(p.seen)
 	p.mu.Unlock()
-	if !wanted || begun && stored {
+	if !wanted || begun && !unstored {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.config.Lease.TTL)
 	defer cancel()
-	all, err := p.config.Record.Keep(ctx, seen)
-	if err != nil {
+	if err := p.store(ctx, func() bool { return false }); err != nil { // a new term must also read the record
 		return err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.storedLocked(all)
 	if p.terms == term && !begun {
 		p.beginLocked()
 	}
 	return nil
 }
 
-// storedLocked takes what is durable now. Answers may come in any order.
-func (p *pledger) storedLocked(all Promises) {
-	p.durable.TTL = max(p.durable.TTL, all.TTL)
-	if p.durable.Epochs == nil {
-		p.durable.Epochs = map[string]int64{}
+// store merges everything that this replica has seen into the record, unless doneLocked is true. One write is in progress
+// at a time, and serves all callers that were waiting for it. So a thousand promotions need a few writes without conflicts.
+func (p *pledger) store(ctx context.Context, doneLocked func() bool) error {
+	done := func() bool {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return doneLocked()
 	}
-	for dataset, epoch := range all.Epochs {
-		p.durable.Epochs[dataset] = max(p.durable.Epochs[dataset], epoch)
+	if done() {
+		return nil
 	}
+	select {
+	case p.storing <- struct{}{}:
+		defer func() { <-p.storing }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if done() {
+		return nil
+	}
+	p.mu.Lock()
+	seen, _ := Promises{}.with(p.seen) // a copy
+	p.mu.Unlock()
+	all, err := p.config.Record.Keep(ctx, seen)
+	if err != nil {
+		return err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.durable = all
+	return nil
 }
 
 // beginLocked counts a pledge from now: what the replica before this one has
 // promised is not known.
 func (p *pledger) beginLocked() {
+	all, _ := p.durable.with(p.seen)
 	times := p.config.Lease
-	times.TTL = max(p.ttl, p.durable.TTL)
+	times.TTL = all.TTL
 	p.longest = times.TTL
 	p.book = pledge.NewBook(times, p.config.Clock())
 	p.book.Granted(p.incarnation)
-	for _, known := range []map[string]int64{p.durable.Epochs, p.epochs} {
-		for dataset, epoch := range known {
-			p.book.Saw(dataset, epoch)
-		}
+	for dataset, epoch := range all.Epochs {
+		p.book.Saw(dataset, epoch)
 	}
 	p.config.Log.Info("this agent replica can now help primaries in other clusters keep running during a hub outage (failsafe mode)",
 		"datasets", len(p.grant), "ttl", times.TTL)
-}
-
-// seenLocked is what should be durable, and whether it is.
-func (p *pledger) seenLocked() (seen Promises, stored bool) {
-	seen, stored = Promises{Epochs: map[string]int64{}, TTL: p.ttl}, p.ttl <= p.durable.TTL
-	for dataset, epoch := range p.epochs {
-		if epoch > p.durable.Epochs[dataset] {
-			seen.Epochs[dataset], stored = epoch, false
-		}
-	}
-	return seen, stored
 }
 
 // granted takes in what the hub gives this cluster, now or in an earlier life of
@@ -157,26 +169,30 @@ func (p *pledger) granted(g *agentv1.Grant) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.incarnation = max(p.incarnation, g.GetIncarnation())
-	p.ttl = max(p.ttl, time.Duration(g.GetTtlMillis())*time.Millisecond)
-	p.grant = map[string]named{}
+	p.seen.TTL = max(p.seen.TTL, time.Duration(g.GetTtlMillis())*time.Millisecond)
+	p.grant, p.guardPledges = map[string]named{}, g.GetGuardPledges()
+	restart := p.seen.TTL > p.longest // a pledge is longer than the start was counted for
 	for _, role := range g.GetRoles() {
+		dataset, owner := keyOf(role.GetDataset()), Owner{UID: role.GetUid(), Incarnation: g.GetIncarnation(), Revision: g.GetRevision()}
+		replaced := owner.replaces(p.seen.Owners[dataset]) || owner.replaces(p.durable.Owners[dataset])
+		if p.seen.assign(dataset, owner) && replaced { // the book has the epoch of a deleted Dataset
+			restart = true
+		}
 		n := named{incarnation: g.GetIncarnation(), epoch: role.GetEpoch(), primary: role.GetPrimary()}
 		for _, peer := range role.GetPeers() {
 			n.peers = append(n.peers, peer.GetCluster())
 		}
-		p.grant[keyOf(role.GetDataset())] = n
-		p.sawLocked(keyOf(role.GetDataset()), role.GetEpoch())
+		p.grant[dataset] = n
+		p.sawLocked(dataset, role.GetEpoch())
 	}
-	if p.book != nil && p.ttl > p.longest {
-		p.book = nil // a pledge is longer than the start was counted for: start again
+	if p.book != nil && restart {
+		p.book = nil
 		p.terms++
 	}
 	if p.book != nil {
 		p.book.Granted(p.incarnation)
 	}
-	if _, stored := p.seenLocked(); !stored {
-		p.touch()
-	}
+	p.touch()
 }
 
 // saw takes in an epoch that a directive or a guard's volume names.
@@ -187,7 +203,7 @@ func (p *pledger) saw(dataset string, epoch int64) {
 }
 
 func (p *pledger) sawLocked(dataset string, epoch int64) {
-	p.epochs[dataset] = max(p.epochs[dataset], epoch)
+	p.seen.Epochs[dataset] = max(p.seen.Epochs[dataset], epoch)
 	if p.book != nil {
 		p.book.Saw(dataset, epoch)
 	}
@@ -245,31 +261,33 @@ func (p *pledger) yield(ctx context.Context, incarnation uint64, dataset string,
 	p.incarnation = max(p.incarnation, incarnation)
 	book.Granted(incarnation)
 	p.sawLocked(dataset, epoch)
-	durable := p.durable.Epochs[dataset] >= epoch
 	p.mu.Unlock()
-	if !durable {
-		all, err := p.config.Record.Keep(ctx, Promises{Epochs: map[string]int64{dataset: epoch}})
-		if err != nil {
-			return fmt.Errorf("dataset %s: the agent cannot save the change of primary (failover epoch %d) in its ConfigMap: %w", dataset, epoch, err)
-		}
-		p.mu.Lock()
-		p.storedLocked(all)
-		p.mu.Unlock()
+	durable := func() bool {
+		return p.durable.Epochs[dataset] >= epoch && !p.seen.Owners[dataset].replaces(p.durable.Owners[dataset])
+	}
+	if err := p.store(ctx, durable); err != nil {
+		return fmt.Errorf("dataset %s: the agent cannot save the change of primary (failover epoch %d) in its ConfigMap: %w", dataset, epoch, err)
 	}
 	for {
 		free, err := p.free(term, dataset)
 		if err != nil || free <= 0 {
 			return err
 		}
-		timer := time.NewTimer(free)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
-			return fmt.Errorf("dataset %s: this standby cannot be promoted for another %v, "+
-				"because the former primary may still accept writes until then (failsafe mode): %w",
-				dataset, free.Round(time.Millisecond), ctx.Err())
+		if err := awaitPledges(ctx, dataset, free); err != nil {
+			return err
 		}
+	}
+}
+
+// awaitPledges waits for pledges that end after remaining.
+func awaitPledges(ctx context.Context, dataset string, remaining time.Duration) error {
+	select {
+	case <-time.After(remaining):
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("dataset %s: this standby cannot be promoted for another %v, "+
+			"because the former primary may still accept writes until then (failsafe mode): %w",
+			dataset, remaining.Round(time.Millisecond), ctx.Err())
 	}
 }
 

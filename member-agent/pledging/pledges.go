@@ -84,9 +84,9 @@ func (p *Pledges) Kept(dataset *agentv1.DatasetKey, epoch int64, waits []string)
 
 // Yield returns when this cluster may accept a promotion at epoch, or acknowledge
 // one elsewhere: the epoch is durable here and every pledge for an older one is
-// over. Only the active replica can.
+// over. A replica that is not the active one needs the dataset's guard for that.
 func (p *Pledges) Yield(ctx context.Context, incarnation uint64, dataset *agentv1.DatasetKey, epoch int64) error {
-	return p.pledger.yield(ctx, incarnation, keyOf(dataset), epoch)
+	return p.pledger.withhold(ctx, &agentv1.PledgedRole{Dataset: dataset, Incarnation: incarnation, Epoch: epoch})
 }
 
 // Pledgers are whose pledge a primary of this cluster needs, and those of them

@@ -3,6 +3,7 @@ package pledging
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"strconv"
@@ -20,6 +21,7 @@ const PromisesConfigMap = "tripod-agent-pledges"
 
 const (
 	entryEpochs = "epochs"
+	entryOwners = "owners"
 	entryTTL    = "ttlMillis"
 )
 
@@ -52,6 +54,12 @@ func parsePromises(stored *corev1.ConfigMap) (Promises, error) {
 					stored.Namespace, stored.Name, entryEpochs, err)
 		}
 	}
+	if text := stored.Data[entryOwners]; text != "" {
+		if err := json.Unmarshal([]byte(text), &p.Owners); err != nil {
+			return Promises{}, fmt.Errorf("the ConfigMap %s/%s is damaged. Its key %q must be a JSON object of Dataset UIDs (%w). Remove that key",
+				stored.Namespace, stored.Name, entryOwners, err)
+		}
+	}
 	if text := stored.Data[entryTTL]; text != "" {
 		millis, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
@@ -61,6 +69,16 @@ func parsePromises(stored *corev1.ConfigMap) (Promises, error) {
 		p.TTL = time.Duration(millis) * time.Millisecond
 	}
 	return p, nil
+}
+
+func formatPromises(p Promises) (map[string]string, error) {
+	epochs, epochsErr := json.Marshal(p.Epochs)
+	owners, ownersErr := json.Marshal(p.Owners)
+	data := map[string]string{entryEpochs: string(epochs), entryTTL: strconv.FormatInt(p.TTL.Milliseconds(), 10)}
+	if len(p.Owners) > 0 {
+		data[entryOwners] = string(owners)
+	}
+	return data, errors.Join(epochsErr, ownersErr)
 }
 
 // Keep implements Record.
@@ -83,11 +101,9 @@ func (r ClusterRecord) Keep(ctx context.Context, p Promises) (Promises, error) {
 		if !more {
 			return all, nil
 		}
-		text, err := json.Marshal(all.Epochs)
-		if err != nil {
+		if stored.Data, err = formatPromises(all); err != nil {
 			return Promises{}, err
 		}
-		stored.Data = map[string]string{entryEpochs: string(text), entryTTL: strconv.FormatInt(all.TTL.Milliseconds(), 10)}
 		if missing {
 			_, err = maps.Create(ctx, stored, metav1.CreateOptions{})
 		} else {
@@ -105,15 +121,35 @@ func (r ClusterRecord) Keep(ctx context.Context, p Promises) (Promises, error) {
 
 // with joins both; more is true when q adds anything to p.
 func (p Promises) with(q Promises) (all Promises, more bool) {
-	all = Promises{Epochs: maps.Clone(p.Epochs), TTL: max(p.TTL, q.TTL)}
-	if all.Epochs == nil {
-		all.Epochs = map[string]int64{}
-	}
+	all = Promises{Epochs: map[string]int64{}, Owners: maps.Clone(p.Owners), TTL: max(p.TTL, q.TTL)}
+	maps.Copy(all.Epochs, p.Epochs)
 	more = q.TTL > p.TTL
 	for dataset, epoch := range q.Epochs {
+		owner := q.Owners[dataset]
+		if all.Owners[dataset].replaces(owner) {
+			continue
+		}
+		if all.assign(dataset, owner) {
+			more = true
+		}
 		if epoch > all.Epochs[dataset] {
 			all.Epochs[dataset], more = epoch, true
 		}
 	}
 	return all, more
+}
+
+// assign records the owner of a name, and reports whether that is a change. A later owner begins without an epoch.
+func (p *Promises) assign(dataset string, owner Owner) bool {
+	switch known := p.Owners[dataset]; {
+	case owner.replaces(known):
+		p.Epochs[dataset] = 0
+	case owner.UID == "" || known.UID != "":
+		return false
+	}
+	if p.Owners == nil {
+		p.Owners = map[string]Owner{}
+	}
+	p.Owners[dataset] = owner
+	return true
 }

@@ -33,7 +33,10 @@ func (s *service) Pledge(ctx context.Context, request *agentv1.PledgeRequest) (*
 		return nil, status.Error(codes.PermissionDenied, err.Error())
 	}
 	response, err := s.pledger.answer(cluster, request)
-	if errors.Is(err, errInactive) && request.GetOnBehalfOf() == "" {
+	switch {
+	case err == nil:
+		s.pledger.confirm(ctx, request, response)
+	case errors.Is(err, errInactive) && request.GetOnBehalfOf() == "":
 		response, err = s.passOn(ctx, cluster, request)
 	}
 	if err != nil {

@@ -129,6 +129,7 @@ reasons:
   CertificateInvalid: A gateway's certificate is malformed, has expired or is for another name.
   CertificateMissing: The Secret with a gateway's certificate does not exist.
   CheckFailed: A preflight check of the application fails.
+  ClientsCutOff: The client probers cannot reach an endpoint that accepts connections from the hub.
   ClusterLost: A cluster in which the application is placed is lost.
   CopyWaits: A replica is not up to date yet. The message says what it waits for.
   DatasetMissing: A Dataset that the application names does not exist.
@@ -305,6 +306,7 @@ reasons:
   Silent: The cluster is disconnected from the hub, or an endpoint of the GlobalService does not respond.
   SingleCenter: The application would not survive the loss of one center.
   Slow: The application's run is taking so long that the next wave no longer waits for it.
+  SlowDisk: Commits wait too long for the disk of the primary.
   SourceIsBack: The lost site has reconnected, so the failover is no longer needed.
   SourceLost: The run's source cluster was lost. The hub evaluates an automatic failover instead.
   SourceUnseen: The hub cannot read the standby application's objects in the active cluster.

@@ -79,7 +79,7 @@ func failback(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 		}
 	}
 	home := away[0].Home()
-	if reason, _ := WhyNoFailback(s, det, app, away, ""); reason != "" || onIsolatedNode(s, home, away...) {
+	if reason, _ := WhyNoFailback(s, det, app, away, ""); reason != "" || onIsolatedNode(s, home, away...) || cutOffFromClients(s, app, home) {
 		return nil
 	}
 	for _, d := range away {

@@ -89,6 +89,9 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	if onIsolatedNode(s, target.Cluster, moving...) {
 		return manual(fmt.Sprintf("the standby in cluster %s runs on an isolated node", target.Cluster))
 	}
+	if cutOffFromClients(s, app, target.Cluster) {
+		return manual(fmt.Sprintf("clients cannot reach cluster %s", target.Cluster))
+	}
 	for _, d := range moving {
 		if replicas.WhyPauseTooLong(s, det, d, target.Cluster, rolloutPause) != "" {
 			return manual(fmt.Sprintf("the switchover is postponed until it would block writes for less than %v", rolloutPause))

@@ -5,6 +5,7 @@ import (
 
 	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/fence"
+	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -54,7 +55,8 @@ func whyPauseEnds(c *runstate.Case) string {
 		}
 	case snapshot.ReasonTargetLost:
 		for _, rd := range st.Datasets {
-			if c.Detection.Classes[rd.Target] != detection.Healthy || targetDeclaredLost(c, rd.Target) {
+			d := c.Committed.Dataset(rd.Name)
+			if d != nil && !replicas.Operable(c.Snapshot, c.Detection, d, rd.Target) || targetDeclaredLost(c, rd.Target) {
 				return ""
 			}
 		}

@@ -224,7 +224,7 @@ func (p *reconciler) follow() {
 		return
 	}
 	for _, m := range p.committed.Spec.Members {
-		if m.Cluster == p.committed.Status.Primary || p.detection.Classes[m.Cluster] != detection.Healthy {
+		if m.Cluster == p.committed.Status.Primary || !p.operable(m.Cluster) {
 			continue
 		}
 		o, ok := snapshot.FreshObservation(p.Snapshot, p.committed, m.Cluster)

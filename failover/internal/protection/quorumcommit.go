@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -94,7 +93,7 @@ func (p quorumCommit) permits(standby string) bool {
 func (p quorumCommit) healthy(name string) bool {
 	c, _ := p.Fleet.Cluster(name)
 	o, ok := snapshot.FreshObservation(p.Snapshot, p.committed, name)
-	return p.acknowledges(name) && p.detection.Classes[name] == detection.Healthy && c.SupportsQuorum &&
+	return p.acknowledges(name) && p.operable(name) && c.SupportsQuorum &&
 		ok && o.SupportsQuorum && o.Role == v1alpha1.RoleReplica && o.State.Runs() && o.Fault.Reason == ""
 }
 

@@ -166,7 +166,7 @@ func (p standbys) vacant(name string, target []string) bool {
 		return false
 	}
 	ms, c := snapshot.MemberStatus(p.committed, name), meta.FindStatusCondition(p.committed.Status.Conditions, v1alpha1.ConditionProtected)
-	return p.detection.Classes[name] != detection.Healthy || ms != nil && ms.HeldSince != nil && !p.streams(name) ||
+	return !p.operable(name) || ms != nil && ms.HeldSince != nil && !p.streams(name) ||
 		c != nil && c.Status == metav1.ConditionFalse && p.Now.Sub(c.LastTransitionTime.Time) >= p.Config.Detach
 }
 
@@ -284,6 +284,10 @@ func (p standbys) acknowledges(name string) bool {
 
 func (p *reconciler) awaited(name string) bool {
 	return slices.Contains(p.committed.Status.SyncTarget, name)
+}
+
+func (p *reconciler) operable(name string) bool {
+	return replicas.Operable(p.Snapshot, p.detection, p.committed, name)
 }
 
 func (p *reconciler) strict() bool { return p.committed.EffectiveProtection() == v1alpha1.ZeroLoss }

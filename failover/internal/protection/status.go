@@ -248,7 +248,7 @@ func (p *reconciler) protected() (bool, string, string) {
 		if m.Link != v1alpha1.LinkAsynchronous && !snapshot.Synchronous(p.next, m.Cluster) {
 			missing = append(missing, m.Cluster)
 		}
-		if m.Cluster != p.next.Status.Primary && snapshot.Synchronous(p.next, m.Cluster) && p.detection.Classes[m.Cluster] != detection.Healthy {
+		if m.Cluster != p.next.Status.Primary && snapshot.Synchronous(p.next, m.Cluster) && !p.operable(m.Cluster) {
 			missing = append(missing, m.Cluster)
 		}
 	}

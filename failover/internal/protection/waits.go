@@ -7,7 +7,6 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 
-	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -20,7 +19,7 @@ type waitReporter struct{ *reconciler }
 func (p waitReporter) describe(cluster string) string {
 	ms := snapshot.MemberStatus(p.next, cluster)
 	switch class := p.detection.Classes[cluster]; {
-	case class != detection.Healthy:
+	case !p.operable(cluster):
 		return fmt.Sprintf("cluster %s is %s", cluster, snapshot.DescribeClass(class))
 	case ms == nil:
 		return fmt.Sprintf("cluster %s has not reported the state of its replica yet", cluster)

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/failover/internal/targetchecks"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -21,6 +22,8 @@ const (
 	maxProblemMessage = 600
 	// rolloutGrace is how long a placement may be unhealthy before its application is Degraded.
 	rolloutGrace = 2 * time.Minute
+	// defaultDiskLatencyMillis applies if the application's switchover policy sets no limit.
+	defaultDiskLatencyMillis = 25
 )
 
 // healthCheck collects the problems of one application. It is the only place that decides
@@ -127,6 +130,10 @@ func (h *healthCheck) checkService(g *v1alpha1.GlobalService) {
 	switch {
 	case ready != nil && len(g.Status.Answers) == 0:
 		add(v1alpha1.HealthUnavailable, "NoEndpoint", ready.Message)
+	case g.CutOffSince(endpoints...) != nil:
+		add(v1alpha1.HealthUnavailable, "ClientsCutOff", fmt.Sprintf(
+			"the client probers cannot reach the active clusters (%s), although the hub can. Check their network, or run: tripodctl switchover %s",
+			strings.Join(g.Status.Active, ", "), snapshot.Key(h.app)))
 	case len(endpoints) > 0 && !slices.ContainsFunc(endpoints, mayAnswer):
 		add(v1alpha1.HealthUnavailable, "NoEndpoint", fmt.Sprintf(
 			"clients cannot connect, because every endpoint in the active clusters (%s) is down or refuses connections",
@@ -184,6 +191,7 @@ func (h *healthCheck) checkDatasets(datasets []*v1alpha1.Dataset) {
 		case c == nil:
 			h.add(v1alpha1.HealthProgressing, "Forming", "Dataset", d.Name, fmt.Sprintf("the hub has not evaluated the state of dataset %s yet", d.Name))
 		case c.Status == metav1.ConditionTrue:
+			h.checkDisk(d)
 		case c.Status == metav1.ConditionUnknown:
 			h.add(v1alpha1.HealthUnknown, c.Reason, "Dataset", d.Name, "dataset "+d.Name+": "+c.Message)
 		case c.Reason == "Forming" || snapshot.Bootstrapping(d):
@@ -196,6 +204,15 @@ func (h *healthCheck) checkDatasets(datasets []*v1alpha1.Dataset) {
 		h.add(v1alpha1.HealthUnavailable, "DatasetMissing", "Application", h.app.Name, missing)
 	}
 	h.problems = append(h.problems, others...)
+}
+
+func (h *healthCheck) checkDisk(d *v1alpha1.Dataset) {
+	limit := cmp.Or(h.app.Spec.Failover.Switchover.DiskLatencyMilliseconds, defaultDiskLatencyMillis)
+	if replicas.DiskSlowerThan(h.Snapshot, d, d.Status.Primary, limit) {
+		h.add(v1alpha1.HealthDegraded, "SlowDisk", "Dataset", d.Name, fmt.Sprintf(
+			"commits of dataset %s wait more than %d ms for the primary's disk in cluster %s. Check its storage, or run: tripodctl switchover %s",
+			d.Name, limit, d.Status.Primary, snapshot.Key(h.app)))
+	}
 }
 
 // checkProtection examines whether the application would survive a failure.

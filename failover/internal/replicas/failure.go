@@ -22,6 +22,7 @@ const (
 	defaultRestartTimeout      = 20 * time.Second
 	defaultStorageTimeout      = 30 * time.Second
 	defaultDisconnectedTimeout = 10 * time.Second
+	defaultRecoveryTimeout     = 30 * time.Second
 	defaultCrashLimit          = 3
 )
 
@@ -71,10 +72,26 @@ func Failure(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) (snapsho
 		return f, threshold(policy.UnreachableSeconds, s.Config.Transit())
 	case v1alpha1.FaultStandbysDisconnected:
 		return f, threshold(policy.StandbysDisconnectedSeconds, defaultDisconnectedTimeout)
+	case v1alpha1.FaultRecovering:
+		return f, threshold(policy.RecoverySeconds, defaultRecoveryTimeout) && standbyReady(s, d, f.Lasted)
 	case v1alpha1.FaultPodMissing:
 		return f, threshold(policy.RestartSeconds, defaultRestartTimeout) && (cluster != d.Status.Primary || !feedsReplica(s, d))
 	}
 	return f, false // the reason is newer than this hub
+}
+
+// standbyReady is true if a failover would lose nothing, and would need less time to replay WAL than the
+// primary's recovery has taken so far. A failover needs every standby of a quorum.
+func standbyReady(s *snapshot.Snapshot, d *v1alpha1.Dataset, recovery time.Duration) bool {
+	ready := func(name string) bool {
+		o, fresh := snapshot.FreshObservation(s, d, name)
+		return fresh && o.Role == v1alpha1.RoleReplica && o.State.Runs() && o.Fault.Reason == "" &&
+			(o.ReplayMillis == nil || *o.ReplayMillis < recovery.Milliseconds())
+	}
+	if quorum := d.Status.Quorum.Members(); len(quorum) > 0 {
+		return !slices.ContainsFunc(quorum, func(name string) bool { return !ready(name) })
+	}
+	return slices.ContainsFunc(d.Status.SyncSet, ready)
 }
 
 // feedsReplica is true when a replica still receives the primary's WAL. The primary runs then,

@@ -28,7 +28,7 @@ func ChooseFirstStandby(s *snapshot.Snapshot, det detection.Detection, d *v1alph
 		return nil
 	}
 	usable := func(m v1alpha1.DatasetMember) bool {
-		return det.Classes[m.Cluster] == detection.Healthy && MayBeAwaited(s, d, m)
+		return Operable(s, det, d, m.Cluster) && MayBeAwaited(s, d, m)
 	}
 	// If every replica has to restart, the source of a switchover is ready first, because it has already shut down.
 	if source := snapshot.Member(d, st.PreviousPrimary); st.CatchUp != nil && (!st.StandbyRequired || !traits.QuickAttach && source != nil && usable(*source)) {

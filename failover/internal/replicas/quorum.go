@@ -14,7 +14,7 @@ import (
 func AbsentFromQuorum(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset) string {
 	for _, name := range d.Status.Quorum.Members() {
 		_, failed := Failure(s, d, name)
-		if det.Unreachable(name) || det.Classes[name] == detection.Unobservable || failed ||
+		if det.Unreachable(name) || det.Connected(name) && !Operable(s, det, d, name) || failed ||
 			snapshot.Member(d, name) == nil || WhyIncomplete(s, d, name) != "" || WhyGuardRefuses(s, d, name) != "" {
 			return name
 		}

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/outages"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -213,6 +214,11 @@ func (j *Journal) NoteDecision() {
 	for _, d := range j.input.Committed.Datasets {
 		if d.Status.Primary == st.Datasets[0].PreviousPrimary {
 			since = max(since, j.input.unavailableFor(d))
+		}
+	}
+	if j.input.IsPlanned() {
+		if lasted, cutOff := outages.CutOff(j.input.Snapshot, j.input.Committed.App, st.Datasets[0].PreviousPrimary); cutOff {
+			since, st.Timeline.OutageStartedAt = lasted, new(metav1.NewMicroTime(j.input.Now.Add(-lasted)))
 		}
 	}
 	st.Timeline.DetectedAt = j.Timestamp()

@@ -99,17 +99,17 @@ func (j *Journal) RecordLastCommit() {
 }
 
 // SinceDown is the time since writes were last known to be possible, and so the RTO so far. For a planned move that is the
-// write pause. Otherwise it is the age of the old primary's last lease, corrected by the time for which the dataset had
-// been unavailable by then, and by the time for which it served afterwards.
+// write pause, unless clients were cut off before. Otherwise it is the age of the old primary's last lease, corrected by the
+// time for which the dataset had been unavailable by then, and by the time for which it served afterwards.
 //
 // A restarted hub member underestimates the age of a lease, and the wall clocks of two leaders may differ. The result is
 // therefore the longer of both measurements.
 func (j *Journal) SinceDown(rd *v1alpha1.RunDataset) time.Duration {
 	c := j.input
-	if c.IsPlanned() {
-		return writesClosedFor(c)
+	down := writesClosedFor(c)
+	if !c.IsPlanned() {
+		down = c.SinceRenewal(rd.PreviousPrimary, rd.FencingRevision) + time.Duration(rd.FailedMillis-rd.ServedMillis)*time.Millisecond
 	}
-	down := c.SinceRenewal(rd.PreviousPrimary, rd.FencingRevision) + time.Duration(rd.FailedMillis-rd.ServedMillis)*time.Millisecond
 	if start := j.Status().Timeline.OutageStartedAt; start != nil {
 		down = max(down, c.Now.Sub(start.Time))
 	}

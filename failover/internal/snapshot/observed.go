@@ -148,6 +148,10 @@ type Observed struct {
 	Quorum, Stalled []string
 	// SupportsQuorum is true if the replica's driver, guard and parameters allow a quorum.
 	SupportsQuorum bool
+	// GuardPledges is true if the replica can be promoted without its cluster's API server.
+	GuardPledges bool
+	// WriteLatency is the median duration of the guard's recent test writes, or 0 if they are fast.
+	WriteLatency time.Duration
 	// ClientsAwait lists the standbys that must receive the WAL written before the primary's last start,
 	// before the primary accepts connections.
 	ClientsAwait []string

@@ -102,7 +102,7 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 	if !ok {
 		return c, fmt.Sprintf("cluster %s is not among the hub's accepted clusters (see kubectl get clusters)", name)
 	}
-	if class := det.Classes[name]; class != detection.Healthy {
+	if class := det.Classes[name]; class != detection.Healthy && !takesOverWithoutAPIServer(s, det, app, datasets, name) {
 		return c, fmt.Sprintf("cluster %s is %s", name, snapshot.DescribeClass(class))
 	}
 	for _, d := range datasets {
@@ -156,6 +156,16 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 	c.Held, c.ignoresHold = replicas.WhyHeld(s, app, datasets, name), replicas.MayIgnoreHold(s, app, datasets, name)
 	c.NeedsApproval = needsApproval(app, c, to)
 	return c, ""
+}
+
+// takesOverWithoutAPIServer is true if a cluster whose API server is down can end an outage. It can promote guarded
+// databases, but cannot start workloads. A move that is not urgent waits for the API server.
+func takesOverWithoutAPIServer(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset, name string) bool {
+	urgent := func(d *v1alpha1.Dataset) bool {
+		return !det.Connected(d.Status.Primary) || replicas.PrimaryFailed(s, det, d)
+	}
+	return app.Spec.Standby == nil && slices.ContainsFunc(datasets, urgent) &&
+		!slices.ContainsFunc(datasets, func(d *v1alpha1.Dataset) bool { return !replicas.Operable(s, det, d, name) })
 }
 
 // ForSwitchover returns the candidate as the target of a planned move, which loses nothing and can wait for a hold.

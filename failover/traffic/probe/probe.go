@@ -1,6 +1,7 @@
 // Package probe finds the endpoints of global services that do not answer. It opens a TCP
 // connection, sends nothing and closes it. It asks only endpoints of the clusters that a name
-// leads to, only where there is a choice, and only what the hub's configuration allows.
+// leads to, only where there is a choice, and only what the hub's configuration allows. Client
+// probers, which run outside the centers, also probe the other allowed endpoints.
 package probe
 
 import (
@@ -34,6 +35,10 @@ type Config struct {
 	Refusal func(cluster string, target netip.AddrPort) error
 	// Dial is optional.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// ClientProbers names the probers that run where the clients are. AskClientProber reports for each
+	// ADDRESS:PORT whether one of them can connect to it.
+	ClientProbers   []string
+	AskClientProber func(ctx context.Context, name string, targets []string) ([]bool, error)
 }
 
 // Prober remembers one term's probes. It is safe for concurrent use.
@@ -42,6 +47,7 @@ type Prober struct {
 
 	mu      sync.Mutex
 	tallies map[netip.AddrPort]tally
+	clients clientView
 }
 
 // tally is the latest run of equal results of one target, and the verdict so far.
@@ -62,6 +68,9 @@ func (t tally) after(answered bool) tally {
 	return t
 }
 
+// differs is true if two tallies have different verdicts.
+func (t tally) differs(other tally) bool { return t.judged != other.judged || t.silent != other.silent }
+
 // New starts nothing.
 func New(config Config) *Prober {
 	if config.Dial == nil {
@@ -75,10 +84,19 @@ func (p *Prober) Run(ctx context.Context, services func() []*v1alpha1.GlobalServ
 	if p.config.Refusal == nil {
 		return
 	}
-	tick := time.NewTicker(every)
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	if len(p.config.ClientProbers) > 0 {
+		clients.Go(func() { repeat(ctx, clientsEvery, func() { p.clientRound(ctx, services(), changed) }) })
+	}
+	repeat(ctx, every, func() { p.round(ctx, services(), changed) })
+}
+
+func repeat(ctx context.Context, interval time.Duration, round func()) {
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {
-		p.round(ctx, services(), changed)
+		round()
 		select {
 		case <-ctx.Done():
 			return
@@ -130,7 +148,7 @@ func (p *Prober) note(target netip.AddrPort, answered bool) bool {
 	before := p.tallies[target]
 	after := before.after(answered)
 	p.tallies[target] = after
-	return after.judged != before.judged || after.silent != before.silent
+	return after.differs(before)
 }
 
 func (p *Prober) ask(ctx context.Context, target netip.AddrPort) bool {
@@ -167,6 +185,8 @@ func (p *Prober) target(e v1alpha1.ServiceEndpoint) (netip.AddrPort, error) {
 type Finding struct {
 	// Silent is for status.silent.
 	Silent []string
+	// CutOff is for status.cutOff.
+	CutOff []v1alpha1.CutOffEndpoint
 	// Unprobed says of each endpoint that is not probed why not.
 	Unprobed []string
 	// Pending is true while an endpoint has been asked too seldom for a verdict.
@@ -191,6 +211,7 @@ func (p *Prober) Finding(g *v1alpha1.GlobalService) Finding {
 			f.Silent = append(f.Silent, e.Target())
 		}
 	}
+	p.addClientResults(&f, g)
 	slices.Sort(f.Silent)
 	f.Silent = slices.Compact(f.Silent)
 	return f
@@ -200,6 +221,14 @@ func (p *Prober) Finding(g *v1alpha1.GlobalService) Finding {
 func (f Finding) Condition() (c metav1.Condition, present bool) {
 	c.Type = v1alpha1.ConditionAnswering
 	switch {
+	case len(f.CutOff) > 0:
+		var endpoints []string
+		for _, e := range f.CutOff {
+			endpoints = append(endpoints, e.Endpoint)
+		}
+		c.Status, c.Reason = metav1.ConditionFalse, "ClientsCutOff"
+		c.Message = "the client probers cannot connect to " + strings.Join(endpoints, ", ") + ", although the hub can. Check the network between " +
+			"the clients and that cluster"
 	case len(f.Silent) > 0:
 		c.Status, c.Reason = metav1.ConditionFalse, "Silent"
 		c.Message = "the hub's leader cannot connect to " + strings.Join(f.Silent, ", ") + ". Unreachable endpoints are left out of DNS answers, " +

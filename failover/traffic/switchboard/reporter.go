@@ -24,8 +24,8 @@ const (
 	writeTimeout = 5 * time.Second
 )
 
-// reporter owns status.silent, status.clusters and the conditions Switched and Answering for one term. It writes
-// only when one of them changes, so that a DNS route that is applied promptly costs no write.
+// reporter owns status.silent, status.cutOff, status.clusters and the conditions Switched and Answering for one term.
+// It writes only when one of them changes, so that a DNS route that is applied promptly costs no write.
 type reporter struct {
 	board  *Board
 	queue  queue
@@ -77,7 +77,7 @@ func (r *reporter) report(ctx context.Context, service string) bool {
 		changed = set(switched) || !equality.Semantic.DeepEqual(g.Status.Clusters, next.Status.Clusters)
 	}
 	finding := r.prober.Finding(g)
-	next.Status.Silent = finding.Silent
+	next.Status.Silent, next.Status.CutOff = finding.Silent, finding.CutOff
 	if answering, present := finding.Condition(); present {
 		changed = set(answering) || changed
 	} else if !finding.Pending {

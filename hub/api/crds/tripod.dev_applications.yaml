@@ -166,6 +166,13 @@ spec:
                         format: int32
                         minimum: 1
                         type: integer
+                      recoverySeconds:
+                        description: |-
+                          RecoverySeconds is how long the primary's crash recovery may take while a standby could take over sooner without
+                          data loss. The default is 30.
+                        format: int32
+                        minimum: 1
+                        type: integer
                       restartSeconds:
                         description: RestartSeconds is how long the primary's pod
                           may take to restart after it has terminated. The default
@@ -199,6 +206,25 @@ spec:
                           5.
                         format: int32
                         minimum: 1
+                        type: integer
+                    type: object
+                  switchover:
+                    description: Switchover sets when the hub moves a working primary
+                      that serves its clients badly. By default it never does.
+                    properties:
+                      clientsCutOffSeconds:
+                        description: |-
+                          ClientsCutOffSeconds is how long the client probers of hub.yaml may be unable to reach all endpoints of one of the
+                          application's GlobalServices in the primary's cluster.
+                        format: int32
+                        minimum: 1
+                        type: integer
+                      diskLatencyMilliseconds:
+                        description: |-
+                          DiskLatencyMilliseconds limits the time that a commit waits for the primary's disk. The guard measures it as the
+                          median of its last 30 durable test writes.
+                        format: int32
+                        minimum: 10
                         type: integer
                     type: object
                   withinRegion:

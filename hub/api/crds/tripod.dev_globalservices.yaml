@@ -511,6 +511,29 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              cutOff:
+                description: |-
+                  CutOff lists the endpoints that accept connections from the hub, but not from the client probers of hub.yaml.
+                  Those of active clusters are also listed in silent.
+                items:
+                  description: CutOffEndpoint is a working endpoint that clients cannot
+                    reach.
+                  properties:
+                    endpoint:
+                      description: Endpoint is its ADDRESS:PORT.
+                      maxLength: 53
+                      type: string
+                    since:
+                      description: Since is when the first of the failed probes began.
+                      format: date-time
+                      type: string
+                  required:
+                  - endpoint
+                  - since
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
               epoch:
                 description: Epoch is the version of the route. A route with an older
                   epoch is rejected.

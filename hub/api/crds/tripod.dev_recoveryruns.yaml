@@ -1359,8 +1359,9 @@ spec:
                     format: date-time
                     type: string
                   outageStartedAt:
-                    description: OutageStartedAt is when the old primary of a failover
-                      was last known to accept writes. The RTO counts from it.
+                    description: |-
+                      OutageStartedAt is when the old primary of a failover was last known to accept writes. A switchover has it
+                      only if clients were cut off from its source. The RTO counts from it.
                     format: date-time
                     type: string
                   pausedAt:

@@ -125,6 +125,21 @@ type FailoverPolicy struct {
 	Failback FailbackMode `json:"failback,omitempty"`
 	// PrimaryFailure sets the thresholds at which a primary in a healthy cluster is considered failed.
 	PrimaryFailure PrimaryFailurePolicy `json:"primaryFailure,omitempty,omitzero"`
+	// Switchover sets when the hub moves a working primary that serves its clients badly. By default it never does.
+	Switchover SwitchoverPolicy `json:"switchover,omitempty,omitzero"`
+}
+
+// SwitchoverPolicy starts an automatic switchover. Its target must be one to which the hub would fail over without an
+// approval. The hub starts none within holdSeconds of the application's last move.
+type SwitchoverPolicy struct {
+	// ClientsCutOffSeconds is how long the client probers of hub.yaml may be unable to reach all endpoints of one of the
+	// application's GlobalServices in the primary's cluster.
+	// +kubebuilder:validation:Minimum=1
+	ClientsCutOffSeconds int32 `json:"clientsCutOffSeconds,omitempty"`
+	// DiskLatencyMilliseconds limits the time that a commit waits for the primary's disk. The guard measures it as the
+	// median of its last 30 durable test writes.
+	// +kubebuilder:validation:Minimum=10
+	DiskLatencyMilliseconds int32 `json:"diskLatencyMilliseconds,omitempty"`
 }
 
 // FailbackMode says how a failback starts: Manual or Automatic.

@@ -4,6 +4,8 @@ import (
 	"net"
 	"slices"
 	"strconv"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // Conditions of a GlobalService, in addition to Ready.
@@ -72,4 +74,18 @@ func (g *GlobalService) Preferred(among []ServiceEndpoint) []ServiceEndpoint {
 		}
 	}
 	return best
+}
+
+// CutOffSince returns since when clients can reach none of the given endpoints. It is nil if they reach one, or none is given.
+func (g *GlobalService) CutOffSince(endpoints ...ServiceEndpoint) (since *metav1.Time) {
+	for _, e := range endpoints {
+		i := slices.IndexFunc(g.Status.CutOff, func(c CutOffEndpoint) bool { return c.Endpoint == e.Target() })
+		if i < 0 {
+			return nil
+		}
+		if at := &g.Status.CutOff[i].Since; since == nil || since.Before(at) {
+			since = at
+		}
+	}
+	return since
 }

@@ -28,6 +28,8 @@ const (
 	// FaultStandbysDisconnected means that commits are blocked, because none of two or more healthy standbys can
 	// replicate from the running primary.
 	FaultStandbysDisconnected FaultReason = "StandbysDisconnected"
+	// FaultRecovering means that the primary has restarted, and has been in crash recovery for more than five seconds.
+	FaultRecovering FaultReason = "Recovering"
 )
 
 // PrimaryFailurePolicy sets the thresholds at which a primary in a healthy cluster is considered failed. The failover
@@ -49,6 +51,10 @@ type PrimaryFailurePolicy struct {
 	// RestartSeconds is how long the primary's pod may take to restart after it has terminated. The default is 20.
 	// +kubebuilder:validation:Minimum=1
 	RestartSeconds int32 `json:"restartSeconds,omitempty"`
+	// RecoverySeconds is how long the primary's crash recovery may take while a standby could take over sooner without
+	// data loss. The default is 30.
+	// +kubebuilder:validation:Minimum=1
+	RecoverySeconds int32 `json:"recoverySeconds,omitempty"`
 	// StorageTimeoutSeconds is how long small writes to the primary's volume may hang, or each take more than a second.
 	// The default is 30.
 	// +kubebuilder:validation:Minimum=1

@@ -138,6 +138,11 @@ type GlobalServiceStatus struct {
 	// +kubebuilder:validation:items:MaxLength=53
 	// +listType=set
 	Silent []string `json:"silent,omitempty"`
+	// CutOff lists the endpoints that accept connections from the hub, but not from the client probers of hub.yaml.
+	// Those of active clusters are also listed in silent.
+	// +kubebuilder:validation:MaxItems=64
+	// +listType=atomic
+	CutOff []CutOffEndpoint `json:"cutOff,omitempty"`
 	// Epoch is the version of the route. A route with an older epoch is rejected.
 	Epoch int64 `json:"epoch,omitempty"`
 	// Suspended is true from the moment that the active cluster loses the primary role until the route points to the new
@@ -159,4 +164,13 @@ type GlobalServiceStatus struct {
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+}
+
+// CutOffEndpoint is a working endpoint that clients cannot reach.
+type CutOffEndpoint struct {
+	// Endpoint is its ADDRESS:PORT.
+	// +kubebuilder:validation:MaxLength=53
+	Endpoint string `json:"endpoint"`
+	// Since is when the first of the failed probes began.
+	Since metav1.Time `json:"since"`
 }

@@ -266,7 +266,8 @@ type LossEstimate struct {
 type RunTimeline struct {
 	// LastHeard is when the lost cluster last renewed its lease.
 	LastHeard *metav1.MicroTime `json:"lastHeard,omitempty"`
-	// OutageStartedAt is when the old primary of a failover was last known to accept writes. The RTO counts from it.
+	// OutageStartedAt is when the old primary of a failover was last known to accept writes. A switchover has it
+	// only if clients were cut off from its source. The RTO counts from it.
 	OutageStartedAt *metav1.MicroTime `json:"outageStartedAt,omitempty"`
 	// DetectedAt is when the decision to start the run was made.
 	DetectedAt *metav1.MicroTime `json:"detectedAt,omitempty"`

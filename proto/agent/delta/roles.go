@@ -52,7 +52,8 @@ func (r *Roles) of(g *agentv1.Grant) bool {
 
 func whole(g *agentv1.Grant, roles []*agentv1.RoleGrant) *agentv1.Grant {
 	return &agentv1.Grant{Seq: g.GetSeq(), TtlMillis: g.GetTtlMillis(), Incarnation: g.GetIncarnation(), Term: g.GetTerm(),
-		Revision: g.GetRevision(), Version: g.GetVersion(), Total: uint32(len(roles)), Roles: roles, Pace: g.GetPace()}
+		Revision: g.GetRevision(), Version: g.GetVersion(), Total: uint32(len(roles)), Roles: roles, Pace: g.GetPace(),
+		GuardPledges: g.GetGuardPledges(), Caretaker: g.GetCaretaker()}
 }
 
 type roleKey struct{ namespace, name string }

@@ -663,9 +663,11 @@ type GuardStatus struct {
 	UnqueryableStandby *UnqueryableStandby `protobuf:"bytes,60,opt,name=unqueryable_standby,json=unqueryableStandby,proto3" json:"unqueryable_standby,omitempty"`
 	// checks are the preflight checks that only the guard can run. A check that fails and is not
 	// advisory means that the guard refuses to promote the replica.
-	Checks        []*CopyCheck `protobuf:"bytes,70,rep,name=checks,proto3" json:"checks,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Checks []*CopyCheck `protobuf:"bytes,70,rep,name=checks,proto3" json:"checks,omitempty"`
+	// confirms_pledges is true if the guard understands ConfirmPledge and WithholdPledges.
+	ConfirmsPledges bool `protobuf:"varint,80,opt,name=confirms_pledges,json=confirmsPledges,proto3" json:"confirms_pledges,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *GuardStatus) Reset() {
@@ -964,6 +966,13 @@ func (x *GuardStatus) GetChecks() []*CopyCheck {
 	return nil
 }
 
+func (x *GuardStatus) GetConfirmsPledges() bool {
+	if x != nil {
+		return x.ConfirmsPledges
+	}
+	return false
+}
+
 // UnqueryableStandby is what the guard sees of a standby that accepts no connections. A guard that
 // sends it understands ServeWal.
 type UnqueryableStandby struct {
@@ -1137,7 +1146,11 @@ type DatabaseHealth struct {
 	// during the last tick.
 	Idle bool `protobuf:"varint,6,opt,name=idle,proto3" json:"idle,omitempty"`
 	// suspended is true when a process that the guard started is stopped by a signal.
-	Suspended     bool `protobuf:"varint,7,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	Suspended bool `protobuf:"varint,7,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	// starting_millis is how long an existing primary has been starting, which includes its crash recovery.
+	StartingMillis int64 `protobuf:"varint,8,opt,name=starting_millis,json=startingMillis,proto3" json:"starting_millis,omitempty"`
+	// write_millis is the median duration of a primary's last 30 test writes. It is 0 below 10 ms, or before there are as many.
+	WriteMillis   int64 `protobuf:"varint,9,opt,name=write_millis,json=writeMillis,proto3" json:"write_millis,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1219,6 +1232,20 @@ func (x *DatabaseHealth) GetSuspended() bool {
 		return x.Suspended
 	}
 	return false
+}
+
+func (x *DatabaseHealth) GetStartingMillis() int64 {
+	if x != nil {
+		return x.StartingMillis
+	}
+	return 0
+}
+
+func (x *DatabaseHealth) GetWriteMillis() int64 {
+	if x != nil {
+		return x.WriteMillis
+	}
+	return 0
 }
 
 type WorkProgress struct {
@@ -1528,6 +1555,8 @@ type GuardCommand struct {
 	//	*GuardCommand_ServeWal
 	//	*GuardCommand_Verify
 	//	*GuardCommand_Cell
+	//	*GuardCommand_ConfirmPledge
+	//	*GuardCommand_WithholdPledges
 	Work isGuardCommand_Work `protobuf_oneof:"work"`
 	// revision of the committed Dataset that justified the directive behind the
 	// command; 0 when there is none. At one epoch a lower one than was carried
@@ -1728,6 +1757,24 @@ func (x *GuardCommand) GetCell() []byte {
 	return nil
 }
 
+func (x *GuardCommand) GetConfirmPledge() *ConfirmPledge {
+	if x != nil {
+		if x, ok := x.Work.(*GuardCommand_ConfirmPledge); ok {
+			return x.ConfirmPledge
+		}
+	}
+	return nil
+}
+
+func (x *GuardCommand) GetWithholdPledges() *WithholdPledges {
+	if x != nil {
+		if x, ok := x.Work.(*GuardCommand_WithholdPledges); ok {
+			return x.WithholdPledges
+		}
+	}
+	return nil
+}
+
 func (x *GuardCommand) GetRevision() int64 {
 	if x != nil {
 		return x.Revision
@@ -1797,6 +1844,15 @@ type GuardCommand_Cell struct {
 	Cell []byte `protobuf:"bytes,31,opt,name=cell,proto3,oneof"`
 }
 
+type GuardCommand_ConfirmPledge struct {
+	// These two never wait for other commands, and their results have no status.
+	ConfirmPledge *ConfirmPledge `protobuf:"bytes,80,opt,name=confirm_pledge,json=confirmPledge,proto3,oneof"`
+}
+
+type GuardCommand_WithholdPledges struct {
+	WithholdPledges *WithholdPledges `protobuf:"bytes,81,opt,name=withhold_pledges,json=withholdPledges,proto3,oneof"`
+}
+
 func (*GuardCommand_StartPrimary) isGuardCommand_Work() {}
 
 func (*GuardCommand_StartReplica) isGuardCommand_Work() {}
@@ -1825,6 +1881,103 @@ func (*GuardCommand_Verify) isGuardCommand_Work() {}
 
 func (*GuardCommand_Cell) isGuardCommand_Work() {}
 
+func (*GuardCommand_ConfirmPledge) isGuardCommand_Work() {}
+
+func (*GuardCommand_WithholdPledges) isGuardCommand_Work() {}
+
+// ConfirmPledge asks whether the agent may pledge to the primary of the command's incarnation and epoch.
+// The guard refuses if it has seen newer ones. It does not store them.
+type ConfirmPledge struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// hold_millis is how long from now the primary may rely on the pledge.
+	HoldMillis    int64 `protobuf:"varint,1,opt,name=hold_millis,json=holdMillis,proto3" json:"hold_millis,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmPledge) Reset() {
+	*x = ConfirmPledge{}
+	mi := &file_agent_v1_guard_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmPledge) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmPledge) ProtoMessage() {}
+
+func (x *ConfirmPledge) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_guard_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmPledge.ProtoReflect.Descriptor instead.
+func (*ConfirmPledge) Descriptor() ([]byte, []int) {
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *ConfirmPledge) GetHoldMillis() int64 {
+	if x != nil {
+		return x.HoldMillis
+	}
+	return 0
+}
+
+// WithholdPledges stores the command's incarnation and epoch, so that the guard confirms no pledge for older ones.
+type WithholdPledges struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// longest_hold_millis bounds the pledges that were given before this guard started.
+	LongestHoldMillis int64 `protobuf:"varint,1,opt,name=longest_hold_millis,json=longestHoldMillis,proto3" json:"longest_hold_millis,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *WithholdPledges) Reset() {
+	*x = WithholdPledges{}
+	mi := &file_agent_v1_guard_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WithholdPledges) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WithholdPledges) ProtoMessage() {}
+
+func (x *WithholdPledges) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_guard_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WithholdPledges.ProtoReflect.Descriptor instead.
+func (*WithholdPledges) Descriptor() ([]byte, []int) {
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *WithholdPledges) GetLongestHoldMillis() int64 {
+	if x != nil {
+		return x.LongestHoldMillis
+	}
+	return 0
+}
+
 // StartPrimary needs a fresh proof of the primary role at the command's epoch.
 type StartPrimary struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1837,7 +1990,7 @@ type StartPrimary struct {
 
 func (x *StartPrimary) Reset() {
 	*x = StartPrimary{}
-	mi := &file_agent_v1_guard_proto_msgTypes[15]
+	mi := &file_agent_v1_guard_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1849,7 +2002,7 @@ func (x *StartPrimary) String() string {
 func (*StartPrimary) ProtoMessage() {}
 
 func (x *StartPrimary) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[15]
+	mi := &file_agent_v1_guard_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1862,7 +2015,7 @@ func (x *StartPrimary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartPrimary.ProtoReflect.Descriptor instead.
 func (*StartPrimary) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{15}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *StartPrimary) GetForm() bool {
@@ -1892,7 +2045,7 @@ type StartReplica struct {
 
 func (x *StartReplica) Reset() {
 	*x = StartReplica{}
-	mi := &file_agent_v1_guard_proto_msgTypes[16]
+	mi := &file_agent_v1_guard_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1904,7 +2057,7 @@ func (x *StartReplica) String() string {
 func (*StartReplica) ProtoMessage() {}
 
 func (x *StartReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[16]
+	mi := &file_agent_v1_guard_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1917,7 +2070,7 @@ func (x *StartReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartReplica.ProtoReflect.Descriptor instead.
 func (*StartReplica) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{16}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *StartReplica) GetSettings() *DatabaseSettings {
@@ -1951,7 +2104,7 @@ type PromoteReplica struct {
 
 func (x *PromoteReplica) Reset() {
 	*x = PromoteReplica{}
-	mi := &file_agent_v1_guard_proto_msgTypes[17]
+	mi := &file_agent_v1_guard_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1963,7 +2116,7 @@ func (x *PromoteReplica) String() string {
 func (*PromoteReplica) ProtoMessage() {}
 
 func (x *PromoteReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[17]
+	mi := &file_agent_v1_guard_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1976,7 +2129,7 @@ func (x *PromoteReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteReplica.ProtoReflect.Descriptor instead.
 func (*PromoteReplica) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{17}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PromoteReplica) GetSettings() *DatabaseSettings {
@@ -1996,7 +2149,7 @@ type FenceDatabase struct {
 
 func (x *FenceDatabase) Reset() {
 	*x = FenceDatabase{}
-	mi := &file_agent_v1_guard_proto_msgTypes[18]
+	mi := &file_agent_v1_guard_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2008,7 +2161,7 @@ func (x *FenceDatabase) String() string {
 func (*FenceDatabase) ProtoMessage() {}
 
 func (x *FenceDatabase) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[18]
+	mi := &file_agent_v1_guard_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2021,7 +2174,7 @@ func (x *FenceDatabase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceDatabase.ProtoReflect.Descriptor instead.
 func (*FenceDatabase) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{18}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{20}
 }
 
 // StopDatabase stops in order: what was acknowledged has reached the standbys
@@ -2034,7 +2187,7 @@ type StopDatabase struct {
 
 func (x *StopDatabase) Reset() {
 	*x = StopDatabase{}
-	mi := &file_agent_v1_guard_proto_msgTypes[19]
+	mi := &file_agent_v1_guard_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2046,7 +2199,7 @@ func (x *StopDatabase) String() string {
 func (*StopDatabase) ProtoMessage() {}
 
 func (x *StopDatabase) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[19]
+	mi := &file_agent_v1_guard_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2059,7 +2212,7 @@ func (x *StopDatabase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopDatabase.ProtoReflect.Descriptor instead.
 func (*StopDatabase) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{19}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{21}
 }
 
 // ServeWal shuts a standby down, and sends its WAL to other standbys that connect to the database's
@@ -2072,7 +2225,7 @@ type ServeWal struct {
 
 func (x *ServeWal) Reset() {
 	*x = ServeWal{}
-	mi := &file_agent_v1_guard_proto_msgTypes[20]
+	mi := &file_agent_v1_guard_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2084,7 +2237,7 @@ func (x *ServeWal) String() string {
 func (*ServeWal) ProtoMessage() {}
 
 func (x *ServeWal) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[20]
+	mi := &file_agent_v1_guard_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2097,7 +2250,7 @@ func (x *ServeWal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServeWal.ProtoReflect.Descriptor instead.
 func (*ServeWal) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{20}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{22}
 }
 
 // CloseDatabase stops the primary of the command's epoch in order and remembers
@@ -2112,7 +2265,7 @@ type CloseDatabase struct {
 
 func (x *CloseDatabase) Reset() {
 	*x = CloseDatabase{}
-	mi := &file_agent_v1_guard_proto_msgTypes[21]
+	mi := &file_agent_v1_guard_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2124,7 +2277,7 @@ func (x *CloseDatabase) String() string {
 func (*CloseDatabase) ProtoMessage() {}
 
 func (x *CloseDatabase) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[21]
+	mi := &file_agent_v1_guard_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2137,7 +2290,7 @@ func (x *CloseDatabase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseDatabase.ProtoReflect.Descriptor instead.
 func (*CloseDatabase) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{21}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{23}
 }
 
 // MeasureDivergence compares the stopped copy with a source. It changes nothing.
@@ -2150,7 +2303,7 @@ type MeasureDivergence struct {
 
 func (x *MeasureDivergence) Reset() {
 	*x = MeasureDivergence{}
-	mi := &file_agent_v1_guard_proto_msgTypes[22]
+	mi := &file_agent_v1_guard_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2162,7 +2315,7 @@ func (x *MeasureDivergence) String() string {
 func (*MeasureDivergence) ProtoMessage() {}
 
 func (x *MeasureDivergence) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[22]
+	mi := &file_agent_v1_guard_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2175,7 +2328,7 @@ func (x *MeasureDivergence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasureDivergence.ProtoReflect.Descriptor instead.
 func (*MeasureDivergence) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{22}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *MeasureDivergence) GetSource() *SourceFacts {
@@ -2196,7 +2349,7 @@ type RewindCopy struct {
 
 func (x *RewindCopy) Reset() {
 	*x = RewindCopy{}
-	mi := &file_agent_v1_guard_proto_msgTypes[23]
+	mi := &file_agent_v1_guard_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2208,7 +2361,7 @@ func (x *RewindCopy) String() string {
 func (*RewindCopy) ProtoMessage() {}
 
 func (x *RewindCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[23]
+	mi := &file_agent_v1_guard_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2221,7 +2374,7 @@ func (x *RewindCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewindCopy.ProtoReflect.Descriptor instead.
 func (*RewindCopy) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{23}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RewindCopy) GetSource() *SourceFacts {
@@ -2243,7 +2396,7 @@ type FreshCopy struct {
 
 func (x *FreshCopy) Reset() {
 	*x = FreshCopy{}
-	mi := &file_agent_v1_guard_proto_msgTypes[24]
+	mi := &file_agent_v1_guard_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2255,7 +2408,7 @@ func (x *FreshCopy) String() string {
 func (*FreshCopy) ProtoMessage() {}
 
 func (x *FreshCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[24]
+	mi := &file_agent_v1_guard_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2268,7 +2421,7 @@ func (x *FreshCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreshCopy.ProtoReflect.Descriptor instead.
 func (*FreshCopy) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{24}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *FreshCopy) GetSource() *SourceFacts {
@@ -2306,7 +2459,7 @@ type WaitFor struct {
 
 func (x *WaitFor) Reset() {
 	*x = WaitFor{}
-	mi := &file_agent_v1_guard_proto_msgTypes[25]
+	mi := &file_agent_v1_guard_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2318,7 +2471,7 @@ func (x *WaitFor) String() string {
 func (*WaitFor) ProtoMessage() {}
 
 func (x *WaitFor) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[25]
+	mi := &file_agent_v1_guard_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2331,7 +2484,7 @@ func (x *WaitFor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitFor.ProtoReflect.Descriptor instead.
 func (*WaitFor) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{25}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *WaitFor) GetStandbys() []string {
@@ -2372,7 +2525,7 @@ type SetOptions struct {
 
 func (x *SetOptions) Reset() {
 	*x = SetOptions{}
-	mi := &file_agent_v1_guard_proto_msgTypes[26]
+	mi := &file_agent_v1_guard_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2384,7 +2537,7 @@ func (x *SetOptions) String() string {
 func (*SetOptions) ProtoMessage() {}
 
 func (x *SetOptions) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[26]
+	mi := &file_agent_v1_guard_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2397,7 +2550,7 @@ func (x *SetOptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetOptions.ProtoReflect.Descriptor instead.
 func (*SetOptions) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{26}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SetOptions) GetOptions() map[string]string {
@@ -2434,7 +2587,7 @@ type SourceFacts struct {
 
 func (x *SourceFacts) Reset() {
 	*x = SourceFacts{}
-	mi := &file_agent_v1_guard_proto_msgTypes[27]
+	mi := &file_agent_v1_guard_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2446,7 +2599,7 @@ func (x *SourceFacts) String() string {
 func (*SourceFacts) ProtoMessage() {}
 
 func (x *SourceFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[27]
+	mi := &file_agent_v1_guard_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2459,7 +2612,7 @@ func (x *SourceFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceFacts.ProtoReflect.Descriptor instead.
 func (*SourceFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{27}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SourceFacts) GetAddress() string {
@@ -2543,7 +2696,7 @@ type TimelineEnd struct {
 
 func (x *TimelineEnd) Reset() {
 	*x = TimelineEnd{}
-	mi := &file_agent_v1_guard_proto_msgTypes[28]
+	mi := &file_agent_v1_guard_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2555,7 +2708,7 @@ func (x *TimelineEnd) String() string {
 func (*TimelineEnd) ProtoMessage() {}
 
 func (x *TimelineEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[28]
+	mi := &file_agent_v1_guard_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2568,7 +2721,7 @@ func (x *TimelineEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TimelineEnd.ProtoReflect.Descriptor instead.
 func (*TimelineEnd) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{28}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *TimelineEnd) GetTimeline() int64 {
@@ -2603,7 +2756,7 @@ type DatabaseSettings struct {
 
 func (x *DatabaseSettings) Reset() {
 	*x = DatabaseSettings{}
-	mi := &file_agent_v1_guard_proto_msgTypes[29]
+	mi := &file_agent_v1_guard_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2615,7 +2768,7 @@ func (x *DatabaseSettings) String() string {
 func (*DatabaseSettings) ProtoMessage() {}
 
 func (x *DatabaseSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[29]
+	mi := &file_agent_v1_guard_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2628,7 +2781,7 @@ func (x *DatabaseSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatabaseSettings.ProtoReflect.Descriptor instead.
 func (*DatabaseSettings) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{29}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *DatabaseSettings) GetCluster() string {
@@ -2675,14 +2828,16 @@ type GuardResult struct {
 	Divergence *Divergence            `protobuf:"bytes,5,opt,name=divergence,proto3" json:"divergence,omitempty"`
 	Verify     *VerifyResponse        `protobuf:"bytes,6,opt,name=verify,proto3" json:"verify,omitempty"`
 	// cell is the JSON response to a cell command.
-	Cell          []byte `protobuf:"bytes,7,opt,name=cell,proto3" json:"cell,omitempty"`
+	Cell []byte `protobuf:"bytes,7,opt,name=cell,proto3" json:"cell,omitempty"`
+	// pledged_millis answers WithholdPledges: how much longer a primary may rely on an earlier pledge.
+	PledgedMillis int64 `protobuf:"varint,8,opt,name=pledged_millis,json=pledgedMillis,proto3" json:"pledged_millis,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GuardResult) Reset() {
 	*x = GuardResult{}
-	mi := &file_agent_v1_guard_proto_msgTypes[30]
+	mi := &file_agent_v1_guard_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2694,7 +2849,7 @@ func (x *GuardResult) String() string {
 func (*GuardResult) ProtoMessage() {}
 
 func (x *GuardResult) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[30]
+	mi := &file_agent_v1_guard_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2707,7 +2862,7 @@ func (x *GuardResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GuardResult.ProtoReflect.Descriptor instead.
 func (*GuardResult) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{30}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GuardResult) GetId() string {
@@ -2759,6 +2914,13 @@ func (x *GuardResult) GetCell() []byte {
 	return nil
 }
 
+func (x *GuardResult) GetPledgedMillis() int64 {
+	if x != nil {
+		return x.PledgedMillis
+	}
+	return 0
+}
+
 // Divergence is what a stopped copy holds that a source's history does not.
 type Divergence struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2795,7 +2957,7 @@ type Divergence struct {
 
 func (x *Divergence) Reset() {
 	*x = Divergence{}
-	mi := &file_agent_v1_guard_proto_msgTypes[31]
+	mi := &file_agent_v1_guard_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2807,7 +2969,7 @@ func (x *Divergence) String() string {
 func (*Divergence) ProtoMessage() {}
 
 func (x *Divergence) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[31]
+	mi := &file_agent_v1_guard_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2820,7 +2982,7 @@ func (x *Divergence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Divergence.ProtoReflect.Descriptor instead.
 func (*Divergence) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{31}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Divergence) GetMeasured() bool {
@@ -2966,7 +3128,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12.\n" +
 	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\x12)\n" +
-	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\xd2\v\n" +
+	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\xfd\v\n" +
 	"\vGuardStatus\x121\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x1d.tripod.agent.v1.DatabaseModeR\x04mode\x12\x16\n" +
 	"\x06formed\x18\x02 \x01(\bR\x06formed\x12\x12\n" +
@@ -3010,7 +3172,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\vcrash_check\x180 \x01(\v2\x1b.tripod.agent.v1.CrashCheckR\n" +
 	"crashCheck\x12T\n" +
 	"\x13unqueryable_standby\x18< \x01(\v2#.tripod.agent.v1.UnqueryableStandbyR\x12unqueryableStandby\x122\n" +
-	"\x06checks\x18F \x03(\v2\x1a.tripod.agent.v1.CopyCheckR\x06checks\x1a:\n" +
+	"\x06checks\x18F \x03(\v2\x1a.tripod.agent.v1.CopyCheckR\x06checks\x12)\n" +
+	"\x10confirms_pledges\x18P \x01(\bR\x0fconfirmsPledges\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8b\x01\n" +
@@ -3028,7 +3191,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"difference\x18\x03 \x01(\tR\n" +
 	"difference\x12\x14\n" +
 	"\x05error\x18\x04 \x01(\tR\x05error\x12%\n" +
-	"\x0ereplay_stopped\x18\x05 \x01(\bR\rreplayStopped\"\xf0\x01\n" +
+	"\x0ereplay_stopped\x18\x05 \x01(\bR\rreplayStopped\"\xbc\x02\n" +
 	"\x0eDatabaseHealth\x12#\n" +
 	"\rfailed_starts\x18\x01 \x01(\x05R\ffailedStarts\x12\x1f\n" +
 	"\vstart_error\x18\x02 \x01(\tR\n" +
@@ -3037,7 +3200,9 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\rstorage_error\x18\x04 \x01(\tR\fstorageError\x12'\n" +
 	"\x0fstorage_stalled\x18\x05 \x01(\bR\x0estorageStalled\x12\x12\n" +
 	"\x04idle\x18\x06 \x01(\bR\x04idle\x12\x1c\n" +
-	"\tsuspended\x18\a \x01(\bR\tsuspended\"N\n" +
+	"\tsuspended\x18\a \x01(\bR\tsuspended\x12'\n" +
+	"\x0fstarting_millis\x18\b \x01(\x03R\x0estartingMillis\x12!\n" +
+	"\fwrite_millis\x18\t \x01(\x03R\vwriteMillis\"N\n" +
 	"\fWorkProgress\x12\x1d\n" +
 	"\n" +
 	"done_bytes\x18\x01 \x01(\x03R\tdoneBytes\x12\x1f\n" +
@@ -3063,7 +3228,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\bsync_set\x18\x03 \x03(\tR\asyncSet\x12;\n" +
 	"\n" +
 	"protection\x18\x04 \x01(\x0e2\x1b.tripod.agent.v1.ProtectionR\n" +
-	"protection\"\xbb\a\n" +
+	"protection\"\xd3\b\n" +
 	"\fGuardCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
@@ -3084,9 +3249,16 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"setOptions\x128\n" +
 	"\tserve_wal\x18( \x01(\v2\x19.tripod.agent.v1.ServeWalH\x00R\bserveWal\x128\n" +
 	"\x06verify\x18\x1e \x01(\v2\x1e.tripod.agent.v1.VerifyRequestH\x00R\x06verify\x12\x14\n" +
-	"\x04cell\x18\x1f \x01(\fH\x00R\x04cell\x12\x1a\n" +
+	"\x04cell\x18\x1f \x01(\fH\x00R\x04cell\x12G\n" +
+	"\x0econfirm_pledge\x18P \x01(\v2\x1e.tripod.agent.v1.ConfirmPledgeH\x00R\rconfirmPledge\x12M\n" +
+	"\x10withhold_pledges\x18Q \x01(\v2 .tripod.agent.v1.WithholdPledgesH\x00R\x0fwithholdPledges\x12\x1a\n" +
 	"\brevision\x18\x0e \x01(\x03R\brevisionB\x06\n" +
-	"\x04work\"a\n" +
+	"\x04work\"0\n" +
+	"\rConfirmPledge\x12\x1f\n" +
+	"\vhold_millis\x18\x01 \x01(\x03R\n" +
+	"holdMillis\"A\n" +
+	"\x0fWithholdPledges\x12.\n" +
+	"\x13longest_hold_millis\x18\x01 \x01(\x03R\x11longestHoldMillis\"a\n" +
 	"\fStartPrimary\x12\x12\n" +
 	"\x04form\x18\x01 \x01(\bR\x04form\x12=\n" +
 	"\bsettings\x18\x02 \x01(\v2!.tripod.agent.v1.DatabaseSettingsR\bsettings\"\xe9\x01\n" +
@@ -3155,7 +3327,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"alternates\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xab\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd2\x02\n" +
 	"\vGuardResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x122\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x18.tripod.agent.v1.OutcomeR\aoutcome\x12\x18\n" +
@@ -3165,7 +3337,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"divergence\x18\x05 \x01(\v2\x1b.tripod.agent.v1.DivergenceR\n" +
 	"divergence\x127\n" +
 	"\x06verify\x18\x06 \x01(\v2\x1f.tripod.agent.v1.VerifyResponseR\x06verify\x12\x12\n" +
-	"\x04cell\x18\a \x01(\fR\x04cell\"\xd1\x03\n" +
+	"\x04cell\x18\a \x01(\fR\x04cell\x12%\n" +
+	"\x0epledged_millis\x18\b \x01(\x03R\rpledgedMillis\"\xd1\x03\n" +
 	"\n" +
 	"Divergence\x12\x1a\n" +
 	"\bmeasured\x18\x01 \x01(\bR\bmeasured\x12#\n" +
@@ -3207,7 +3380,7 @@ func file_agent_v1_guard_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_v1_guard_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_agent_v1_guard_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_agent_v1_guard_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_agent_v1_guard_proto_goTypes = []any{
 	(DatabaseMode)(0),          // 0: tripod.agent.v1.DatabaseMode
 	(*GuardMessage)(nil),       // 1: tripod.agent.v1.GuardMessage
@@ -3225,95 +3398,99 @@ var file_agent_v1_guard_proto_goTypes = []any{
 	(*CommitFacts)(nil),        // 13: tripod.agent.v1.CommitFacts
 	(*KnownSyncSet)(nil),       // 14: tripod.agent.v1.KnownSyncSet
 	(*GuardCommand)(nil),       // 15: tripod.agent.v1.GuardCommand
-	(*StartPrimary)(nil),       // 16: tripod.agent.v1.StartPrimary
-	(*StartReplica)(nil),       // 17: tripod.agent.v1.StartReplica
-	(*PromoteReplica)(nil),     // 18: tripod.agent.v1.PromoteReplica
-	(*FenceDatabase)(nil),      // 19: tripod.agent.v1.FenceDatabase
-	(*StopDatabase)(nil),       // 20: tripod.agent.v1.StopDatabase
-	(*ServeWal)(nil),           // 21: tripod.agent.v1.ServeWal
-	(*CloseDatabase)(nil),      // 22: tripod.agent.v1.CloseDatabase
-	(*MeasureDivergence)(nil),  // 23: tripod.agent.v1.MeasureDivergence
-	(*RewindCopy)(nil),         // 24: tripod.agent.v1.RewindCopy
-	(*FreshCopy)(nil),          // 25: tripod.agent.v1.FreshCopy
-	(*WaitFor)(nil),            // 26: tripod.agent.v1.WaitFor
-	(*SetOptions)(nil),         // 27: tripod.agent.v1.SetOptions
-	(*SourceFacts)(nil),        // 28: tripod.agent.v1.SourceFacts
-	(*TimelineEnd)(nil),        // 29: tripod.agent.v1.TimelineEnd
-	(*DatabaseSettings)(nil),   // 30: tripod.agent.v1.DatabaseSettings
-	(*GuardResult)(nil),        // 31: tripod.agent.v1.GuardResult
-	(*Divergence)(nil),         // 32: tripod.agent.v1.Divergence
-	nil,                        // 33: tripod.agent.v1.GuardStatus.OriginsEntry
-	nil,                        // 34: tripod.agent.v1.SettingFacts.OptionsEntry
-	nil,                        // 35: tripod.agent.v1.StartReplica.OriginsEntry
-	nil,                        // 36: tripod.agent.v1.SetOptions.OptionsEntry
-	nil,                        // 37: tripod.agent.v1.SourceFacts.OriginsEntry
-	nil,                        // 38: tripod.agent.v1.DatabaseSettings.OptionsEntry
-	(*RoleGrant)(nil),          // 39: tripod.agent.v1.RoleGrant
-	(*Pace)(nil),               // 40: tripod.agent.v1.Pace
-	(*CopyCheck)(nil),          // 41: tripod.agent.v1.CopyCheck
-	(Protection)(0),            // 42: tripod.agent.v1.Protection
-	(*VerifyRequest)(nil),      // 43: tripod.agent.v1.VerifyRequest
-	(Outcome)(0),               // 44: tripod.agent.v1.Outcome
-	(*VerifyResponse)(nil),     // 45: tripod.agent.v1.VerifyResponse
+	(*ConfirmPledge)(nil),      // 16: tripod.agent.v1.ConfirmPledge
+	(*WithholdPledges)(nil),    // 17: tripod.agent.v1.WithholdPledges
+	(*StartPrimary)(nil),       // 18: tripod.agent.v1.StartPrimary
+	(*StartReplica)(nil),       // 19: tripod.agent.v1.StartReplica
+	(*PromoteReplica)(nil),     // 20: tripod.agent.v1.PromoteReplica
+	(*FenceDatabase)(nil),      // 21: tripod.agent.v1.FenceDatabase
+	(*StopDatabase)(nil),       // 22: tripod.agent.v1.StopDatabase
+	(*ServeWal)(nil),           // 23: tripod.agent.v1.ServeWal
+	(*CloseDatabase)(nil),      // 24: tripod.agent.v1.CloseDatabase
+	(*MeasureDivergence)(nil),  // 25: tripod.agent.v1.MeasureDivergence
+	(*RewindCopy)(nil),         // 26: tripod.agent.v1.RewindCopy
+	(*FreshCopy)(nil),          // 27: tripod.agent.v1.FreshCopy
+	(*WaitFor)(nil),            // 28: tripod.agent.v1.WaitFor
+	(*SetOptions)(nil),         // 29: tripod.agent.v1.SetOptions
+	(*SourceFacts)(nil),        // 30: tripod.agent.v1.SourceFacts
+	(*TimelineEnd)(nil),        // 31: tripod.agent.v1.TimelineEnd
+	(*DatabaseSettings)(nil),   // 32: tripod.agent.v1.DatabaseSettings
+	(*GuardResult)(nil),        // 33: tripod.agent.v1.GuardResult
+	(*Divergence)(nil),         // 34: tripod.agent.v1.Divergence
+	nil,                        // 35: tripod.agent.v1.GuardStatus.OriginsEntry
+	nil,                        // 36: tripod.agent.v1.SettingFacts.OptionsEntry
+	nil,                        // 37: tripod.agent.v1.StartReplica.OriginsEntry
+	nil,                        // 38: tripod.agent.v1.SetOptions.OptionsEntry
+	nil,                        // 39: tripod.agent.v1.SourceFacts.OriginsEntry
+	nil,                        // 40: tripod.agent.v1.DatabaseSettings.OptionsEntry
+	(*RoleGrant)(nil),          // 41: tripod.agent.v1.RoleGrant
+	(*Pace)(nil),               // 42: tripod.agent.v1.Pace
+	(*CopyCheck)(nil),          // 43: tripod.agent.v1.CopyCheck
+	(Protection)(0),            // 44: tripod.agent.v1.Protection
+	(*VerifyRequest)(nil),      // 45: tripod.agent.v1.VerifyRequest
+	(Outcome)(0),               // 46: tripod.agent.v1.Outcome
+	(*VerifyResponse)(nil),     // 47: tripod.agent.v1.VerifyResponse
 }
 var file_agent_v1_guard_proto_depIdxs = []int32{
 	3,  // 0: tripod.agent.v1.GuardMessage.hello:type_name -> tripod.agent.v1.GuardHello
 	5,  // 1: tripod.agent.v1.GuardMessage.ask:type_name -> tripod.agent.v1.ProofRequest
 	7,  // 2: tripod.agent.v1.GuardMessage.status:type_name -> tripod.agent.v1.GuardStatus
-	31, // 3: tripod.agent.v1.GuardMessage.result:type_name -> tripod.agent.v1.GuardResult
+	33, // 3: tripod.agent.v1.GuardMessage.result:type_name -> tripod.agent.v1.GuardResult
 	4,  // 4: tripod.agent.v1.GuardOrder.welcome:type_name -> tripod.agent.v1.GuardWelcome
 	6,  // 5: tripod.agent.v1.GuardOrder.proof:type_name -> tripod.agent.v1.Proof
 	15, // 6: tripod.agent.v1.GuardOrder.command:type_name -> tripod.agent.v1.GuardCommand
 	7,  // 7: tripod.agent.v1.GuardHello.status:type_name -> tripod.agent.v1.GuardStatus
-	39, // 8: tripod.agent.v1.Proof.role:type_name -> tripod.agent.v1.RoleGrant
-	40, // 9: tripod.agent.v1.Proof.pace:type_name -> tripod.agent.v1.Pace
+	41, // 8: tripod.agent.v1.Proof.role:type_name -> tripod.agent.v1.RoleGrant
+	42, // 9: tripod.agent.v1.Proof.pace:type_name -> tripod.agent.v1.Pace
 	0,  // 10: tripod.agent.v1.GuardStatus.mode:type_name -> tripod.agent.v1.DatabaseMode
 	14, // 11: tripod.agent.v1.GuardStatus.known:type_name -> tripod.agent.v1.KnownSyncSet
-	33, // 12: tripod.agent.v1.GuardStatus.origins:type_name -> tripod.agent.v1.GuardStatus.OriginsEntry
+	35, // 12: tripod.agent.v1.GuardStatus.origins:type_name -> tripod.agent.v1.GuardStatus.OriginsEntry
 	13, // 13: tripod.agent.v1.GuardStatus.commits:type_name -> tripod.agent.v1.CommitFacts
 	11, // 14: tripod.agent.v1.GuardStatus.progress:type_name -> tripod.agent.v1.WorkProgress
 	12, // 15: tripod.agent.v1.GuardStatus.settings:type_name -> tripod.agent.v1.SettingFacts
 	10, // 16: tripod.agent.v1.GuardStatus.health:type_name -> tripod.agent.v1.DatabaseHealth
 	9,  // 17: tripod.agent.v1.GuardStatus.crash_check:type_name -> tripod.agent.v1.CrashCheck
 	8,  // 18: tripod.agent.v1.GuardStatus.unqueryable_standby:type_name -> tripod.agent.v1.UnqueryableStandby
-	41, // 19: tripod.agent.v1.GuardStatus.checks:type_name -> tripod.agent.v1.CopyCheck
-	34, // 20: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
-	42, // 21: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
-	16, // 22: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
-	17, // 23: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
-	18, // 24: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
-	19, // 25: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
-	20, // 26: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
-	23, // 27: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
-	24, // 28: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
-	25, // 29: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
-	26, // 30: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
-	22, // 31: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
-	27, // 32: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
-	21, // 33: tripod.agent.v1.GuardCommand.serve_wal:type_name -> tripod.agent.v1.ServeWal
-	43, // 34: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
-	30, // 35: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	30, // 36: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	35, // 37: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
-	30, // 38: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	28, // 39: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
-	28, // 40: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	28, // 41: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	36, // 42: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
-	29, // 43: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
-	37, // 44: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
-	38, // 45: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
-	44, // 46: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
-	7,  // 47: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
-	32, // 48: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
-	45, // 49: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
-	1,  // 50: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
-	2,  // 51: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
-	51, // [51:52] is the sub-list for method output_type
-	50, // [50:51] is the sub-list for method input_type
-	50, // [50:50] is the sub-list for extension type_name
-	50, // [50:50] is the sub-list for extension extendee
-	0,  // [0:50] is the sub-list for field type_name
+	43, // 19: tripod.agent.v1.GuardStatus.checks:type_name -> tripod.agent.v1.CopyCheck
+	36, // 20: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
+	44, // 21: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
+	18, // 22: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
+	19, // 23: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
+	20, // 24: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
+	21, // 25: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
+	22, // 26: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
+	25, // 27: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
+	26, // 28: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
+	27, // 29: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
+	28, // 30: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
+	24, // 31: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
+	29, // 32: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
+	23, // 33: tripod.agent.v1.GuardCommand.serve_wal:type_name -> tripod.agent.v1.ServeWal
+	45, // 34: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
+	16, // 35: tripod.agent.v1.GuardCommand.confirm_pledge:type_name -> tripod.agent.v1.ConfirmPledge
+	17, // 36: tripod.agent.v1.GuardCommand.withhold_pledges:type_name -> tripod.agent.v1.WithholdPledges
+	32, // 37: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	32, // 38: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	37, // 39: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
+	32, // 40: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	30, // 41: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
+	30, // 42: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	30, // 43: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	38, // 44: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
+	31, // 45: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
+	39, // 46: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
+	40, // 47: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
+	46, // 48: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
+	7,  // 49: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
+	34, // 50: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
+	47, // 51: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	1,  // 52: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
+	2,  // 53: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
+	53, // [53:54] is the sub-list for method output_type
+	52, // [52:53] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_guard_proto_init() }
@@ -3349,6 +3526,8 @@ func file_agent_v1_guard_proto_init() {
 		(*GuardCommand_ServeWal)(nil),
 		(*GuardCommand_Verify)(nil),
 		(*GuardCommand_Cell)(nil),
+		(*GuardCommand_ConfirmPledge)(nil),
+		(*GuardCommand_WithholdPledges)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -3356,7 +3535,7 @@ func file_agent_v1_guard_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_v1_guard_proto_rawDesc), len(file_agent_v1_guard_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   38,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1050,7 +1050,13 @@ type Heartbeat struct {
 	// proofs is absent in older programs.
 	Proofs *ProofAccount `protobuf:"bytes,14,opt,name=proofs,proto3" json:"proofs,omitempty"`
 	// short_lease is true when this replica and its guards follow a Pace.
-	ShortLease    bool `protobuf:"varint,15,opt,name=short_lease,json=shortLease,proto3" json:"short_lease,omitempty"`
+	ShortLease bool `protobuf:"varint,15,opt,name=short_lease,json=shortLease,proto3" json:"short_lease,omitempty"`
+	// guard_pledges is true when this replica gives a pledge only after the dataset's guard has
+	// confirmed it, and understands Grant.caretaker.
+	GuardPledges bool `protobuf:"varint,16,opt,name=guard_pledges,json=guardPledges,proto3" json:"guard_pledges,omitempty"`
+	// caretaker is true while this replica acts on Grant.caretaker. It then sends the observations of
+	// the guarded datasets.
+	Caretaker     bool `protobuf:"varint,17,opt,name=caretaker,proto3" json:"caretaker,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1186,6 +1192,20 @@ func (x *Heartbeat) GetProofs() *ProofAccount {
 func (x *Heartbeat) GetShortLease() bool {
 	if x != nil {
 		return x.ShortLease
+	}
+	return false
+}
+
+func (x *Heartbeat) GetGuardPledges() bool {
+	if x != nil {
+		return x.GuardPledges
+	}
+	return false
+}
+
+func (x *Heartbeat) GetCaretaker() bool {
+	if x != nil {
+		return x.Caretaker
 	}
 	return false
 }
@@ -1454,8 +1474,14 @@ type Grant struct {
 	Total uint32        `protobuf:"varint,10,opt,name=total,proto3" json:"total,omitempty"`
 	// behind is set by the member that passes the grant on, when it has not applied the revision
 	// of the grant before. The agent then follows another member's orders.
-	Behind        bool  `protobuf:"varint,11,opt,name=behind,proto3" json:"behind,omitempty"`
-	Pace          *Pace `protobuf:"bytes,12,opt,name=pace,proto3" json:"pace,omitempty"`
+	Behind bool  `protobuf:"varint,11,opt,name=behind,proto3" json:"behind,omitempty"`
+	Pace   *Pace `protobuf:"bytes,12,opt,name=pace,proto3" json:"pace,omitempty"`
+	// guard_pledges is true when every replica of the agent sets Heartbeat.guard_pledges. A guard can
+	// then end the cluster's pledges for its dataset without the API server.
+	GuardPledges bool `protobuf:"varint,13,opt,name=guard_pledges,json=guardPledges,proto3" json:"guard_pledges,omitempty"`
+	// caretaker appoints this replica to execute commands for the guarded datasets, because the
+	// replicas cannot elect an active one (docs/decisions/0059).
+	Caretaker     bool `protobuf:"varint,14,opt,name=caretaker,proto3" json:"caretaker,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1574,6 +1600,20 @@ func (x *Grant) GetPace() *Pace {
 	return nil
 }
 
+func (x *Grant) GetGuardPledges() bool {
+	if x != nil {
+		return x.GuardPledges
+	}
+	return false
+}
+
+func (x *Grant) GetCaretaker() bool {
+	if x != nil {
+		return x.Caretaker
+	}
+	return false
+}
+
 type DatasetKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -1654,8 +1694,10 @@ type RoleGrant struct {
 	Alternates []string `protobuf:"bytes,13,rep,name=alternates,proto3" json:"alternates,omitempty"`
 	// lossless_epochs are recent epochs whose primary began with every write that had been acknowledged.
 	LosslessEpochs []int64 `protobuf:"varint,14,rep,packed,name=lossless_epochs,json=losslessEpochs,proto3" json:"lossless_epochs,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// uid is the Dataset's. Epochs count only within one UID. An older hub sends none.
+	Uid           string `protobuf:"bytes,15,opt,name=uid,proto3" json:"uid,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RoleGrant) Reset() {
@@ -1784,6 +1826,13 @@ func (x *RoleGrant) GetLosslessEpochs() []int64 {
 		return x.LosslessEpochs
 	}
 	return nil
+}
+
+func (x *RoleGrant) GetUid() string {
+	if x != nil {
+		return x.Uid
+	}
+	return ""
 }
 
 // Failsafe are the terms under which pledges keep a primary role.
@@ -2060,9 +2109,15 @@ type DatasetObservation struct {
 	// supports_quorum is true if the copy's driver, guard and parameters allow a quorum.
 	SupportsQuorum bool `protobuf:"varint,55,opt,name=supports_quorum,json=supportsQuorum,proto3" json:"supports_quorum,omitempty"`
 	// These three describe synchronous storage. See Observation in tripod.driver.v1.
-	Synchronized  bool     `protobuf:"varint,56,opt,name=synchronized,proto3" json:"synchronized,omitempty"`
-	FencedPeers   []string `protobuf:"bytes,57,rep,name=fenced_peers,json=fencedPeers,proto3" json:"fenced_peers,omitempty"`
-	VolumeId      string   `protobuf:"bytes,58,opt,name=volume_id,json=volumeId,proto3" json:"volume_id,omitempty"`
+	Synchronized bool     `protobuf:"varint,56,opt,name=synchronized,proto3" json:"synchronized,omitempty"`
+	FencedPeers  []string `protobuf:"bytes,57,rep,name=fenced_peers,json=fencedPeers,proto3" json:"fenced_peers,omitempty"`
+	VolumeId     string   `protobuf:"bytes,58,opt,name=volume_id,json=volumeId,proto3" json:"volume_id,omitempty"`
+	// guard_pledges is true if the guard can end this cluster's pledges, so that a promotion needs no API server.
+	GuardPledges bool `protobuf:"varint,59,opt,name=guard_pledges,json=guardPledges,proto3" json:"guard_pledges,omitempty"`
+	// uid is RoleGrant.uid.
+	Uid string `protobuf:"bytes,60,opt,name=uid,proto3" json:"uid,omitempty"`
+	// write_millis is DatabaseHealth.write_millis.
+	WriteMillis   int64 `protobuf:"varint,61,opt,name=write_millis,json=writeMillis,proto3" json:"write_millis,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2375,6 +2430,27 @@ func (x *DatasetObservation) GetVolumeId() string {
 		return x.VolumeId
 	}
 	return ""
+}
+
+func (x *DatasetObservation) GetGuardPledges() bool {
+	if x != nil {
+		return x.GuardPledges
+	}
+	return false
+}
+
+func (x *DatasetObservation) GetUid() string {
+	if x != nil {
+		return x.Uid
+	}
+	return ""
+}
+
+func (x *DatasetObservation) GetWriteMillis() int64 {
+	if x != nil {
+		return x.WriteMillis
+	}
+	return 0
 }
 
 // CopyFault says why a database does not work.
@@ -4466,7 +4542,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
 	"ttl_millis\x18\x05 \x01(\x03R\tttlMillis\x12 \n" +
 	"\vdifferences\x18\x06 \x01(\bR\vdifferences\x12\x12\n" +
-	"\x04bulk\x18\a \x01(\bR\x04bulk\"\xb0\x04\n" +
+	"\x04bulk\x18\a \x01(\bR\x04bulk\"\xf3\x04\n" +
 	"\tHeartbeat\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x18\n" +
 	"\areplica\x18\x02 \x01(\tR\areplica\x12\x16\n" +
@@ -4487,7 +4563,9 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\aquorums\x18\r \x01(\bR\aquorums\x125\n" +
 	"\x06proofs\x18\x0e \x01(\v2\x1d.tripod.agent.v1.ProofAccountR\x06proofs\x12\x1f\n" +
 	"\vshort_lease\x18\x0f \x01(\bR\n" +
-	"shortLease\"\xa5\x01\n" +
+	"shortLease\x12#\n" +
+	"\rguard_pledges\x18\x10 \x01(\bR\fguardPledges\x12\x1c\n" +
+	"\tcaretaker\x18\x11 \x01(\bR\tcaretaker\"\xa5\x01\n" +
 	"\fProofAccount\x12\x18\n" +
 	"\aprocess\x18\x01 \x01(\tR\aprocess\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x1a\n" +
@@ -4505,7 +4583,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
 	"generation\x12\x18\n" +
-	"\apending\x18\x02 \x03(\tR\apending\"\xf6\x02\n" +
+	"\apending\x18\x02 \x03(\tR\apending\"\xb9\x03\n" +
 	"\x05Grant\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1d\n" +
 	"\n" +
@@ -4520,11 +4598,13 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05total\x18\n" +
 	" \x01(\rR\x05total\x12\x16\n" +
 	"\x06behind\x18\v \x01(\bR\x06behind\x12)\n" +
-	"\x04pace\x18\f \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\">\n" +
+	"\x04pace\x18\f \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\x12#\n" +
+	"\rguard_pledges\x18\r \x01(\bR\fguardPledges\x12\x1c\n" +
+	"\tcaretaker\x18\x0e \x01(\bR\tcaretaker\">\n" +
 	"\n" +
 	"DatasetKey\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\x8f\x05\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\xa1\x05\n" +
 	"\tRoleGrant\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12)\n" +
@@ -4546,7 +4626,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
 	"alternates\x18\r \x03(\tR\n" +
 	"alternates\x12'\n" +
-	"\x0flossless_epochs\x18\x0e \x03(\x03R\x0elosslessEpochs\x1a=\n" +
+	"\x0flossless_epochs\x18\x0e \x03(\x03R\x0elosslessEpochs\x12\x10\n" +
+	"\x03uid\x18\x0f \x01(\tR\x03uid\x1a=\n" +
 	"\x0fParametersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"&\n" +
@@ -4562,7 +4643,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05early\x18\x02 \x01(\x03R\x05early\x12\x1b\n" +
 	"\tlast_unix\x18\x03 \x01(\x03R\blastUnix\x12\x18\n" +
 	"\alowered\x18\x04 \x03(\tR\alowered\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xe5\f\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xbf\r\n" +
 	"\x12DatasetObservation\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.tripod.agent.v1.RoleR\x04role\x12\x14\n" +
@@ -4609,7 +4690,10 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x0fsupports_quorum\x187 \x01(\bR\x0esupportsQuorum\x12\"\n" +
 	"\fsynchronized\x188 \x01(\bR\fsynchronized\x12!\n" +
 	"\ffenced_peers\x189 \x03(\tR\vfencedPeers\x12\x1b\n" +
-	"\tvolume_id\x18: \x01(\tR\bvolumeId\x1a=\n" +
+	"\tvolume_id\x18: \x01(\tR\bvolumeId\x12#\n" +
+	"\rguard_pledges\x18; \x01(\bR\fguardPledges\x12\x10\n" +
+	"\x03uid\x18< \x01(\tR\x03uid\x12!\n" +
+	"\fwrite_millis\x18= \x01(\x03R\vwriteMillis\x1a=\n" +
 	"\x0fSendMillisEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a?\n" +

@@ -25,6 +25,104 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type AskClientProberRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Each target is ADDRESS:PORT.
+	Targets       []string `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AskClientProberRequest) Reset() {
+	*x = AskClientProberRequest{}
+	mi := &file_hub_v1_peer_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AskClientProberRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AskClientProberRequest) ProtoMessage() {}
+
+func (x *AskClientProberRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hub_v1_peer_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AskClientProberRequest.ProtoReflect.Descriptor instead.
+func (*AskClientProberRequest) Descriptor() ([]byte, []int) {
+	return file_hub_v1_peer_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *AskClientProberRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AskClientProberRequest) GetTargets() []string {
+	if x != nil {
+		return x.Targets
+	}
+	return nil
+}
+
+type AskClientProberResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// For each target, true if the prober can connect to it.
+	Reachable     []bool `protobuf:"varint,1,rep,packed,name=reachable,proto3" json:"reachable,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AskClientProberResponse) Reset() {
+	*x = AskClientProberResponse{}
+	mi := &file_hub_v1_peer_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AskClientProberResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AskClientProberResponse) ProtoMessage() {}
+
+func (x *AskClientProberResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hub_v1_peer_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AskClientProberResponse.ProtoReflect.Descriptor instead.
+func (*AskClientProberResponse) Descriptor() ([]byte, []int) {
+	return file_hub_v1_peer_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *AskClientProberResponse) GetReachable() []bool {
+	if x != nil {
+		return x.Reachable
+	}
+	return nil
+}
+
 type RelayRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Member        string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
@@ -36,7 +134,7 @@ type RelayRequest struct {
 
 func (x *RelayRequest) Reset() {
 	*x = RelayRequest{}
-	mi := &file_hub_v1_peer_proto_msgTypes[0]
+	mi := &file_hub_v1_peer_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -48,7 +146,7 @@ func (x *RelayRequest) String() string {
 func (*RelayRequest) ProtoMessage() {}
 
 func (x *RelayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_peer_proto_msgTypes[0]
+	mi := &file_hub_v1_peer_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -61,7 +159,7 @@ func (x *RelayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayRequest.ProtoReflect.Descriptor instead.
 func (*RelayRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_peer_proto_rawDescGZIP(), []int{0}
+	return file_hub_v1_peer_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *RelayRequest) GetMember() string {
@@ -95,7 +193,7 @@ type RelayedHeartbeat struct {
 
 func (x *RelayedHeartbeat) Reset() {
 	*x = RelayedHeartbeat{}
-	mi := &file_hub_v1_peer_proto_msgTypes[1]
+	mi := &file_hub_v1_peer_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -107,7 +205,7 @@ func (x *RelayedHeartbeat) String() string {
 func (*RelayedHeartbeat) ProtoMessage() {}
 
 func (x *RelayedHeartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_peer_proto_msgTypes[1]
+	mi := &file_hub_v1_peer_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -120,7 +218,7 @@ func (x *RelayedHeartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayedHeartbeat.ProtoReflect.Descriptor instead.
 func (*RelayedHeartbeat) Descriptor() ([]byte, []int) {
-	return file_hub_v1_peer_proto_rawDescGZIP(), []int{1}
+	return file_hub_v1_peer_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *RelayedHeartbeat) GetCluster() string {
@@ -151,7 +249,7 @@ type RelayResponse struct {
 
 func (x *RelayResponse) Reset() {
 	*x = RelayResponse{}
-	mi := &file_hub_v1_peer_proto_msgTypes[2]
+	mi := &file_hub_v1_peer_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -163,7 +261,7 @@ func (x *RelayResponse) String() string {
 func (*RelayResponse) ProtoMessage() {}
 
 func (x *RelayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_peer_proto_msgTypes[2]
+	mi := &file_hub_v1_peer_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -176,7 +274,7 @@ func (x *RelayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayResponse.ProtoReflect.Descriptor instead.
 func (*RelayResponse) Descriptor() ([]byte, []int) {
-	return file_hub_v1_peer_proto_rawDescGZIP(), []int{2}
+	return file_hub_v1_peer_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RelayResponse) GetGrants() []*v1.Grant {
@@ -203,7 +301,7 @@ type DirectRequest struct {
 
 func (x *DirectRequest) Reset() {
 	*x = DirectRequest{}
-	mi := &file_hub_v1_peer_proto_msgTypes[3]
+	mi := &file_hub_v1_peer_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -215,7 +313,7 @@ func (x *DirectRequest) String() string {
 func (*DirectRequest) ProtoMessage() {}
 
 func (x *DirectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_peer_proto_msgTypes[3]
+	mi := &file_hub_v1_peer_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -228,7 +326,7 @@ func (x *DirectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DirectRequest.ProtoReflect.Descriptor instead.
 func (*DirectRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_peer_proto_rawDescGZIP(), []int{3}
+	return file_hub_v1_peer_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *DirectRequest) GetCluster() string {
@@ -254,7 +352,7 @@ type DirectResponse struct {
 
 func (x *DirectResponse) Reset() {
 	*x = DirectResponse{}
-	mi := &file_hub_v1_peer_proto_msgTypes[4]
+	mi := &file_hub_v1_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -266,7 +364,7 @@ func (x *DirectResponse) String() string {
 func (*DirectResponse) ProtoMessage() {}
 
 func (x *DirectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_peer_proto_msgTypes[4]
+	mi := &file_hub_v1_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -279,7 +377,7 @@ func (x *DirectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DirectResponse.ProtoReflect.Descriptor instead.
 func (*DirectResponse) Descriptor() ([]byte, []int) {
-	return file_hub_v1_peer_proto_rawDescGZIP(), []int{4}
+	return file_hub_v1_peer_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *DirectResponse) GetResult() *v1.DirectiveResult {
@@ -293,7 +391,12 @@ var File_hub_v1_peer_proto protoreflect.FileDescriptor
 
 const file_hub_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x11hub/v1/peer.proto\x12\rtripod.hub.v1\x1a\x16agent/v1/session.proto\"\x7f\n" +
+	"\x11hub/v1/peer.proto\x12\rtripod.hub.v1\x1a\x16agent/v1/session.proto\"F\n" +
+	"\x16AskClientProberRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\atargets\x18\x02 \x03(\tR\atargets\"7\n" +
+	"\x17AskClientProberResponse\x12\x1c\n" +
+	"\treachable\x18\x01 \x03(\bR\treachable\"\x7f\n" +
 	"\fRelayRequest\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x16\n" +
 	"\x06center\x18\x02 \x01(\tR\x06center\x12?\n" +
@@ -310,10 +413,11 @@ const file_hub_v1_peer_proto_rawDesc = "" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x128\n" +
 	"\tdirective\x18\x02 \x01(\v2\x1a.tripod.agent.v1.DirectiveR\tdirective\"J\n" +
 	"\x0eDirectResponse\x128\n" +
-	"\x06result\x18\x01 \x01(\v2 .tripod.agent.v1.DirectiveResultR\x06result2\x91\x01\n" +
+	"\x06result\x18\x01 \x01(\v2 .tripod.agent.v1.DirectiveResultR\x06result2\xf3\x01\n" +
 	"\x04Peer\x12B\n" +
 	"\x05Relay\x12\x1b.tripod.hub.v1.RelayRequest\x1a\x1c.tripod.hub.v1.RelayResponse\x12E\n" +
-	"\x06Direct\x12\x1c.tripod.hub.v1.DirectRequest\x1a\x1d.tripod.hub.v1.DirectResponseB&Z$tripod.dev/tripod/proto/hub/v1;hubv1b\x06proto3"
+	"\x06Direct\x12\x1c.tripod.hub.v1.DirectRequest\x1a\x1d.tripod.hub.v1.DirectResponse\x12`\n" +
+	"\x0fAskClientProber\x12%.tripod.hub.v1.AskClientProberRequest\x1a&.tripod.hub.v1.AskClientProberResponseB&Z$tripod.dev/tripod/proto/hub/v1;hubv1b\x06proto3"
 
 var (
 	file_hub_v1_peer_proto_rawDescOnce sync.Once
@@ -327,33 +431,37 @@ func file_hub_v1_peer_proto_rawDescGZIP() []byte {
 	return file_hub_v1_peer_proto_rawDescData
 }
 
-var file_hub_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_hub_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_hub_v1_peer_proto_goTypes = []any{
-	(*RelayRequest)(nil),       // 0: tripod.hub.v1.RelayRequest
-	(*RelayedHeartbeat)(nil),   // 1: tripod.hub.v1.RelayedHeartbeat
-	(*RelayResponse)(nil),      // 2: tripod.hub.v1.RelayResponse
-	(*DirectRequest)(nil),      // 3: tripod.hub.v1.DirectRequest
-	(*DirectResponse)(nil),     // 4: tripod.hub.v1.DirectResponse
-	(*v1.Heartbeat)(nil),       // 5: tripod.agent.v1.Heartbeat
-	(*v1.Grant)(nil),           // 6: tripod.agent.v1.Grant
-	(*v1.Directive)(nil),       // 7: tripod.agent.v1.Directive
-	(*v1.DirectiveResult)(nil), // 8: tripod.agent.v1.DirectiveResult
+	(*AskClientProberRequest)(nil),  // 0: tripod.hub.v1.AskClientProberRequest
+	(*AskClientProberResponse)(nil), // 1: tripod.hub.v1.AskClientProberResponse
+	(*RelayRequest)(nil),            // 2: tripod.hub.v1.RelayRequest
+	(*RelayedHeartbeat)(nil),        // 3: tripod.hub.v1.RelayedHeartbeat
+	(*RelayResponse)(nil),           // 4: tripod.hub.v1.RelayResponse
+	(*DirectRequest)(nil),           // 5: tripod.hub.v1.DirectRequest
+	(*DirectResponse)(nil),          // 6: tripod.hub.v1.DirectResponse
+	(*v1.Heartbeat)(nil),            // 7: tripod.agent.v1.Heartbeat
+	(*v1.Grant)(nil),                // 8: tripod.agent.v1.Grant
+	(*v1.Directive)(nil),            // 9: tripod.agent.v1.Directive
+	(*v1.DirectiveResult)(nil),      // 10: tripod.agent.v1.DirectiveResult
 }
 var file_hub_v1_peer_proto_depIdxs = []int32{
-	1, // 0: tripod.hub.v1.RelayRequest.heartbeats:type_name -> tripod.hub.v1.RelayedHeartbeat
-	5, // 1: tripod.hub.v1.RelayedHeartbeat.heartbeat:type_name -> tripod.agent.v1.Heartbeat
-	6, // 2: tripod.hub.v1.RelayResponse.grants:type_name -> tripod.agent.v1.Grant
-	7, // 3: tripod.hub.v1.DirectRequest.directive:type_name -> tripod.agent.v1.Directive
-	8, // 4: tripod.hub.v1.DirectResponse.result:type_name -> tripod.agent.v1.DirectiveResult
-	0, // 5: tripod.hub.v1.Peer.Relay:input_type -> tripod.hub.v1.RelayRequest
-	3, // 6: tripod.hub.v1.Peer.Direct:input_type -> tripod.hub.v1.DirectRequest
-	2, // 7: tripod.hub.v1.Peer.Relay:output_type -> tripod.hub.v1.RelayResponse
-	4, // 8: tripod.hub.v1.Peer.Direct:output_type -> tripod.hub.v1.DirectResponse
-	7, // [7:9] is the sub-list for method output_type
-	5, // [5:7] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	3,  // 0: tripod.hub.v1.RelayRequest.heartbeats:type_name -> tripod.hub.v1.RelayedHeartbeat
+	7,  // 1: tripod.hub.v1.RelayedHeartbeat.heartbeat:type_name -> tripod.agent.v1.Heartbeat
+	8,  // 2: tripod.hub.v1.RelayResponse.grants:type_name -> tripod.agent.v1.Grant
+	9,  // 3: tripod.hub.v1.DirectRequest.directive:type_name -> tripod.agent.v1.Directive
+	10, // 4: tripod.hub.v1.DirectResponse.result:type_name -> tripod.agent.v1.DirectiveResult
+	2,  // 5: tripod.hub.v1.Peer.Relay:input_type -> tripod.hub.v1.RelayRequest
+	5,  // 6: tripod.hub.v1.Peer.Direct:input_type -> tripod.hub.v1.DirectRequest
+	0,  // 7: tripod.hub.v1.Peer.AskClientProber:input_type -> tripod.hub.v1.AskClientProberRequest
+	4,  // 8: tripod.hub.v1.Peer.Relay:output_type -> tripod.hub.v1.RelayResponse
+	6,  // 9: tripod.hub.v1.Peer.Direct:output_type -> tripod.hub.v1.DirectResponse
+	1,  // 10: tripod.hub.v1.Peer.AskClientProber:output_type -> tripod.hub.v1.AskClientProberResponse
+	8,  // [8:11] is the sub-list for method output_type
+	5,  // [5:8] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_hub_v1_peer_proto_init() }
@@ -367,7 +475,7 @@ func file_hub_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hub_v1_peer_proto_rawDesc), len(file_hub_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

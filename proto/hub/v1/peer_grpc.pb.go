@@ -22,8 +22,9 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Peer_Relay_FullMethodName  = "/tripod.hub.v1.Peer/Relay"
-	Peer_Direct_FullMethodName = "/tripod.hub.v1.Peer/Direct"
+	Peer_Relay_FullMethodName           = "/tripod.hub.v1.Peer/Relay"
+	Peer_Direct_FullMethodName          = "/tripod.hub.v1.Peer/Direct"
+	Peer_AskClientProber_FullMethodName = "/tripod.hub.v1.Peer/AskClientProber"
 )
 
 // PeerClient is the client API for Peer service.
@@ -38,6 +39,8 @@ type PeerClient interface {
 	Relay(ctx context.Context, in *RelayRequest, opts ...grpc.CallOption) (*RelayResponse, error)
 	// Direct forwards a directive to an agent that is connected to this member, and waits for the result.
 	Direct(ctx context.Context, in *DirectRequest, opts ...grpc.CallOption) (*DirectResponse, error)
+	// AskClientProber asks a client prober of hub.yaml on behalf of a leader that cannot reach it.
+	AskClientProber(ctx context.Context, in *AskClientProberRequest, opts ...grpc.CallOption) (*AskClientProberResponse, error)
 }
 
 type peerClient struct {
@@ -68,6 +71,16 @@ func (c *peerClient) Direct(ctx context.Context, in *DirectRequest, opts ...grpc
 	return out, nil
 }
 
+func (c *peerClient) AskClientProber(ctx context.Context, in *AskClientProberRequest, opts ...grpc.CallOption) (*AskClientProberResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AskClientProberResponse)
+	err := c.cc.Invoke(ctx, Peer_AskClientProber_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // PeerServer is the server API for Peer service.
 // All implementations must embed UnimplementedPeerServer
 // for forward compatibility.
@@ -80,6 +93,8 @@ type PeerServer interface {
 	Relay(context.Context, *RelayRequest) (*RelayResponse, error)
 	// Direct forwards a directive to an agent that is connected to this member, and waits for the result.
 	Direct(context.Context, *DirectRequest) (*DirectResponse, error)
+	// AskClientProber asks a client prober of hub.yaml on behalf of a leader that cannot reach it.
+	AskClientProber(context.Context, *AskClientProberRequest) (*AskClientProberResponse, error)
 	mustEmbedUnimplementedPeerServer()
 }
 
@@ -95,6 +110,9 @@ func (UnimplementedPeerServer) Relay(context.Context, *RelayRequest) (*RelayResp
 }
 func (UnimplementedPeerServer) Direct(context.Context, *DirectRequest) (*DirectResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Direct not implemented")
+}
+func (UnimplementedPeerServer) AskClientProber(context.Context, *AskClientProberRequest) (*AskClientProberResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AskClientProber not implemented")
 }
 func (UnimplementedPeerServer) mustEmbedUnimplementedPeerServer() {}
 func (UnimplementedPeerServer) testEmbeddedByValue()              {}
@@ -153,6 +171,24 @@ func _Peer_Direct_Handler(srv interface{}, ctx context.Context, dec func(interfa
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Peer_AskClientProber_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AskClientProberRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServer).AskClientProber(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peer_AskClientProber_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServer).AskClientProber(ctx, req.(*AskClientProberRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Peer_ServiceDesc is the grpc.ServiceDesc for Peer service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -167,6 +203,10 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Direct",
 			Handler:    _Peer_Direct_Handler,
+		},
+		{
+			MethodName: "AskClientProber",
+			Handler:    _Peer_AskClientProber_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -66,20 +66,8 @@ func (f *cnpgFleet) protectAgain(primary, replica string) {
 		_, err := f.Tripodctl(ctx, "protect", cnpgApplication, "--cluster", primary, "--to", replica, "--protection", "Asynchronous", "--yes")
 		return "", err
 	}
-	_, err := protect(f.t.Context())
-	saysError(f.t, err, "nothing was changed", "deleted Dataset")
-	for _, center := range []string{primary, replica} {
-		f.restartAgent(center)
-		f.in(center, "-n", "tripod-system", "patch", "configmap/tripod-agent-pledges", "-p", `{"data":{"epochs":"{}"}}`) // There is no other Dataset.
-		f.restartAgent(center)
-	}
-	f.eventually("the Cluster is protected again", protect) // The agents may still be connecting.
+	f.eventually("the Cluster is protected again", protect)
 	f.awaitStreaming(primary, replica)
-}
-
-func (f *cnpgFleet) restartAgent(center string) {
-	f.in(center, "-n", "tripod-system", "rollout", "restart", "deployment/tripod-agent")
-	f.in(center, "-n", "tripod-system", "rollout", "status", "deployment/tripod-agent", "--timeout=2m")
 }
 
 func TestS147CloudNativePGFailsOverAfterAttestation(t *testing.T) {

@@ -217,33 +217,53 @@ func TestS89AFaultFollowsTheRole(t *testing.T) {
 // disturbance lasts longer than every default threshold that it could be mistaken for.
 const disturbance = 3 * leaseTTL
 
-// slowReplay gives PostgreSQL's startup process a fortieth of a core for $0 seconds. It fails if that process ends
+// slowReplay gives PostgreSQL's startup process 10 ms in every $1 seconds, for $0 seconds. It fails if that process ends
 // earlier. The short pause is a read that times out, because starting sleep takes longer than the pause.
 const slowReplay = `until pid=$(pgrep -f '^postgres: .*startup'); do :; done
-SECONDS=0; while ((SECONDS < $0)); do kill -STOP $pid; sleep 0.4; kill -CONT $pid; read -rt 0.01 <> <(:) || true; done`
+SECONDS=0; while ((SECONDS < $0)); do kill -STOP $pid; sleep $1; kill -CONT $pid; read -rt 0.01 <> <(:) || true; done`
 
-func TestS90ALongRecoveryIsNoFailure(t *testing.T) {
+// crashAndRecoverSlowly kills the primary, and slows its crash recovery down for a time. wait fails if the recovery ends earlier.
+func (f *Fleet) crashAndRecoverSlowly(t *testing.T, primary string, lasts time.Duration) (_ fault.Effect, wait func() error) {
+	f.checkpointAndRun(t, primary, "CREATE TABLE replayed (n int PRIMARY KEY); INSERT INTO replayed SELECT generate_series(1, 1000000)")
+	ctx, cancel := context.WithTimeout(t.Context(), lasts+time.Minute)
+	t.Cleanup(cancel)
+	slow, err := f.Lab.Command(ctx, primary, "bash", "-ec", slowReplay, fmt.Sprint(int(lasts.Seconds())), fmt.Sprint(lasts.Seconds()/40))
+	noError(t, err)
+	noError(t, slow.Start())
+	effect, err := f.Inject(ctx, fault.Fault{Kind: fault.Kill, Process: "postgres", Center: primary})
+	noError(t, err)
+	return effect, slow.Wait
+}
+
+func (f *Fleet) checkpointAndRun(t *testing.T, center, statement string) {
+	must(t)(f.execInDatabase(t.Context(), center, "psql", "-qAt", "-h", "/var/lib/tripod-db/run", "-U", "postgres", "-c", "CHECKPOINT", "-c", statement))
+}
+
+func TestS90ARecoveryWithinItsLimitIsNoFailure(t *testing.T) {
 	f := fleet(t)
 	primary, standby, before := f.pair(t)
 	b := business(t, f)
-	sql := func(statement string) {
-		must(t)(f.execInDatabase(t.Context(), primary, "psql", "-qAt", "-h", "/var/lib/tripod-db/run", "-U", "postgres", "-c", "CHECKPOINT", "-c", statement))
-	}
-	sql("CREATE TABLE replayed (n int PRIMARY KEY); INSERT INTO replayed SELECT generate_series(1, 1000000)")
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	slow, err := f.Lab.Command(ctx, primary, "bash", "-ec", slowReplay, fmt.Sprint(int(disturbance.Seconds())))
-	noError(t, err)
-	noError(t, slow.Start())
-	f.inject(t, fault.Fault{Kind: fault.Kill, Process: "postgres", Center: primary})
-	if err := slow.Wait(); err != nil {
+	_, wait := f.crashAndRecoverSlowly(t, primary, disturbance)
+	if err := wait(); err != nil {
 		t.Errorf("the recovery did not last for %s: %v", disturbance, err)
 	}
 	noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))
 	noError(t, f.Throughout(t.Context(), leaseTTL, "the primary keeps its role", unmoved(f, before)))
-	sql("DROP TABLE replayed")
+	f.checkpointAndRun(t, primary, "DROP TABLE replayed")
 	noError(t, f.awaitStandInGone(t.Context(), primary, standby))
 	audit(t, b)
+}
+
+func TestS176ALongRecoveryYieldsToTheStandby(t *testing.T) {
+	b := business(t, fleet(t))
+	var wait func() error
+	from, to := b.primaryFails(t, v1alpha1.FaultRecovering, v1alpha1.FenceAcknowledged, func(primary string) (effect fault.Effect, _ error) {
+		effect, wait = b.fleet.crashAndRecoverSlowly(t, primary, 2*time.Minute)
+		return effect, nil
+	})
+	_ = wait() // the fence has ended the recovery
+	b.fleet.checkpointAndRun(t, to, "DROP TABLE replayed")
+	b.rejoins(t, from, to)
 }
 
 func TestS90WhatIsNoFailure(t *testing.T) {

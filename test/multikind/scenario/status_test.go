@@ -17,11 +17,7 @@ import (
 
 func TestS93StatusAndReportsTellTheTruth(t *testing.T) {
 	f := fleet(t)
-	probes := "probes:\n"
-	for _, c := range f.Lab.Centers() {
-		probes += fmt.Sprintf("- {cluster: %s, networks: [%s/32], ports: '%s'}\n", c.Name, c.Address, ledger.Port)
-	}
-	f.configureHub(t, probes)
+	f.configureHub(t, f.ledgerProbes())
 	noError(t, f.AwaitApplication(t.Context(), 3*time.Minute))
 	t.Run("a release without a ready pod", func(t *testing.T) { releaseWithoutReadyPod(t, f) })
 	t.Run("a probe", func(t *testing.T) { probeOfTheLedger(t, f) })

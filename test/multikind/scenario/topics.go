@@ -12,8 +12,8 @@ import (
 // A scenario is listed by its ID, or by its first test if it has no ID.
 var topics = []struct{ title, feature, scenarios string }{
 	{"A data center loses power", "failover", "S1 S2 S3 S20 S28 S29 S91 S170 S171"},
-	{"The network is partitioned", "failover", "S4 S5 S6 S7 S8 S12 S13 S85 S173 S174"},
-	{"A database, node, disk or agent fails", "failover", "S14 S80 S81 S88 S89 S90 S92 S172 TestAnyProcessKilled TestAClaimStaysOnItsNode"},
+	{"The network is partitioned", "failover", "S4 S5 S6 S7 S8 S12 S13 S85 S173 S174 S177"},
+	{"A database, node, disk or agent fails", "failover", "S14 S80 S81 S88 S89 S90 S92 S172 S175 S176 S178 TestAnyProcessKilled TestAClaimStaysOnItsNode"},
 	{"Split brain is prevented", "failover", "S15 S16 TestOrderedFailover"},
 	{"The hub fails", "hub",
 		"S10 S11 S21 S36 S83 S84 TestFullDiskUnderTheHubsLeader TestEmptiedDiskUnderAHubMember TestOldCopyUnderAHubMember TestAClusterOnTheHubsStore"},
@@ -39,6 +39,7 @@ var topics = []struct{ title, feature, scenarios string }{
 
 // programs lists the scenarios that need another project's program, by the make target that builds it.
 var programs = []struct{ target, scenarios string }{
+	{"blackbox-exporter", "S177"},
 	{"cloudnative-pg", "S146 S147 S150"},
 	{"mcs-conformance", "S103"},
 	{"otlp-receiver", "S69"},

@@ -96,9 +96,10 @@ var recipes = map[Set]recipe{
 	"mariadb-11.8":  {release: debian13, packages: "mariadb-client mariadb-server-core"},
 	"patroni-4":     {release: debian13, packages: "patroni", alone: true},
 
-	// make prometheus copies the two binaries into bin/, and make test-images runs the registry.
-	"prometheus": {release: debian12, packages: "prometheus", alone: true},
-	"registry":   {release: debian12, packages: "docker-registry", alone: true},
+	// make prometheus and make blackbox-exporter copy their binaries into bin/, and make test-images runs the registry.
+	"prometheus":        {release: debian12, packages: "prometheus", alone: true},
+	"blackbox-exporter": {release: debian12, packages: "prometheus-blackbox-exporter", alone: true},
+	"registry":          {release: debian12, packages: "docker-registry", alone: true},
 
 	// make test-ceph runs these from directories of their own.
 	"ceph-16": {release: debian12, packages: ceph, without: cephExtras},

@@ -11,11 +11,16 @@ import (
 	"tripod.dev/tripod/member-agent/pledging"
 )
 
-func TestANameWhosePrimaryHasMovedIsRefused(t *testing.T) {
+func TestANameWhoseEpochHasNoUIDIsRefused(t *testing.T) {
 	// A takeover that was rolled back leaves epoch 1, and can be repeated.
-	for epoch, want := range map[int64]bool{1: false, 2: true} {
+	name := request.Set.String()
+	for _, tc := range []struct {
+		epoch   int64
+		owners  map[string]pledging.Owner
+		refused bool
+	}{{1, nil, false}, {2, nil, true}, {2, map[string]pledging.Owner{name: {UID: "deleted"}}, false}} {
 		record := pledging.ClusterRecord{Client: fake.NewClientset(), Namespace: "tripod-system"}
-		_, err := record.Keep(t.Context(), pledging.Promises{Epochs: map[string]int64{request.Set.String(): epoch, "other/db": 7}})
+		_, err := record.Keep(t.Context(), pledging.Promises{Epochs: map[string]int64{name: tc.epoch, "other/db": 7}, Owners: tc.owners})
 		noError(t, err)
 		state, err := record.Client.CoreV1().ConfigMaps(record.Namespace).Get(t.Context(), pledging.PromisesConfigMap, metav1.GetOptions{})
 		noError(t, err)
@@ -24,8 +29,8 @@ func TestANameWhosePrimaryHasMovedIsRefused(t *testing.T) {
 		set, _ := example(t)
 		taken := &Takeover{Request: request, clusters: map[string]client.Client{request.Cluster: fakeClient(t, state)}}
 		taken.checkCluster(t.Context(), request.Cluster, set)
-		if got := strings.Contains(strings.Join(taken.missing, "\n"), "deleted Dataset"); got != want {
-			t.Errorf("at epoch %d, the findings are %q", epoch, taken.missing)
+		if got := strings.Contains(strings.Join(taken.missing, "\n"), "deleted Dataset"); got != tc.refused {
+			t.Errorf("with %+v, the findings are %q", tc, taken.missing)
 		}
 	}
 }
