@@ -9,6 +9,7 @@ import (
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/failover/driver/guardclient"
+	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/failover/internal/pginspection"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -40,6 +41,20 @@ func guardChecks(set driver.Dataset, status *agentv1.GuardStatus, databaseBytes 
 			"The standby will restart with the primary's values"
 	}
 	return []driver.Check{settings, roomCheck(status.GetVolumeBytes(), status.GetFreeBytes(), databaseBytes, low)}
+}
+
+// commitModuleCheck applies to a primary that waits for a standby. The guard gives a reason only while the running server
+// lacks the module, so a restart with the module passes the check within the same epoch.
+func commitModuleCheck(o *driver.Observation) []driver.Check {
+	if o.Role != driver.RolePrimary || o.Answers == nil || len(o.Acknowledges)+len(o.Quorum) == 0 {
+		return nil
+	}
+	c := driver.Check{Name: traits.CommitModuleCheck, Advisory: true}
+	if o.Answers.Reason != "" {
+		c.Problem = "clients can skip or cancel the wait for the synchronous standby, because PostgreSQL runs without tripod-guard's module (" +
+			o.Answers.Reason + "). Use PostgreSQL 15 to 18 with a tripod-guard image that has the module, and restart the database"
+	}
+	return []driver.Check{c}
 }
 
 // roomCheck covers the data volume, and in low the file systems of pg_wal and of the tablespaces.

@@ -73,7 +73,7 @@ func (d *Driver) explain(set driver.Dataset, status *agentv1.GuardStatus, o *dri
 			}
 		}
 		o.Checks = slices.Concat(guardChecks(set, status, r.size, r.inspection.LowVolumes), withUnarchivedWAL(r.checks, r.inspection.UnarchivedWAL),
-			r.inspection.collationChecks(set))
+			r.inspection.collationChecks(set), commitModuleCheck(o))
 	})
 	if o.Message == "" {
 		o.Message = dataRisk(o.Checks)

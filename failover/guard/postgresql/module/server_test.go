@@ -57,6 +57,7 @@ func start(t *testing.T, protected bool) *server {
 port = %d
 unix_socket_directories = ''
 fsync = off
+wal_level = logical
 max_prepared_transactions = 8
 autovacuum_naptime = 1s
 `, s.port)

@@ -45,6 +45,8 @@ void		_PG_init(void);
 void		tripod_reserve_connections(void);	/* reserved.c */
 void		tripod_define_owned(void);	/* owned.c */
 void		tripod_refuse_owned(Node *statement);
+void		tripod_delay_decoding(void);	/* decoding.c */
+bool		tripod_server_stops(void);
 
 static emit_log_hook_type next_emit_log = NULL;
 static ProcessUtility_hook_type next_utility = NULL;
@@ -81,8 +83,8 @@ static struct
  * Whether the postmaster has begun to stop the server. It says so in its file only,
  * below the data folder, which is every process's working folder.
  */
-static bool
-server_stops(void)
+bool
+tripod_server_stops(void)
 {
 	char		text[1024];
 	char	   *line = text;
@@ -150,7 +152,7 @@ wait_on(void)
 		QueryCancelPending = false;
 		if (ProcDiePending)
 		{
-			if (server_stops() && !somebody_reads())
+			if (tripod_server_stops() && !somebody_reads())
 				return false;
 			events |= WL_TIMEOUT;
 		}
@@ -333,4 +335,5 @@ _PG_init(void)
 	ProcessUtility_hook = utility;
 	RegisterXactCallback(on_transaction, NULL);
 	tripod_reserve_connections();
+	tripod_delay_decoding();
 }
