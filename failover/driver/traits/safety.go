@@ -10,6 +10,8 @@ const (
 	// WritePermissionsCheck and StoreVersionCheck fail for an etcd cluster whose fence would not stop every client.
 	WritePermissionsCheck = "WritePermissions"
 	StoreVersionCheck     = "StoreVersion"
+	// ReplicaWritesCheck fails for an etcd cluster to which a client has written while it was a replica.
+	ReplicaWritesCheck = "ReplicaWrites"
 	// AdmissionPolicyCheck fails for a standby that Kubernetes does not keep from becoming a second writer.
 	AdmissionPolicyCheck = "AdmissionPolicy"
 )
@@ -17,7 +19,7 @@ const (
 // IsSafetyCheck reports whether a failure of the named check withdraws the condition Protected.
 func IsSafetyCheck(name string) bool {
 	switch name {
-	case DataSafetyCheck, CommitModuleCheck, WritePermissionsCheck, StoreVersionCheck, AdmissionPolicyCheck:
+	case DataSafetyCheck, CommitModuleCheck, WritePermissionsCheck, StoreVersionCheck, ReplicaWritesCheck, AdmissionPolicyCheck:
 		return true
 	}
 	return false

@@ -12,6 +12,7 @@ import (
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/internal/etcd/mirror"
+	"tripod.dev/tripod/failover/driver/traits"
 )
 
 // minVersion is the first version whose progress notifications Kubernetes also relies on. Earlier ones can overtake events.
@@ -72,7 +73,8 @@ func (m member) preflight(ctx context.Context, state mirror.State) (checks []dri
 		checks = append(checks, c)
 	}
 	if !hostsLiveCluster(state) {
-		add(driver.Check{Name: "WritePermissions"}, m.gate.verify(ctx, state.Phase == mirror.PhasePrimary))
+		add(driver.Check{Name: traits.WritePermissionsCheck}, m.gate.verify(ctx, state.Phase == mirror.PhasePrimary))
+		add(driver.Check{Name: traits.ReplicaWritesCheck, Advisory: true}, m.CheckForeignWrites(ctx))
 	}
 	status, err := serverStatus(ctx, m.Client)
 	if err == nil {
@@ -80,7 +82,7 @@ func (m member) preflight(ctx context.Context, state mirror.State) (checks []dri
 	}
 	add(driver.Check{Name: "StoreSpace", Advisory: true}, err)
 	if status != nil && !m.Scope.Kubernetes { // an API server uses no nested transactions
-		add(driver.Check{Name: "StoreVersion", Advisory: true}, checkNestedTransactions(status.Version))
+		add(driver.Check{Name: traits.StoreVersionCheck, Advisory: true}, checkNestedTransactions(status.Version))
 	}
 	if state.Phase == mirror.PhaseReplica && !m.Scope.Kubernetes {
 		add(driver.Check{Name: "Revisions", Advisory: true}, m.CheckRevisions(ctx, state))

@@ -11,6 +11,8 @@ type revision struct {
 	number int64
 	events []*mvccpb.Event
 	bytes  int
+	// sum adds up the hashes of the events.
+	sum uint64
 }
 
 // appendRevisions groups the events of a watch response, which never splits a revision.
@@ -20,7 +22,7 @@ func appendRevisions(revisions []revision, scope Scope, events []*mvccpb.Event) 
 			revisions = append(revisions, revision{number: e.Kv.ModRevision})
 		}
 		if r := &revisions[len(revisions)-1]; scope.Contains(string(e.Kv.Key)) {
-			r.events, r.bytes = append(r.events, e), r.bytes+putOf(e.Kv).size()
+			r.events, r.bytes, r.sum = append(r.events, e), r.bytes+putOf(e.Kv).size(), r.sum+hashEvent(e)
 		}
 	}
 	return revisions

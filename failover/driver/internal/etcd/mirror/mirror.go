@@ -2,10 +2,12 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -32,6 +34,8 @@ type Mirror struct {
 
 	source, target Store
 	name, owner    string
+	// audited is State.Audited before it is stored.
+	audited atomic.Int64
 
 	mu     sync.Mutex
 	status Status
@@ -101,7 +105,7 @@ func (m *Mirror) resume(ctx context.Context) (*sink, error) {
 	}
 	if state.Checkpoint.History != primary.Checkpoint.History {
 		// The target stays a whole copy of its old history until the first change is committed with this state.
-		state.Origin, state.ClosedAt, state.RevokedAt, state.Forks = false, 0, 0, primary.Forks
+		state.Origin, state.ClosedAt, state.RevokedAt, state.Audited, state.Forks = false, 0, 0, 0, primary.Forks
 		state.Checkpoint = Checkpoint{History: primary.Checkpoint.History, Timeline: primary.Checkpoint.Timeline, ClusterID: primary.clusterID}
 		m.update(func(s *Status) { *s = Status{Err: s.Err} })
 	}
@@ -132,13 +136,15 @@ func (m *Mirror) follow(ctx context.Context, s *sink) error {
 		return err
 	}
 	m.update(func(s *Status) { s.Watching, s.Comparing = true, false })
+	m.audited.Store(cmp.Or(s.state.Audited, s.state.StoreRevision))
+	group.Go(func() error { return m.audit(ctx) })
 	group.Go(func() error { return w.receive(ctx) })
 	group.Go(func() error { return m.keepBeating(ctx, w) })
 	group.Go(func() error { m.keepRevisionAhead(ctx); return nil })
 	group.Go(func() error {
 		put := sinkFunc(func(batch syncer.Batch) error {
-			s.state.Checkpoint.Heartbeat.Revision = m.Status().latest.revision
-			return s.put(ctx, batch)
+			s.state.Checkpoint.Heartbeat.Revision, s.state.Audited = m.Status().latest.revision, m.audited.Load()
+			return s.put(ctx, batch, w.batchSum)
 		})
 		swept, pace := time.Now(), time.NewTicker(batchInterval)
 		defer pace.Stop()

@@ -24,10 +24,14 @@ func (s Store) checkNotRestored(ctx context.Context, c Checkpoint) error {
 		return nil
 	}
 	// The snapshot may have been taken between the last heartbeat and the checkpoint.
-	if err := s.checkIndexOffset(ctx, c.IndexOffset); err != nil || c.LastPut.Revision <= r.Kvs[0].ModRevision {
-		return err
+	err = s.checkIndexOffset(ctx, c.IndexOffset)
+	if err == nil && c.LastPut.Revision > r.Kvs[0].ModRevision {
+		err = s.checkPut(ctx, c.LastPut)
 	}
-	return s.checkPut(ctx, c.LastPut)
+	if err == nil && c.Revision > r.Kvs[0].ModRevision && c.Tail.After != 0 {
+		err = s.checkTail(ctx, c)
+	}
+	return err
 }
 
 // checkIndexOffset detects etcdutl snapshot restore. A Raft entry creates at most one revision, so the Raft index minus the revision
@@ -40,7 +44,8 @@ func (s Store) checkIndexOffset(ctx context.Context, least int64) error {
 	return err
 }
 
-// checkPut detects a data directory that was rolled back, together with its Raft log, to a time before a put.
+// checkPut detects a data directory that was rolled back, together with its Raft log, to a time before a put. Unlike checkTail,
+// it also works after a compaction.
 func (s Store) checkPut(ctx context.Context, put Write) error {
 	r, err := s.get(ctx, string(put.Key), clientv3.WithRev(put.Revision), clientv3.WithKeysOnly())
 	compacted := errors.Is(err, rpctypes.ErrCompacted)

@@ -30,9 +30,10 @@ type sink struct {
 	leases         *leaseTable
 }
 
-// put applies a batch of whole source revisions.
-func (s *sink) put(ctx context.Context, batch syncer.Batch) error {
+// put applies a batch of whole source revisions, whose events add up to sum.
+func (s *sink) put(ctx context.Context, batch syncer.Batch, sum uint64) error {
 	next := s.state
+	next.Checkpoint.Tail = s.state.Checkpoint.extendedTail(sum)
 	var changes []change
 	for _, object := range batch.Upserts {
 		var kv mvccpb.KeyValue

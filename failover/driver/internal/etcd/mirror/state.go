@@ -38,6 +38,7 @@ type Checkpoint struct {
 	ClusterID uint64 `json:"clusterID,omitempty"`
 	Heartbeat Write  `json:"heartbeat,omitzero"`
 	LastPut   Write  `json:"lastPut,omitzero"`
+	Tail      Tail   `json:"tail,omitzero"`
 	// IndexOffset is a lower bound for the source's Raft index minus its revision. See checkIndexOffset.
 	IndexOffset int64 `json:"indexOffset,omitempty"`
 }
@@ -78,6 +79,8 @@ type State struct {
 	ClosedAt int64 `json:"closedAt,omitempty"`
 	// RevokedAt is a former primary's revision before its leased keys were moved to placeholders.
 	RevokedAt int64 `json:"revokedAt,omitempty"`
+	// Audited is the revision of this store up to which its mirrors have looked for writes of clients.
+	Audited int64 `json:"audited,omitempty"`
 	// Awaits names the source of the switchover in PhasePromoted.
 	Awaits []string `json:"awaits,omitempty"`
 	// Reason explains PhaseDiverged.

@@ -34,6 +34,8 @@ type watch struct {
 	responses chan *pb.WatchResponse
 	budget    *semaphore.Weighted
 	pending   []revision
+	// batchSum adds up the hashes of the events in the batch that Read returned last.
+	batchSum uint64
 }
 
 // openWatch watches from a checkpoint. It includes the checkpoint's own revision, because some etcd versions omit the deletions
@@ -108,19 +110,32 @@ func (w *watch) enqueue(ctx context.Context, r *pb.WatchResponse) error {
 // Read implements syncer.Source. It waits for one revision, and adds those that have already arrived. It reports false when the
 // stream has ended.
 func (w *watch) Read(from syncer.Checkpoint, limit syncer.Limit) (batch syncer.Batch, next syncer.Checkpoint, ok bool, err error) {
+	if !w.await(int64(from)) {
+		return batch, from, false, nil
+	}
+	batch, rest, err := merge(w.pending, limit)
+	w.batchSum = 0
+	for _, r := range w.pending[:len(w.pending)-len(rest)] {
+		w.batchSum += r.sum
+	}
+	w.pending = rest
+	return batch, batch.Checkpoint, err == nil, err
+}
+
+// await waits until a revision is pending, and drops those that arrive up to from. It reports false when the stream has ended.
+func (w *watch) await(from int64) bool {
 	for len(w.pending) == 0 {
 		for range max(1, len(w.responses)) {
 			r, open := <-w.responses
 			if !open {
-				return batch, from, false, nil
+				return false
 			}
 			w.budget.Release(int64(r.Size()))
 			if w.pending = appendRevisions(w.pending, w.source.Scope, r.Events); len(r.Events) == 0 {
 				w.pending = append(w.pending, revision{number: r.Header.Revision})
 			}
 		}
-		w.pending = slices.DeleteFunc(w.pending, func(r revision) bool { return r.number <= int64(from) })
+		w.pending = slices.DeleteFunc(w.pending, func(r revision) bool { return r.number <= from })
 	}
-	batch, w.pending, err = merge(w.pending, limit)
-	return batch, batch.Checkpoint, err == nil, err
+	return true
 }
