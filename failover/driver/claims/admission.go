@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/traits"
 )
 
 const (
@@ -77,14 +78,19 @@ func (s Set) ObserveDetached(ctx context.Context, o *driver.Observation) {
 	if err := s.checkDetached(ctx); err != nil {
 		o.State, o.Message = driver.StateStopped, err.Error()
 	}
-	check := driver.Check{Name: "AdmissionPolicy"}
+	o.Checks = append(slices.Clip(o.Checks), s.cluster.CheckAdmissionPolicy(ctx, admissionPolicy, "a pod in this cluster could corrupt the shared volumes"))
+}
+
+// CheckAdmissionPolicy checks that a ValidatingAdmissionPolicy of the agent's manifest and its binding exist. hazard says what the
+// policy prevents.
+func (c *Cluster) CheckAdmissionPolicy(ctx context.Context, name, hazard string) driver.Check {
+	check := driver.Check{Name: traits.AdmissionPolicyCheck}
 	for _, resource := range []string{"validatingadmissionpolicies", "validatingadmissionpolicybindings"} {
-		if _, err := s.cluster.Objects.Resource(admissionv1.SchemeGroupVersion.WithResource(resource)).Get(ctx, admissionPolicy, metav1.GetOptions{}); err != nil {
-			check.Problem = fmt.Sprintf("a pod in this cluster could corrupt the shared volumes, because the agent cannot find the admission policy "+
-				"that rejects such pods (%v). Apply the agent's current manifest", err)
+		if _, err := c.Objects.Resource(admissionv1.SchemeGroupVersion.WithResource(resource)).Get(ctx, name, metav1.GetOptions{}); err != nil {
+			check.Problem = fmt.Sprintf("%s, because the agent cannot find the admission policy that prevents it (%v). Apply the agent's current manifest", hazard, err)
 		}
 	}
-	o.Checks = append(slices.Clip(o.Checks), check)
+	return check
 }
 
 func (s Set) checkDetached(ctx context.Context) error {

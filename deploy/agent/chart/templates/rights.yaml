@@ -201,6 +201,54 @@ spec: {policyName: tripod-agent-volumes, validationActions: [Deny]}
 {{- else if eq $feature "cloudnativepg"}}
 # The agent promotes, demotes and fences Clusters. It creates and deletes them for drills and approved re-clones.
 - {apiGroups: [postgresql.cnpg.io], resources: [clusters], verbs: [create, update, delete]}
+---
+# A GitOps tool that restores an old manifest could start a second primary. The agent records each role change in the
+# annotation tripod.dev/replica-state, in the same update. This policy also works while the agent is down.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: tripod-agent-cloudnativepg, labels: {app.kubernetes.io/name: tripod-agent}}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+    - {apiGroups: [postgresql.cnpg.io], apiVersions: [v1], resources: [clusters], operations: [UPDATE]}
+  matchConditions:
+  - name: protected
+    expression: oldObject.metadata.?annotations[?'tripod.dev/replica-state'].hasValue()
+  variables:
+  - name: state
+    expression: object.metadata.?annotations[?'tripod.dev/replica-state'].orValue('')
+  # Each of the other variables holds the values before and after the update.
+  - name: name
+    expression: "[oldObject, object].map(c, c.spec.?replica.?self.orValue(''))"
+  - name: replica
+    expression: >-
+      [oldObject, object].map(c, c.spec.?replica.?enabled.orValue(c.spec.?replica.?primary.orValue('') != c.spec.?replica.?self.orValue('')))
+  - name: fenced
+    expression: >-
+      [oldObject, object].map(c, c.metadata.?annotations[?'cnpg.io/fencedInstances'].orValue('') == '["*"]')
+  - name: epoch
+    expression: >-
+      [oldObject, object].map(c, int('0' + c.metadata.?annotations[?'tripod.dev/replica-state'].orValue('').find('"epoch":[0-9]+').find('[0-9]+')))
+  validations:
+  - expression: >-
+      variables.replica[1] || !variables.replica[0] && (variables.fenced[1] || !variables.fenced[0]) ||
+      variables.state.contains('"phase":"Primary"') && variables.epoch[1] >= variables.epoch[0]
+    reason: Forbidden
+    message: >-
+      the change could start a second primary. Move the primary with tripodctl, and make GitOps tools ignore spec.replica and the
+      annotations cnpg.io/fencedInstances and tripod.dev/replica-state
+  - expression: >-
+      (variables.name[0] == '' || variables.name[1] == variables.name[0]) &&
+      (variables.replica[0] || !variables.replica[1] || variables.state.contains('"phase":"Closed"'))
+    reason: Forbidden
+    message: >-
+      Tripod manages spec.replica of this Cluster. Move the primary with tripodctl, or first run tripodctl remove protection
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: tripod-agent-cloudnativepg, labels: {app.kubernetes.io/name: tripod-agent}}
+spec: {policyName: tripod-agent-cloudnativepg, validationActions: [Deny]}
 {{- else if eq $feature "gateway"}}
 # The gateway's callers: this API server judges them by their own rights. To be
 # anybody is as good as all rights, for who holds the agent's token.

@@ -36,13 +36,16 @@ type instances struct {
 	t    *testing.T
 	dir  string
 	user *syscall.Credential
+	// primary and replica are the addresses of the two Clusters.
+	primary, replica string
 }
 
 func newInstances(t *testing.T) instances {
 	dir, err := os.MkdirTemp("", "tripod-cnpg-")
 	must(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	in, ca := instances{t: t, dir: dir}, authority.New(t, "orders")
+	subnet, ca := byte(1+rand.IntN(250)), authority.New(t, "orders")
+	in := instances{t: t, dir: dir, primary: net.IPv4(127, 54, subnet, 1).String(), replica: net.IPv4(127, 54, subnet, 2).String()}
 	ca.Write(t, dir, ca.Issue(t, "streaming_replica"))
 	must(t, os.Chmod(filepath.Join(dir, "tls.key"), 0o600))
 	if os.Geteuid() == 0 {
@@ -112,28 +115,33 @@ func (in instances) replicaDriver(replicaHost, primaryHost string) *Driver {
 	return &Driver{api: &claims.Cluster{Core: core.CoreV1(), Objects: objects}, agentNamespace: "tripod-system", sources: newSourceCache()}
 }
 
+// replicate starts the primary "first" and an attached replica. The other clones do not run. crash stops the primary.
+func (in instances) replicate(clones ...string) (crash func(), _ *Driver) {
+	in.run("initdb", "--no-sync", "--auth=trust", "--username=postgres", "first")
+	rules := "host all all 127.0.0.0/8 trust\nhost replication all 127.0.0.0/8 trust\n"
+	must(in.t, os.WriteFile(filepath.Join(in.dir, "first", "pg_hba.conf"), []byte(rules), 0o600))
+	crash = in.start("first", in.primary)
+	in.run("psql", "-h", in.primary, "-c", `CREATE ROLE streaming_replica LOGIN REPLICATION;
+		GRANT EXECUTE ON FUNCTION pg_ls_dir(text, bool, bool), pg_read_binary_file(text, bigint, bigint, bool) TO streaming_replica`)
+	for _, data := range append([]string{"replica"}, clones...) {
+		in.run("pg_basebackup", "--no-sync", "--checkpoint=fast", "--write-recovery-conf", "-D", data,
+			"-d", fmt.Sprintf("host=%s user=streaming_replica application_name=%s", in.primary, orders.Cluster+cnpg.ApplicationSuffix))
+	}
+	in.start("replica", in.replica)
+	d := in.replicaDriver(in.replica, in.primary)
+	_, err := d.Resync(in.t.Context(), callAt(1), false)
+	must(in.t, err)
+	return crash, d
+}
+
 // The primary Cluster fails over to an instance that is behind the replica cluster, or that has all of its WAL.
 func TestAReplicaThatForksInAFailoverBetweenInstancesIsReportedAndRecloned(t *testing.T) {
 	exhaustive.Only(t)
 	for _, forks := range []bool{true, false} {
 		t.Run(fmt.Sprint("forks=", forks), func(t *testing.T) {
-			in, subnet := newInstances(t), 1+rand.IntN(250)
-			primary, replica := net.IPv4(127, 54, byte(subnet), 1).String(), net.IPv4(127, 54, byte(subnet), 2).String()
-			in.run("initdb", "--no-sync", "--auth=trust", "--username=postgres", "first")
-			rules := "host all all 127.0.0.0/8 trust\nhost replication all 127.0.0.0/8 trust\n"
-			must(t, os.WriteFile(filepath.Join(in.dir, "first", "pg_hba.conf"), []byte(rules), 0o600))
-			crash := in.start("first", primary)
-			in.run("psql", "-h", primary, "-c", "CREATE ROLE streaming_replica LOGIN REPLICATION; GRANT EXECUTE ON FUNCTION pg_ls_dir(text, bool, bool) TO public")
-			clone := func(data string) {
-				in.run("pg_basebackup", "--no-sync", "--checkpoint=fast", "--write-recovery-conf", "-D", data,
-					"-d", fmt.Sprintf("host=%s user=streaming_replica application_name=%s", primary, orders.Cluster+cnpg.ApplicationSuffix))
-			}
-			clone("replica")
-			clone("second")
-			in.start("replica", replica)
-			d := in.replicaDriver(replica, primary)
-			_, err := d.Resync(t.Context(), callAt(1), false)
-			must(t, err)
+			in := newInstances(t)
+			primary, replica := in.primary, in.replica
+			crash, d := in.replicate("second")
 
 			// The instance "second" does not receive this table.
 			in.run("psql", "-h", primary, "-c", "CREATE TABLE earlier ()")
@@ -152,7 +160,7 @@ func TestAReplicaThatForksInAFailoverBetweenInstancesIsReportedAndRecloned(t *te
 				o := d.Observe(t.Context(), orders)
 				return o.State == driver.StateStreaming && o.Position.Timeline == 2
 			})
-			_, err = d.Resync(t.Context(), callAt(1), false)
+			_, err := d.Resync(t.Context(), callAt(1), false)
 			must(t, err)
 		})
 	}

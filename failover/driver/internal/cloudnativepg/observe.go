@@ -10,6 +10,9 @@ import (
 	"tripod.dev/tripod/internal/cnpg"
 )
 
+// admissionPolicy names the ValidatingAdmissionPolicy in the agent's manifest that rejects role changes which the state does not record.
+const admissionPolicy = "tripod-agent-cloudnativepg"
+
 // Observe implements driver.Driver. It waits for no other cluster.
 func (d *Driver) Observe(ctx context.Context, set driver.Dataset) driver.Observation {
 	ctx, cancel := context.WithTimeout(ctx, sessionTimeout)
@@ -21,6 +24,9 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) driver.Observa
 		return o
 	}
 	o.Epoch, o.Copy, o.CopyID, o.Checks = m.state.Epoch, driver.CopyWhole, string(m.GetUID()), preflight(m.Cluster, set.Peers)
+	policy := d.api.CheckAdmissionPolicy(ctx, admissionPolicy, "an edit of the Cluster could start a second primary")
+	policy.Advisory = true // A Dataset that is older than the policy must keep failing over.
+	o.Checks = append(o.Checks, policy)
 	if m.state.in(phasePrimary, phasePrepared, phaseClosed) {
 		o.HeldEpoch = m.state.Epoch
 	}

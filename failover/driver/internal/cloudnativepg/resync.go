@@ -22,7 +22,9 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (drive
 	defer cancel()
 	var last *member
 	err := d.reconcile(ctx, c.Dataset, func(m *member) (string, error) {
-		last = m
+		if last = m; m.state.Phase == "" && !m.IsReplica() && m.isFormerMember(ctx, c.Primary) {
+			m.state.Phase = phaseFenced
+		}
 		next, err := m.state.follow(c, m.IsReplica())
 		switch {
 		case err != nil:
@@ -48,6 +50,16 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (drive
 	return driver.Resynced{Method: method, Observation: d.Observe(ctx, c.Dataset)}, err
 }
 
+// isFormerMember is for a primary Cluster without a state. It tells one whose annotation was removed from an unrelated database,
+// which the driver must not stop. A fenced Cluster cannot be queried, but has already stopped.
+func (m *member) isFormerMember(ctx context.Context, primaryName string) bool {
+	if m.IsFenced() {
+		return true
+	}
+	local, primary, err := m.inspectWith(ctx, primaryName)
+	return err == nil && local.systemID == primary.systemID
+}
+
 // attach is one step toward streaming from the primary. It changes the Cluster only after it has compared the two servers.
 func (m *member) attach(ctx context.Context, next state, primaryName string) (string, error) {
 	local, primary, err := m.inspectWith(ctx, primaryName)
@@ -59,6 +71,11 @@ func (m *member) attach(ctx context.Context, next state, primaryName string) (st
 	}
 	source := m.External(primaryName)
 	reason := whyDiverged(local, primary, next.Source != "" && next.Source != primaryName)
+	if reason == "" && (m.state.Phase != phaseAttaching || next.Source != primaryName) {
+		if reason, err = compareLastSegment(ctx, local, primary); err != nil {
+			return pendingOn(err)
+		}
+	}
 	if reason == "" && !local.receiving && !source.HasArchive() {
 		if removed, err := primary.hasRemoved(ctx, local.flushed); err != nil {
 			return pendingOn(err)

@@ -98,6 +98,25 @@ func (m *member) tryWrite(ctx context.Context) error {
 	return nil
 }
 
+// segmentQuery hashes a WAL segment up to and including the byte at a position. The file of a newer timeline begins with a copy of
+// the older timeline's WAL. The operator lets the replication user read files, because pg_rewind needs that.
+const segmentQuery = `SELECT sha256(pg_read_binary_file('pg_wal/' || max(name COLLATE "C"), 0, %[2]d %% min(size) + 1, true))
+	FROM pg_ls_dir('pg_wal', false, false) AS name, pg_size_bytes(current_setting('wal_segment_size')) AS size
+	WHERE name ~ ('^[0-9A-F]{8}%08[1]X' || lpad(upper(to_hex(%[2]d / size)), 8, '0') || '$')`
+
+// compareLastSegment returns why the end of a replica's WAL differs from the primary's WAL, or "". Two promotions at the same
+// position write identical timeline histories, but different WAL. It finds nothing if one server has removed the segment.
+func compareLastSegment(ctx context.Context, replica, primary server) (string, error) {
+	var own, theirs string
+	last := uint64(replica.flushed - 1)
+	query := fmt.Sprintf(segmentQuery, last>>32, uint32(last))
+	if err := errors.Join(replica.query(ctx, query, &own), primary.query(ctx, query, &theirs)); err != nil || own == "" || theirs == "" || own == theirs {
+		return "", err
+	}
+	return fmt.Sprintf("the replica's WAL before %s differs from the primary's, because two servers were promoted to timeline %d",
+		replica.flushed, replica.history.Current), nil
+}
+
 // hasRemoved reports whether a primary no longer has the WAL segment that contains a position.
 func (s server) hasRemoved(ctx context.Context, position wal.LSN) (bool, error) {
 	var removed string
