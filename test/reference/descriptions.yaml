@@ -68,6 +68,7 @@ keys:
     On a BackupStorageLocation, the bucket's default retention in COMPLIANCE mode. The agent sets it if it can query the store.
     Otherwise an operator may set it.
   tripod.dev/memory: On a csi-addons replication object, the driver's own state as JSON.
+  tripod.dev/mounted-twice: On a shared claim, the node of the standby's cluster that had the volume mounted. An operator removes it after checking the data.
   tripod.dev/multicluster-services: On a Cluster, the value `enabled` makes the hub read its ServiceExports and write its ServiceImports.
   tripod.dev/not-exported: The selector of an imported Service in a cluster that does not export it. Do not set it on a pod.
   tripod.dev/raised-by: On a NetworkFence, the datasets that may activate it. The cluster's administrator sets it.

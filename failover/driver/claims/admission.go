@@ -78,7 +78,8 @@ func (s Set) ObserveDetached(ctx context.Context, o *driver.Observation) {
 	if err := s.checkDetached(ctx); err != nil {
 		o.State, o.Message = driver.StateStopped, err.Error()
 	}
-	o.Checks = append(slices.Clip(o.Checks), s.cluster.CheckAdmissionPolicy(ctx, admissionPolicy, "a pod in this cluster could corrupt the shared volumes"))
+	policy := s.cluster.CheckAdmissionPolicy(ctx, admissionPolicy, "a pod in this cluster could corrupt the shared volumes")
+	o.Checks = append(slices.Clip(o.Checks), policy, s.checkDoubleMount(ctx))
 }
 
 // CheckAdmissionPolicy checks that a ValidatingAdmissionPolicy of the agent's manifest and its binding exist. hazard says what the

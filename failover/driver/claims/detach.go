@@ -34,10 +34,7 @@ func (s Set) awaitDetached(ctx context.Context) error {
 	return Await(ctx, func() (string, error) {
 		node, err := s.terminatingNode(ctx)
 		if node == "" && err == nil {
-			node, err = s.attachedNode(ctx, volumes)
-		}
-		if node == "" && err == nil {
-			node, err = s.mountingNode(ctx, volumes)
+			node, err = s.usingNode(ctx, volumes)
 		}
 		if node == "" {
 			return "", err
@@ -73,6 +70,14 @@ func (s Set) terminatingNode(ctx context.Context) (string, error) {
 		}
 	}
 	return "", err
+}
+
+// usingNode returns a node that has one of the volumes attached or mounted, or "".
+func (s Set) usingNode(ctx context.Context, volumes []*corev1.PersistentVolume) (string, error) {
+	if node, err := s.attachedNode(ctx, volumes); node != "" || err != nil {
+		return node, err
+	}
+	return s.mountingNode(ctx, volumes)
 }
 
 func (s Set) attachedNode(ctx context.Context, volumes []*corev1.PersistentVolume) (string, error) {

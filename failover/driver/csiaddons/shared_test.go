@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/claims"
 	"tripod.dev/tripod/failover/driver/conformance"
+	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/everystep"
 )
@@ -160,6 +162,37 @@ func TestAScaledUpStandbyCannotMountTheSharedVolume(t *testing.T) {
 		s.Do(func() { s.a.Put(workloadPath, "spec: {replicas: 1}") })
 		s.call(s.b, driver.Driver.Promote, 2)
 		s.expectWriter(s.b)
+	})
+}
+
+func TestAVolumeThatWasMountedBeforeItsDatasetExistedFailsASafetyCheck(t *testing.T) {
+	everystep.Once(t, func(t *testing.T, p *everystep.Play) {
+		failsCheck := func(o driver.Observation) bool {
+			return slices.ContainsFunc(o.Checks, func(c driver.Check) bool {
+				return c.Name == traits.DoubleMountCheck && traits.IsSafetyCheck(c.Name) && c.Problem != ""
+			})
+		}
+		s := newSharedStorage(t, p)
+		s.Do(func() {
+			s.b.blocked = true // Otherwise the rig fails the test for the second mount.
+			s.b.bind()
+			s.b.runPods()
+			s.a.Put(fencePath, "spec: {fenceState: Fenced}")
+		})
+		s.call(s.a, driver.Driver.Promote, 1)
+		for range 2 {
+			if o := s.call(s.b, following(false), 1); !failsCheck(o) || o.State != driver.StateStreaming {
+				t.Errorf("the standby reports %+v", o)
+			}
+		}
+		s.Do(func() { s.b.Put("shop/persistentvolumeclaims/data", "metadata: {annotations: null}") })
+		if failsCheck(s.call(s.b, following(false), 1)) {
+			t.Error("the check fails after the operator has removed the annotation")
+		}
+		s.call(s.b, fencePeer, 2)
+		if s.call(s.b, driver.Driver.Promote, 2); failsCheck(s.call(s.a, following(false), 2)) {
+			t.Error("the mount of a fenced primary counts as a double mount")
+		}
 	})
 }
 

@@ -69,6 +69,11 @@ func (r *sharedReplica) stop(ctx context.Context, c driver.Call, transition func
 	if err != nil {
 		return err
 	}
+	if next.Mode == modeReplica && (r.state.HeldEpoch == 0 || r.state.Settled) { // No mount can be left from a time as the primary.
+		if err := r.volumes.claims.RecordDoubleMount(ctx); err != nil {
+			return err
+		}
+	}
 	next.Whole, next.Settled = true, false
 	if err := r.save(ctx, next); err != nil {
 		return err

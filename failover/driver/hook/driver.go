@@ -217,7 +217,7 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (drive
 			return driver.Resynced{}, fmt.Errorf("dataset %s: this replica cannot become a standby, "+
 				"because the hub's request does not name another cluster as the primary: %w", c.Dataset.Key(), driver.ErrRefused)
 		}
-		if err := t.claims.Evict(ctx); err != nil {
+		if err := errors.Join(t.recordDoubleMount(ctx, c), t.claims.Evict(ctx)); err != nil {
 			return driver.Resynced{}, err
 		}
 		if err := t.detach(ctx); err != nil {

@@ -27,6 +27,14 @@ func (t target) detach(ctx context.Context) error {
 	return t.claims.Detach(ctx)
 }
 
+// recordDoubleMount applies only to the first epoch. In a later one, a standby's mount may be left from its time as the primary.
+func (t target) recordDoubleMount(ctx context.Context, c driver.Call) error {
+	if err := t.hook.Check(ctx); err != nil || !t.hook.Identity().StorageFencing || c.Epoch != 1 {
+		return err
+	}
+	return t.claims.RecordDoubleMount(ctx)
+}
+
 // start starts the workloads of a primary.
 func (t target) start(ctx context.Context) error {
 	if t.hook.Identity().StorageFencing {

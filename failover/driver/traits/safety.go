@@ -12,6 +12,8 @@ const (
 	StoreVersionCheck     = "StoreVersion"
 	// ReplicaWritesCheck fails for an etcd cluster to which a client has written while it was a replica.
 	ReplicaWritesCheck = "ReplicaWrites"
+	// DoubleMountCheck fails for a shared volume that both clusters have had mounted at the same time.
+	DoubleMountCheck = "DoubleMount"
 	// AdmissionPolicyCheck fails for a standby that Kubernetes does not keep from becoming a second writer.
 	AdmissionPolicyCheck = "AdmissionPolicy"
 )
@@ -19,7 +21,7 @@ const (
 // IsSafetyCheck reports whether a failure of the named check withdraws the condition Protected.
 func IsSafetyCheck(name string) bool {
 	switch name {
-	case DataSafetyCheck, CommitModuleCheck, WritePermissionsCheck, StoreVersionCheck, ReplicaWritesCheck, AdmissionPolicyCheck:
+	case DataSafetyCheck, CommitModuleCheck, WritePermissionsCheck, StoreVersionCheck, ReplicaWritesCheck, DoubleMountCheck, AdmissionPolicyCheck:
 		return true
 	}
 	return false
