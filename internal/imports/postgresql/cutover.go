@@ -56,10 +56,10 @@ func (c cutover) checkContents(ctx context.Context) error {
 		return c.verify(ctx)
 	}
 	servers, err := c.serverStarts(ctx)
-	if err == nil && servers != c.VerifiedServers {
-		return workflow.ErrNotVerified
+	if err != nil || servers != c.VerifiedServers {
+		return cmp.Or(err, workflow.ErrNotVerified)
 	}
-	return err
+	return c.checkColumnsUnchanged(ctx)
 }
 
 func (c cutover) refreshViews(ctx context.Context) error {
@@ -89,7 +89,7 @@ func (c cutover) switchWrites(ctx context.Context) error {
 	began := time.Now()
 	limited, cancel := context.WithTimeoutCause(ctx, c.options.MaxPause, fmt.Errorf("the pause reached --max-pause (%v)", c.options.MaxPause))
 	defer cancel()
-	err = workflow.InOrder(limited, c.source.fence, c.catchUp, c.checkHealth, c.copySequences, c.source.confirmFence)
+	err = workflow.InOrder(limited, c.source.fence, c.catchUp, c.checkHealth, c.checkColumnsUnchanged, c.copySequences, c.source.confirmFence)
 
 	// An interrupt must not leave both databases closed.
 	final, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)

@@ -144,6 +144,21 @@ func TestDifferentRowsBlockTheCutover(t *testing.T) {
 	r.must(r.Cutover(t.Context(), "app", quick))
 }
 
+func TestARewriteAfterTheComparisonBlocksTheCutover(t *testing.T) {
+	r := thoroughRig(t)
+	r.source.Exec("INSERT INTO orders (note) VALUES ('a')")
+	r.must(r.start())
+	quick := generous
+	quick.SkipVerify = true
+	r.before("ALLOW_CONNECTIONS false", func(func()) { r.source.Exec("ALTER TABLE orders ALTER note TYPE text USING upper(note)") })
+	for _, options := range []workflow.CutoverOptions{generous, quick} {
+		if err := r.Cutover(t.Context(), "app", options); !errors.Is(err, errColumnsAltered) {
+			t.Fatalf("the cutover with %+v returned %v", options, err)
+		}
+	}
+	r.fails(r.cutover(), "public.orders")
+}
+
 func TestFailedCutoverReopensTheSource(t *testing.T) {
 	r := thoroughRig(t)
 	check := r.write()

@@ -21,6 +21,8 @@ type record struct {
 	Schema map[string]string `json:"schema,omitempty"`
 	// VerifiedServers is the result of serverStarts at the last comparison, if that found no difference.
 	VerifiedServers string `json:"verifiedServers,omitempty"`
+	// VerifiedColumns is the result of column_versions.sql at the start of that comparison.
+	VerifiedColumns string `json:"verifiedColumns,omitempty"`
 	// DifferentTable is the table that differed in the last comparison.
 	DifferentTable string        `json:"differentTable,omitempty"`
 	Pause          time.Duration `json:"pause,omitempty"`

@@ -35,10 +35,27 @@ func (o *operation) serverStarts(ctx context.Context) (string, error) {
 	return source + " " + target, cmp.Or(sourceErr, targetErr)
 }
 
+// errColumnsAltered refuses a cutover whose comparison is older than a change that the schema's hashes cannot show.
+var errColumnsAltered = errors.New("a column of the source may have been altered since the last comparison, and PostgreSQL does not replicate " +
+	"the rows that ALTER COLUMN rewrites. Repeat the command without --skip-verify")
+
+func (o *operation) columnVersions(ctx context.Context) (string, error) {
+	return o.source.db.Text(ctx, sql("relations", "column_versions"))
+}
+
+func (o *operation) checkColumnsUnchanged(ctx context.Context) error {
+	columns, err := o.columnVersions(ctx)
+	if err == nil && columns != o.VerifiedColumns {
+		return errColumnsAltered
+	}
+	return err
+}
+
 // verify compares every replicated table, and records the result.
 func (o *operation) verify(ctx context.Context) error {
+	columns, columnsErr := o.columnVersions(ctx)
 	tables, err := o.source.tables(ctx, o.SkipRows)
-	if err != nil {
+	if err := cmp.Or(columnsErr, err); err != nil {
 		return err
 	}
 	o.printf("Comparing the rows of %d tables.", len(tables))
@@ -60,7 +77,7 @@ func (o *operation) verify(ctx context.Context) error {
 	if o.VerifiedServers, err = o.serverStarts(ctx); err != nil {
 		return err
 	}
-	o.DifferentTable = ""
+	o.VerifiedColumns, o.DifferentTable = columns, ""
 	o.printf("All tables are equal.")
 	return o.save(ctx, workflow.Following)
 }
