@@ -60,6 +60,7 @@ func TestAStandbyThatAcceptsNoConnectionsIsReportedAndPromoted(t *testing.T) {
 	f, l := newFleet(t, "north-1", "north-2", "south-1"), &ledger{}
 	f.form()
 	f.openBatchJob()
+	f.superuser("north-2", "ALTER SYSTEM SET log_error_verbosity = verbose") // it changes the lines that the guard parses
 	f.off("north-2")
 	f.comeBack("north-2")
 	f.reportsPosition("north-2", "north-1")

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"regexp"
 	"sync/atomic"
 )
 
@@ -74,7 +75,14 @@ var (
 	waitTerminated = []byte("WARNING:  canceling the wait for synchronous replication")
 )
 
+// sqlState follows the severity of every message if log_error_verbosity is verbose.
+var sqlState = regexp.MustCompile(`:  [0-9A-Z]{5}: `)
+
+// withoutSQLState returns a copy of a line of the server log, as it is at the default verbosity.
+func withoutSQLState(line []byte) []byte { return sqlState.ReplaceAllLiteral(line, []byte(":  ")) }
+
 func (w *waits) read(line []byte) {
+	line = withoutSQLState(line)
 	if bytes.Contains(line, []byte("]  WARNING:  hot standby is not possible because of insufficient parameter settings")) {
 		w.belowPrimary.Store(true)
 	}

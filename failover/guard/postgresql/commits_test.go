@@ -23,7 +23,8 @@ func TestWaitsThatEndedEarlyAreCountedFromTheLog(t *testing.T) {
 		"a cancel during our own stop": {log: prefix + "WARNING:  canceling wait for synchronous replication due to user request\n", stopping: true, want: 1},
 		"after a line longer than the buffer": {log: strings.Repeat("x", 200<<10) + "\n" + prefix +
 			"WARNING:  canceling wait for synchronous replication due to user request\n", want: 1},
-		"other words of it": {log: prefix + "ERROR:  canceling statement due to user request\n"},
+		"with log_error_verbosity = verbose": {log: prefix + "WARNING:  01000: canceling wait for synchronous replication due to user request\n", want: 1},
+		"other words of it":                  {log: prefix + "ERROR:  canceling statement due to user request\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWaits()

@@ -34,7 +34,8 @@ type recoveryLog struct {
 }
 
 // Write takes one line of the server log.
-func (r *recoveryLog) Write(line []byte) (int, error) {
+func (r *recoveryLog) Write(written []byte) (int, error) {
+	line := withoutSQLState(written)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if found := streamingLine.FindSubmatch(line); found != nil {
@@ -48,7 +49,7 @@ func (r *recoveryLog) Write(line []byte) (int, error) {
 			r.replayedAt = time.Now()
 		}
 	}
-	return len(line), nil
+	return len(written), nil
 }
 
 // waitsForSnapshot is true when a standby would accept connections by now, if the WAL on its volume allowed that.
