@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
@@ -42,6 +43,7 @@ func (d *daemon) blockCommits(ctx context.Context) (release func(), err error) {
 	if err != nil {
 		return func() {}, err
 	}
+	releaseAccounts := d.blockAccountStatements(ctx)
 	const within = "SET STATEMENT lock_wait_timeout = %d FOR BACKUP STAGE %s"
 	for _, statement := range []string{"SET GLOBAL event_scheduler = OFF",
 		fmt.Sprintf(within, ddlTimeoutSeconds, "START"), fmt.Sprintf(within, ddlTimeoutSeconds, "BLOCK_DDL"), "BACKUP STAGE BLOCK_COMMIT"} {
@@ -52,7 +54,26 @@ func (d *daemon) blockCommits(ctx context.Context) (release func(), err error) {
 	return func() {
 		_, _ = session.ExecContext(ctx, "BACKUP STAGE END") // it fails once the server has ended
 		_ = session.Close()
+		releaseAccounts()
 	}, err
+}
+
+// blockAccountStatements makes statements such as DROP USER wait before they change anything. BACKUP STAGE stops them only
+// between their change and the binlog. The shutdown would then keep that change on this server alone, or log it too late for the standby.
+func (d *daemon) blockAccountStatements(ctx context.Context) (release func()) {
+	session, err := d.Session(ctx)
+	if release = func() {}; err == nil {
+		release = func() {
+			_, _ = session.ExecContext(ctx, "UNLOCK TABLES") // it fails once the server has ended
+			_ = session.Close()
+		}
+		// Every account statement opens this table for writing.
+		_, err = session.ExecContext(ctx, fmt.Sprintf("SET STATEMENT lock_wait_timeout = %d FOR FLUSH TABLES mysql.global_priv WITH READ LOCK", ddlTimeoutSeconds))
+	}
+	if err != nil {
+		slog.Warn("the primary is shutting down while account statements may still be in progress", "error", err)
+	}
+	return release
 }
 
 // apart runs a server that nobody else can reach, for the time of work.
