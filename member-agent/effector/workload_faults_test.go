@@ -1,8 +1,11 @@
 package effector_test
 
 import (
+	"maps"
 	"os"
+	"slices"
 	"syscall"
+	"time"
 
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -36,12 +39,94 @@ var workloadFaultsByName = map[string]func(*workloadRig){
 	"standby-volume-loss": func(r *workloadRig) { r.loseVolume(r.standby) },
 }
 
-// loseVolume has a replica cloned again while the clients write, or wait for it.
-func (r *workloadRig) loseVolume(name string) {
+// overlappingFaultsByName hit a second server before the first has recovered. Only seeds with a DBA use them.
+var overlappingFaultsByName = map[string]func(*workloadRig){
+	"blackout": func(r *workloadRig) {
+		r.blackOut()
+		r.restorePower(r.primary, r.standby, asynchronousReplica)
+	},
+	"blackout-during-recovery": func(r *workloadRig) {
+		for range 2 {
+			r.blackOut()
+			r.restorePower(r.primary, r.standby, asynchronousReplica)
+		}
+	},
+	"blackout-and-failover": func(r *workloadRig) {
+		r.losePrimary()
+		r.blackOut()
+		r.restorePower(r.standby, asynchronousReplica)
+		r.promoteStandby()
+	},
+	// No commit may be acknowledged between the two losses.
+	"standby-loss-and-failover": func(r *workloadRig) {
+		r.powerOff(r.standby)
+		r.awaitGuardLoss(r.standby)
+		r.losePrimary()
+		r.comeBack(r.standby)
+		r.promoteStandby()
+	},
+	"failover-during-clone": func(r *workloadRig) {
+		r.startClone(asynchronousReplica)
+		r.losePrimary()
+		r.promoteStandby()
+	},
+	"primary-power-loss-during-clone": func(r *workloadRig) {
+		r.startClone(r.standby)
+		r.powerCycle(r.primary)
+	},
+	"failover-and-new-primary-power-loss": func(r *workloadRig) {
+		r.losePrimary()
+		r.promoteStandby()
+		r.powerCycle(r.primary)
+	},
+	"switchover-without-replica": func(r *workloadRig) {
+		r.powerOff(asynchronousReplica)
+		r.switchOver()
+		r.comeBack(asynchronousReplica)
+	},
+}
+
+func (r *workloadRig) blackOut() {
+	names := shuffled(r.random, slices.Sorted(maps.Keys(r.centers)))
+	for _, name := range names {
+		r.powerOff(name)
+	}
+	for _, name := range names {
+		r.awaitGuardLoss(name)
+	}
+}
+
+func (r *workloadRig) restorePower(names ...string) {
+	for _, name := range shuffled(r.random, names) {
+		r.comeBack(name)
+	}
+}
+
+func (r *workloadRig) awaitGuardLoss(name string) {
+	r.eventually("the agent in "+name+" reports the loss of its guard", func() bool { return !r.observed(name).GetGuardKnown() })
+}
+
+// startClone returns when a replica with an empty volume is being cloned, or has been.
+func (r *workloadRig) startClone(name string) {
 	r.powerOff(name)
+	r.awaitGuardLoss(name)
+	r.replaceWithEmptyVolume(name)
+	r.eventually(name+" starts a clone", func() bool {
+		o := r.observed(name)
+		return o.GetCopy() == "Partial" || o.GetCopy() == "Whole"
+	})
+}
+
+func (r *workloadRig) replaceWithEmptyVolume(name string) {
 	must(r.t, os.RemoveAll(r.volume(name)))
 	must(r.t, os.Mkdir(r.volume(name), 0o755))
 	r.comeBack(name)
+}
+
+// loseVolume has a replica cloned again while the clients write, or wait for it.
+func (r *workloadRig) loseVolume(name string) {
+	r.powerOff(name)
+	r.replaceWithEmptyVolume(name)
 	r.writeMore(r.load.Cycle())
 }
 
@@ -89,7 +174,15 @@ func (r *workloadRig) promoteStandby() {
 
 func (r *workloadRig) switchOver() {
 	closed := r.order(r.primary, agentv1.Verb_VERB_CLOSE, r.decide(func() {})).GetObservation()
-	r.order(r.standby, agentv1.Verb_VERB_CATCH_UP, func(d *agentv1.Directive) { d.PositionBytes = closed.GetPositionBytes() })
+	finalPosition := func(d *agentv1.Directive) { d.PositionBytes = closed.GetPositionBytes() }
+	if r.dba != nil && r.dba.interruptedReplication {
+		if result := r.direct(r.standby, agentv1.Verb_VERB_CATCH_UP, 20*time.Second, finalPosition); result.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
+			r.t.Logf("rolling the switchover back, as the hub does: %s", result.GetMessage())
+			r.order(r.primary, agentv1.Verb_VERB_PROMOTE, r.decide(func() {}))
+			return
+		}
+	}
+	r.order(r.standby, agentv1.Verb_VERB_CATCH_UP, finalPosition)
 	r.takeOver(r.primary, r.standby)
 	r.primary, r.standby = r.standby, r.primary
 	r.commit(func() { r.syncSet = []string{r.primary, r.standby} })

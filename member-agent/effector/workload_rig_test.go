@@ -32,21 +32,32 @@ type databaseFamily struct {
 	serverName string
 	// pauseApply makes a standby acknowledge transactions without applying them, until it restarts.
 	pauseApply string
+	// sessionSettings are set in every new session of client and admin.
+	sessionSettings map[string]string
+	// programs is the directory above bin of a MariaDB or MySQL.
+	programs string
 }
 
 func newPostgreSQLFamily(t *testing.T) databaseFamily {
 	f := newFleet(t, "north-1", "north-2", asynchronousReplica)
+	if *workloadDBA {
+		f.commit(func() { f.parameters = administeredPostgreSQLParameters })
+	}
 	f.form()
 	f.superuser("north-1", "CREATE ROLE inspector LOGIN SUPERUSER PASSWORD 'inspector'; ALTER ROLE ledger CREATEROLE")
+	session := map[string]string{}
 	open := func(name string, user *url.Userinfo) *sql.DB {
 		address := url.URL{Scheme: "postgres", User: user, Host: f.centers[name].address, Path: passwords["database"],
 			RawQuery: "sslmode=require&default_query_exec_mode=simple_protocol"}
+		for setting, value := range session {
+			address.RawQuery += "&" + setting + "=" + url.PathEscape(value)
+		}
 		db, err := sql.Open("pgx", address.String())
 		must(t, err)
 		return db
 	}
 	return databaseFamily{
-		fleet: f, dialect: workload.PostgreSQL, serverName: "postgres", pauseApply: "SELECT pg_wal_replay_pause()",
+		fleet: f, dialect: workload.PostgreSQL, serverName: "postgres", pauseApply: "SELECT pg_wal_replay_pause()", sessionSettings: session,
 		client: func(name string) *sql.DB {
 			return open(name, url.UserPassword(passwords["client-user"], passwords["client-password"]))
 		},
@@ -61,16 +72,17 @@ func newMariaDBFamily(t *testing.T) databaseFamily {
 func newSemisyncFamily(f *mariadbs, dialect *workload.Dialect) databaseFamily {
 	t := f.t
 	must(t, f.root("north-1").All(t.Context(), "GRANT CREATE USER ON *.* TO ledger", "GRANT SELECT ON ledger.* TO ledger WITH GRANT OPTION"))
+	session := map[string]string{}
 	open := func(configure func(*mysql.Config)) *sql.DB {
 		cfg := mysql.NewConfig()
-		cfg.DBName, cfg.Logger = passwords["database"], &mysql.NopLogger{}
+		cfg.DBName, cfg.Logger, cfg.Params = passwords["database"], &mysql.NopLogger{}, session
 		configure(cfg)
 		connector, err := mysql.NewConnector(cfg)
 		must(t, err)
 		return sql.OpenDB(connector)
 	}
 	return databaseFamily{
-		fleet: f.fleet, dialect: dialect, serverName: f.driver + "d", pauseApply: "FLUSH TABLES WITH READ LOCK",
+		fleet: f.fleet, dialect: dialect, serverName: f.driver + "d", pauseApply: "FLUSH TABLES WITH READ LOCK", sessionSettings: session, programs: f.programs,
 		client: func(name string) *sql.DB {
 			return open(func(cfg *mysql.Config) {
 				cfg.Net, cfg.Addr, cfg.TLS = "tcp", f.centers[name].address, &tls.Config{InsecureSkipVerify: true}
@@ -99,23 +111,35 @@ type workloadRig struct {
 	// as MariaDB's can, or that cannot be rewound, as MySQL.
 	// A server that is ahead of the new primary then needs an approval.
 	mayDiverge bool
+	// dba is nil unless the flag -workload.dba is set.
+	dba *dba
 }
 
 // newWorkloadRig writes to non-transactional tables for even seeds.
 func newWorkloadRig(t *testing.T, family databaseFamily, seed uint64) *workloadRig {
 	r := &workloadRig{fleet: family.fleet, family: family, primary: "north-1", standby: "north-2", random: rand.New(rand.NewPCG(seed, 0)),
-		load: workload.New(workload.Config{Dialect: family.dialect, Seed: seed, Clients: 3, NonTransactional: seed%2 == 0})}
+		load: workload.New(workload.Config{Dialect: family.dialect, Seed: seed, Clients: 3, NonTransactional: seed%2 == 0, ComplexTransactions: *workloadDBA})}
 	db := family.client(r.primary)
 	defer db.Close()
 	must(t, r.load.CreateSchema(t.Context(), db))
+	if *workloadDBA {
+		r.dba = newDBA(r)
+	}
 	return r
 }
 
 // round injects one fault under load, waits for the recovery, and compares all servers.
-func (r *workloadRig) round(fault string) {
+// The DBA's activities begin before the fault, and end before the recovery.
+func (r *workloadRig) round(fault string, activities ...string) {
 	inject, known := workloadFaultsByName[fault]
 	if !known {
+		inject, known = overlappingFaultsByName[fault]
+	}
+	if !known {
 		r.t.Fatalf("there is no fault %q", fault)
+	}
+	if r.dba != nil {
+		r.dba.renewPreparedTransactions()
 	}
 	started, db := time.Now(), r.family.client(r.primary)
 	defer db.Close()
@@ -127,15 +151,25 @@ func (r *workloadRig) round(fault string) {
 	})
 	defer func() { cancel(); _ = r.run.Wait() }() // on a failure, too
 	r.writeMore(r.load.Cycle()/2 + r.random.IntN(r.load.Cycle()))
+	if r.dba != nil {
+		r.dba.begin(activities)
+	}
 	r.t.Logf("%s: injecting the fault; the primary is %s", fault, r.primary)
 	r.mayDiverge = false
 	inject(r)
+	if r.dba != nil {
+		r.dba.end()
+	}
 	r.run.Stop()
 	r.eventually("the clients' last operations end", r.run.Ended)
 	must(r.t, r.run.Wait())
+	must(r.t, db.Close()) // MariaDB releases a prepared transaction when its session ends
 	r.awaitReplication()
 	r.compare()
 	r.awaitReplication() // a restarted primary's replicas may have been re-cloned since
+	if r.dba != nil {
+		r.dba.awaitProtection()
+	}
 	r.t.Logf("%s: %d operations were acknowledged, and all servers agree after %v", fault, r.run.Acknowledged(), time.Since(started).Round(time.Second))
 }
 
@@ -168,7 +202,7 @@ func (r *workloadRig) awaitReplication() {
 func (r *workloadRig) compare() {
 	var primary *workload.Contents
 	r.poll("the primary can be read", func() (err error) { primary, err = r.read(r.primary); return err })
-	must(r.t, r.load.Verify(primary))
+	must(r.t, r.verify(primary))
 	for _, name := range []string{r.standby, asynchronousReplica} {
 		r.poll(name+" has the contents of "+r.primary, func() error {
 			replica, err := r.read(name)
@@ -183,6 +217,13 @@ func (r *workloadRig) compare() {
 	}
 }
 
+func (r *workloadRig) verify(primary *workload.Contents) error {
+	if r.dba != nil {
+		return r.dba.verify(primary)
+	}
+	return r.load.Verify(primary)
+}
+
 func (r *workloadRig) read(name string) (*workload.Contents, error) {
 	db := r.family.admin(name)
 	defer db.Close()
@@ -195,6 +236,9 @@ func (r *workloadRig) read(name string) (*workload.Contents, error) {
 func (r *workloadRig) order(name string, verb agentv1.Verb, change func(*agentv1.Directive)) (result *agentv1.DirectiveResult) {
 	r.poll(verb.String()+" in "+name, func() error {
 		if result = r.direct(name, verb, 30*time.Second, change); result.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
+			if r.dba != nil && verb == agentv1.Verb_VERB_PROMOTE {
+				r.dba.approveLossIfAsked(name, result.GetMessage())
+			}
 			return fmt.Errorf("%v: %s", result.GetOutcome(), result.GetMessage())
 		}
 		return nil

@@ -14,18 +14,20 @@ const separator = "|"
 
 // Contents is everything that the checker reads from one server.
 type Contents struct {
-	// Objects maps "KIND NAME" to the definition of a schema object, an account or a grant.
+	// Objects maps "KIND NAME" to the definition of a schema object, an account, a grant or a prepared transaction.
 	Objects map[string]string
 	// Rows maps a table to its rows, each with all of its columns. Tables of non-transactional
 	// storage engines are left out: nothing is promised for their rows.
 	Rows map[string][]string
+
+	replicasHidePrepared bool
 }
 
 // Read returns the contents of db's current database and the server's accounts. It needs an
 // administrator's connection. It takes no snapshot, so the result is consistent only while
 // nothing is written.
 func Read(ctx context.Context, d *Dialect, db *sql.DB) (*Contents, error) {
-	c := &Contents{Objects: map[string]string{}, Rows: map[string][]string{}}
+	c := &Contents{Objects: map[string]string{}, Rows: map[string][]string{}, replicasHidePrepared: d.replicasHidePrepared}
 	for kind, query := range d.catalog {
 		rows, err := readRows(ctx, db, query)
 		if err != nil {
@@ -37,17 +39,29 @@ func Read(ctx context.Context, d *Dialect, db *sql.DB) (*Contents, error) {
 			c.Objects[kind+" "+name] += definition + "\n"
 		}
 	}
+	prepared, err := readRows(ctx, db, d.listPrepared)
+	if err != nil {
+		return nil, fmt.Errorf("list prepared transactions: %w", err)
+	}
+	for _, row := range prepared {
+		c.Objects[preparedKind+" "+row[strings.LastIndex(row, separator)+1:]] = ""
+	}
 	tables, err := readRows(ctx, db, d.transactionalTables)
 	if err != nil {
 		return nil, fmt.Errorf("list tables: %w", err)
 	}
 	for _, table := range tables {
-		q := d.identifierQuote
-		if c.Rows[table], err = readRows(ctx, db, "SELECT * FROM "+q+strings.ReplaceAll(table, q, q+q)+q); err != nil {
+		if c.Rows[table], err = ReadTable(ctx, d, db, table); err != nil {
 			return nil, fmt.Errorf("read table %s: %w", table, err)
 		}
 	}
 	return c, nil
+}
+
+// ReadTable returns the rows of one table, in the format of [Contents].
+func ReadTable(ctx context.Context, d *Dialect, db *sql.DB, table string) ([]string, error) {
+	q := d.identifierQuote
+	return readRows(ctx, db, "SELECT * FROM "+q+strings.ReplaceAll(table, q, q+q)+q)
 }
 
 func readRows(ctx context.Context, db *sql.DB, query string) ([]string, error) {
@@ -85,6 +99,7 @@ func Diff(primary, replica *Contents) []string {
 	for _, key := range unionOfKeys(primary.Objects, replica.Objects) {
 		want, expected := primary.Objects[key]
 		switch got, exists := replica.Objects[key]; {
+		case replica.replicasHidePrepared && strings.HasPrefix(key, preparedKind+" "):
 		case !exists:
 			found = append(found, key+" is missing")
 		case !expected:
@@ -94,7 +109,7 @@ func Diff(primary, replica *Contents) []string {
 		}
 	}
 	for _, table := range unionOfKeys(primary.Rows, replica.Rows) {
-		found = append(found, diffRows(table, primary.Rows[table], replica.Rows[table])...)
+		found = append(found, DiffRows(table, primary.Rows[table], replica.Rows[table])...)
 	}
 	return found
 }
@@ -105,8 +120,8 @@ func unionOfKeys[V any](a, b map[string]V) []string {
 	return slices.Compact(keys)
 }
 
-// diffRows compares multisets, because a table without a primary key may hold a row twice.
-func diffRows(table string, want, got []string) []string {
+// DiffRows compares multisets, because a table without a primary key may hold a row twice.
+func DiffRows(table string, want, got []string) []string {
 	surplus := map[string]int{}
 	for _, row := range got {
 		surplus[row]++

@@ -26,6 +26,13 @@ type Dialect struct {
 	// createTrigger makes a trigger that copies each new row of {p}orders to {p}audit.
 	createTrigger []string
 	dropTrigger   string
+	// prepare leaves the prepared transaction {name}, which inserts ({n}, {n}) into {p}twophase.
+	prepare                          []string
+	commitPrepared, rollbackPrepared string
+	// listPrepared has the names of the prepared transactions in its last column.
+	listPrepared string
+	// replicasHidePrepared is true if only a primary lists its prepared transactions.
+	replicasHidePrepared bool
 	// objects are the kinds of objects that are created, changed and dropped.
 	objects []objectKind
 	// storageEngines are the non-transactional ones.

@@ -1,6 +1,6 @@
 // Package workload is a seeded application for PostgreSQL, MariaDB and MySQL, and the checker of what it
 // leaves behind. Besides rows, it changes schemas, views, routines, triggers, events, sequences
-// and accounts.
+// and accounts, and it can use two-phase commits.
 //
 // Each client owns the objects whose names begin with its prefix, and sends one operation at a
 // time. So the acknowledged operations determine the client's data exactly, except for at most

@@ -49,6 +49,12 @@ var MariaDB = &Dialect{
 	createProcedure: "CREATE PROCEDURE {name}(k bigint) INSERT INTO {p}accounts (id, v) VALUES (k, {n})",
 	createTrigger:   []string{"CREATE TRIGGER {name} AFTER INSERT ON {p}orders FOR EACH ROW INSERT INTO {p}audit VALUES (NEW.id, NEW.v)"},
 	dropTrigger:     "DROP TRIGGER {name}",
+
+	prepare:          []string{"XA START '{name}'", insertTwoPhaseRow, "XA END '{name}'", "XA PREPARE '{name}'"},
+	commitPrepared:   "XA COMMIT '{name}'",
+	rollbackPrepared: "XA ROLLBACK '{name}'",
+	listPrepared:     "XA RECOVER",
+
 	objects: []objectKind{{
 		kind:   "column",
 		create: []string{"ALTER TABLE {p}accounts ADD COLUMN {name} bigint DEFAULT {n}"},

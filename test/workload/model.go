@@ -79,7 +79,7 @@ func (m *model) diff(prefix string, c *Contents) []string {
 		for _, row := range c.Rows[table] {
 			got = append(got, strings.Join(strings.SplitN(row, separator, 3)[:2], separator))
 		}
-		found = append(found, diffRows(table, want, got)...)
+		found = append(found, DiffRows(table, want, got)...)
 	}
 	return found
 }

@@ -25,6 +25,8 @@ type generator struct {
 	model   *model
 	// engines are the non-transactional storage engines in use.
 	engines []string
+	// complexTransactions is [Config.ComplexTransactions].
+	complexTransactions bool
 	// n is the number of the current operation. It has seven digits, so no number contains another.
 	n int
 	// deck holds the operations that are left of the current cycle.
@@ -49,6 +51,9 @@ func (g *generator) cycle() []func() *operation {
 	}
 	for _, engine := range g.engines {
 		all = append(all, func() *operation { return g.writeNonTransactional(engine) })
+	}
+	if g.complexTransactions {
+		all = append(all, g.manySavepoints, g.twoPhaseCommit, g.twoPhaseCommit, g.twoPhaseCommit)
 	}
 	return all
 }
@@ -106,6 +111,9 @@ func (g *generator) schema() []*operation {
 	}
 	for _, engine := range g.engines {
 		all = append(all, object("table", strings.ToLower(engine), "CREATE TABLE {name}"+withKey+" ENGINE = "+engine))
+	}
+	if g.complexTransactions {
+		all = append(all, table("twophase", "CREATE TABLE {name}"+withKey))
 	}
 	return all
 }

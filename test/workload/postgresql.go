@@ -38,6 +38,13 @@ var PostgreSQL = &Dialect{
 		"CREATE OR REPLACE FUNCTION {p}copy_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO {p}audit VALUES (NEW.id, NEW.v); RETURN NULL; END'",
 		"CREATE TRIGGER {name} AFTER INSERT ON {p}orders FOR EACH ROW EXECUTE FUNCTION {p}copy_row()", "COMMIT"},
 	dropTrigger: "DROP TRIGGER {name} ON {p}orders",
+
+	prepare:              []string{"BEGIN", insertTwoPhaseRow, "PREPARE TRANSACTION '{name}'"},
+	commitPrepared:       "COMMIT PREPARED '{name}'",
+	rollbackPrepared:     "ROLLBACK PREPARED '{name}'",
+	listPrepared:         "SELECT gid FROM pg_prepared_xacts",
+	replicasHidePrepared: true,
+
 	objects: []objectKind{{
 		kind:   "column",
 		create: []string{"ALTER TABLE {p}accounts ADD COLUMN {name} bigint DEFAULT {n}"},

@@ -18,6 +18,9 @@ type Config struct {
 	Clients int
 	// NonTransactional adds writes to MariaDB's MEMORY, MyISAM and Aria tables.
 	NonTransactional bool
+	// ComplexTransactions adds two-phase commits, and transactions with more than 64 savepoints.
+	// PostgreSQL then needs a max_prepared_transactions of at least twice the number of clients.
+	ComplexTransactions bool
 }
 
 // Workload is a set of clients with the record of what they were acknowledged. Its methods must
@@ -30,6 +33,14 @@ type client struct {
 	generator
 	// unanswered is the operation that was interrupted, and may or may not have taken effect.
 	unanswered *operation
+	// verified is the model as of the last verification, and acknowledged lists the operations since then.
+	verified     *model
+	acknowledged []*operation
+}
+
+func (c *client) record(op *operation) {
+	op.apply(c.model)
+	c.acknowledged = append(c.acknowledged, op)
 }
 
 // New returns a workload that has not written anything yet.
@@ -37,10 +48,11 @@ func New(cfg Config) *Workload {
 	w := &Workload{}
 	for i := range cfg.Clients {
 		g := generator{dialect: cfg.Dialect, prefix: fmt.Sprintf("c%d_", i), random: rand.New(rand.NewPCG(cfg.Seed, uint64(i))), model: newModel(), n: firstNumber}
+		g.complexTransactions = cfg.ComplexTransactions
 		if cfg.NonTransactional {
 			g.engines = cfg.Dialect.storageEngines
 		}
-		w.clients = append(w.clients, &client{generator: g})
+		w.clients = append(w.clients, &client{generator: g, verified: newModel()})
 	}
 	return w
 }
@@ -50,18 +62,26 @@ func (w *Workload) Cycle() int { return len(w.clients) * len(w.clients[0].cycle(
 
 // CreateSchema creates the objects that the clients start with.
 func (w *Workload) CreateSchema(ctx context.Context, db *sql.DB) error {
+	for _, c := range w.clients {
+		if err := c.executeAll(ctx, db, c.schema()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// executeAll runs operations in one session, up to the first error.
+func (c *client) executeAll(ctx context.Context, db *sql.DB, operations []*operation) error {
 	conn, err := db.Conn(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	for _, c := range w.clients {
-		for _, op := range c.schema() {
-			if err := op.execute(ctx, conn); err != nil {
-				return err
-			}
-			op.apply(c.model)
+	for _, op := range operations {
+		if err := op.execute(ctx, conn); err != nil {
+			return err
 		}
+		c.record(op)
 	}
 	return nil
 }
@@ -118,7 +138,7 @@ func (c *client) run(ctx context.Context, conn *sql.Conn, r *Run) error {
 		op := c.next()
 		switch err := op.execute(ctx, conn); {
 		case err == nil:
-			op.apply(c.model)
+			c.record(op)
 			r.acknowledged.Add(1)
 		case c.dialect.interrupted(err):
 			c.unanswered = op
@@ -160,7 +180,7 @@ func (w *Workload) Verify(primary *Contents) error {
 func (c *client) verify(primary *Contents) error {
 	differences := c.model.diff(c.prefix, primary)
 	if len(differences) == 0 {
-		c.unanswered = nil
+		c.continueFrom(c.model)
 		return nil
 	}
 	problem := "the database differs from what was acknowledged: " + strings.Join(differences, "; ")
@@ -172,6 +192,30 @@ func (c *client) verify(primary *Contents) error {
 	if differences := applied.diff(c.prefix, primary); len(differences) > 0 {
 		return fmt.Errorf("%s\nif the interrupted operation %q took effect: %s", problem, c.unanswered.statements, strings.Join(differences, "; "))
 	}
-	c.model, c.unanswered = applied, nil
+	c.continueFrom(applied)
 	return nil
+}
+
+func (c *client) continueFrom(verified *model) {
+	c.model, c.verified, c.acknowledged, c.unanswered = verified, verified.clone(), nil, nil
+}
+
+// VerifyAfterLoss replaces [Workload.Verify] after an operator has approved a data loss. Each client may have lost
+// its latest operations, but none that an earlier call has verified. It returns the number of lost operations.
+func (w *Workload) VerifyAfterLoss(primary *Contents) (lost int, err error) {
+	for _, c := range w.clients {
+		acknowledged, problem := c.acknowledged, c.verify(primary)
+		for kept := len(acknowledged) - 1; problem != nil && kept >= 0; kept-- {
+			earlier := c.verified.clone()
+			for _, op := range acknowledged[:kept] {
+				op.apply(earlier)
+			}
+			if len(earlier.diff(c.prefix, primary)) == 0 {
+				c.continueFrom(earlier)
+				lost, problem = lost+len(acknowledged)-kept, nil
+			}
+		}
+		err = errors.Join(err, problem)
+	}
+	return lost, err
 }
