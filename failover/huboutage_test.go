@@ -63,3 +63,12 @@ func TestTheStatusSaysWhetherADatabaseSurvivesAHubOutage(t *testing.T) {
 		})
 	}
 }
+
+func TestADatabaseDoesNotSurviveAHubOutageWithoutItsStandbysPod(t *testing.T) {
+	w := newWorld(t).steady()
+	w.alter("north-2", func(o *Observed) { o.Fault = Fault{Reason: v1alpha1.FaultPodMissing, Epoch: 1} })
+	w.turns(3)
+	if c := meta.FindStatusCondition(w.app().Status.Conditions, v1alpha1.ConditionSurvivesHubOutage); c == nil || c.Reason != "PledgerDisconnected" {
+		t.Errorf("the condition is %+v", c)
+	}
+}

@@ -197,3 +197,17 @@ func TestAStandbyWhoseAPIServerIsDownTakesOverIfItsGuardEndsThePledges(t *testin
 		}
 	}
 }
+
+func TestARequestedFailoverDoesNotStopThePrimaryBesideASilentStandby(t *testing.T) {
+	for _, silent := range [][]string{nil, {"south-1"}} {
+		w := quorumWorld(t, new(true))
+		for _, standby := range []string{"north-2", "south-1"} {
+			w.alter(standby, func(o *Observed) { o.Age = 0 })
+		}
+		w.order("north-2")
+		w.beats(24, silent...)
+		if stopped := w.count(VerbFence) > 0; stopped != (silent == nil) {
+			t.Errorf("with %v silent, the primary is stopped: %t; the run is %s (%s)", silent, stopped, w.run().Status.Phase, w.run().Status.Reason)
+		}
+	}
+}

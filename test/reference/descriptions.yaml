@@ -245,7 +245,7 @@ reasons:
   PlanSelector: A selector of the plan is invalid.
   PlanWouldStop: After the loss of a center, the automatic plan would wait for an operator.
   Planned: The cluster's region is evacuated for an exercise or a maintenance.
-  PledgerDisconnected: A cluster whose pledge the primary would need during a hub outage is disconnected.
+  PledgerDisconnected: A cluster whose pledge the primary would need during a hub outage is disconnected, or its API server or standby is down.
   PledgesNotEnabled: Failsafe mode is not enabled for the dataset yet.
   PodUpdateFinished: The agent has ended a pod update, and Kubernetes controls the workload's rollouts again.
   PodUpdateStarted: The agent has suspended a workload's rollouts while it drains and updates the pods.

@@ -28,7 +28,7 @@ func (x preflight) advance() {
 		x.Apply(&runstate.Blocker{Action: runstate.WaitInPreflight, Reason: snapshot.ReasonNoTarget, Message: why})
 		return
 	}
-	if o := runstate.ParentPaused(x.Case); o != nil {
+	if o := runstate.FirstBlocker(runstate.ParentPaused(x.Case), quorumUnconfirmed(x.Case, moving, target)); o != nil {
 		x.Apply(o)
 		return
 	}

@@ -3,16 +3,42 @@ package phases
 import (
 	"fmt"
 	"slices"
+	"time"
 
+	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/targets"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // A failover away from a primary with a quorum compares the quorum's standbys (docs/decisions/0042). Each
 // stops following and reports where its WAL ends. If one is ahead of the target, the target fetches the
 // rest from it. The target then has every acknowledged write, and joins the sync set.
+
+// quorumUnconfirmed delays the failover of a working primary until every standby of its quorum has reported since the request.
+// A standby that was cut off a moment earlier could not be compared, so stopping the primary would begin an outage that only
+// an accepted data loss ends. Such a standby leaves the quorum within seconds.
+func quorumUnconfirmed(c *runstate.Case, moving []*v1alpha1.Dataset, target targets.Target) *runstate.Blocker {
+	// A creation timestamp has only whole seconds. It is in the future if the clock of an earlier leader was ahead.
+	requested := c.Now.Sub(c.Committed.Run.CreationTimestamp.Time) - time.Second
+	if c.IsPlanned() || target.Loss.Possible || requested < -time.Second {
+		return nil
+	}
+	for _, d := range moving {
+		if c.Detection.Classes[d.Status.Primary] != detection.Healthy || replicas.PrimaryFaulty(c.Snapshot, d) {
+			continue
+		}
+		for _, name := range d.Status.Quorum.Members() {
+			if o, fresh := snapshot.FreshObservation(c.Snapshot, d, name); !fresh || o.Age > requested {
+				return &runstate.Blocker{Action: runstate.WaitInPreflight, Reason: snapshot.ReasonConfirmingStandbys,
+					Message: fmt.Sprintf("the run is checking that the standbys of dataset %s are still connected, before it stops the primary", snapshot.Key(d))}
+			}
+		}
+	}
+	return nil
+}
 
 // comparable is true while a failover's target is not proven to have every write, and a comparison can
 // prove it. A comparison that has exceeded the command timeout is retried only when it would succeed at once.

@@ -34,7 +34,7 @@ func assessHubOutage(s *snapshot.Snapshot, det detection.Detection, app *v1alpha
 		}
 		guarded = true
 		c := targetchecks.NewCheck(hubOutageCheck, d.Status.Primary)
-		if risk := hubOutageRisk(s.Fleet, det, d); risk != nil {
+		if risk := hubOutageRisk(s, det, d); risk != nil {
 			c.Result, c.Message = v1alpha1.PreflightWarning, risk.message
 			if worst.status != metav1.ConditionFalse {
 				worst = *risk
@@ -53,11 +53,12 @@ func assessHubOutage(s *snapshot.Snapshot, det detection.Detection, app *v1alpha
 
 // hubOutageRisk returns nil if pledges would keep the primary of d. The messages hold no addresses
 // or errors, so that a change of those does not rewrite the status of every application.
-func hubOutageRisk(f detection.Fleet, det detection.Detection, d *v1alpha1.Dataset) *outageRisk {
+func hubOutageRisk(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset) *outageRisk {
 	stops := func(reason, why string) *outageRisk {
 		return &outageRisk{metav1.ConditionFalse, reason, fmt.Sprintf(
 			"if the hub went down, the primary of dataset %s would stop to prevent a split brain, because %s", d.Name, why)}
 	}
+	f := s.Fleet
 	primary, pledgers := d.Status.Primary, replicas.Pledgers(f, d)
 	if len(pledgers) == 0 {
 		return stops("NoPledger", "the dataset has no replica in another cluster. Add a replica to spec.members")
@@ -65,10 +66,15 @@ func hubOutageRisk(f detection.Fleet, det detection.Detection, d *v1alpha1.Datas
 	var unverified *outageRisk
 	for _, name := range pledgers {
 		cluster, _ := f.Cluster(name)
+		fault, _ := replicas.CurrentFault(s, d, name)
 		switch reached, probed := f.AgentProbes[detection.AgentPair{From: primary, To: name}]; {
 		case det.Classes[name] == detection.Lost || det.Classes[name] == "":
 			return stops("PledgerDisconnected", fmt.Sprintf(
 				"its standby's cluster %s is disconnected. See tripodctl clusters", name))
+		case det.Classes[name] == detection.Unobservable:
+			return stops("PledgerDisconnected", fmt.Sprintf("the agent in its standby's cluster %s is down or cannot reach its API server. See tripodctl clusters", name))
+		case fault.Reason == v1alpha1.FaultPodMissing || fault.Reason == v1alpha1.FaultUnreachable:
+			return stops("PledgerDisconnected", fmt.Sprintf("its standby's pod in cluster %s is down. Check that pod", name))
 		case !cluster.HasAgentAddress:
 			return stops("NoAgentAddress", fmt.Sprintf("the agent of cluster %s has no address for other agents. "+
 				"Upgrade that agent, or set the address: tripodctl agent-manifest %s --upgrade --agent-address HOST:PORT", name, name))

@@ -92,6 +92,9 @@ const (
 	ReasonWaitsForOther = "WaitsForDependency"
 )
 
+// ReasonConfirmingStandbys means that a requested failover waits for a report from each standby before it stops a working primary.
+const ReasonConfirmingStandbys = "ConfirmingStandbys"
+
 // ReasonPrimaryUnobservable means that the primary's cluster is connected, but its agent cannot report on the
 // database. The condition Available is then Unknown, and the time does not count towards an RTO.
 const ReasonPrimaryUnobservable = "PrimaryUnobservable"

@@ -163,7 +163,12 @@ func (f *Fleet) prepare(ctx context.Context, program string, arguments ...string
 	return cmd
 }
 
+// commandTimeout fails a scenario whose command follows a run that waits for an operator.
+const commandTimeout = 10 * time.Minute
+
 func (f *Fleet) command(ctx context.Context, input io.Reader, program string, arguments ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
 	cmd := f.prepare(ctx, program, arguments...)
 	cmd.Stdin = input
 	var out, errs bytes.Buffer
