@@ -60,7 +60,10 @@ func (f *mariadbs) awaitClone(name string) {
 // mariadb-dump fails on, and with FLOAT values that it rounds.
 func TestMariaDBClonesAStandbyThatCannotApplyATransaction(t *testing.T) {
 	t.Parallel()
-	f := formedMariaDBs(t)
+	forEachCloneMethod(t, testCloneAfterApplyFailure)
+}
+
+func testCloneAfterApplyFailure(t *testing.T, f *mariadbs, _ bool) {
 	must(t, f.client("north-1").All(t.Context(), "CREATE TABLE ledger.c (a int PRIMARY KEY, b int)", "INSERT INTO ledger.c VALUES (20, 0)",
 		"CREATE ALGORITHM = MERGE VIEW ledger.`stale ü.v` AS SELECT a, b, 'it''s \\\\ 账\\n' AS text FROM ledger.c WHERE a > 0 WITH CHECK OPTION",
 		"ALTER TABLE ledger.c DROP b",

@@ -75,7 +75,12 @@ func TestMariaDBKeepsAcknowledgedXAStatementsThroughACrashOfTheStandby(t *testin
 }
 
 func TestMariaDBClonesPreparedXATransactions(t *testing.T) {
-	f, ctx := newAdministeredPair(t, server.Name), t.Context()
+	beyondCI(t)
+	forEachCloneMethod(t, testClonePreparedXA)
+}
+
+func testClonePreparedXA(t *testing.T, f *mariadbs, _ bool) {
+	ctx := t.Context()
 	f.prepareXA("north-1", 1)
 	for range 4 {
 		must(t, f.root("north-1").Exec(ctx, "FLUSH LOCAL BINARY LOGS"))
@@ -109,7 +114,12 @@ func TestMariaDBClonesPreparedXATransactions(t *testing.T) {
 }
 
 func TestMariaDBClonesStoredGeneratedValuesOrRefuses(t *testing.T) {
-	f, ctx := newAdministeredPair(t, server.Name), t.Context()
+	beyondCI(t)
+	forEachCloneMethod(t, testCloneGeneratedValues)
+}
+
+func testCloneGeneratedValues(t *testing.T, f *mariadbs, physical bool) {
+	ctx := t.Context()
 	f.awaits()
 	must(t, f.root("north-1").Exec(ctx, "SET GLOBAL time_zone = '+08:00'"))
 	c := f.client("north-1")
@@ -122,8 +132,10 @@ func TestMariaDBClonesStoredGeneratedValuesOrRefuses(t *testing.T) {
 	must(t, c.All(ctx, book("local"), book("mixed"), "SET time_zone = '+00:00'", book("utc"), book("mixed")))
 	f.emptyVolume("north-2")
 	f.comeBack("north-2")
-	f.until("north-2", "the clone is refused", func(o *agentv1.DatasetObservation) bool { return strings.Contains(o.GetWaits(), "`ledger`.`mixed`") })
-	must(t, c.Exec(ctx, "ALTER TABLE ledger.mixed MODIFY day date"))
+	if !physical {
+		f.until("north-2", "the clone is refused", func(o *agentv1.DatasetObservation) bool { return strings.Contains(o.GetWaits(), "`ledger`.`mixed`") })
+		must(t, c.Exec(ctx, "ALTER TABLE ledger.mixed MODIFY day date"))
+	}
 	f.until("north-2", "its clone streams", func(o *agentv1.DatasetObservation) bool { return o.GetState() == "Streaming" })
 	for table, want := range map[string]string{"local": "2026-01-01", "utc": "2025-12-31", "mixed": "2025-12-31,2026-01-01"} {
 		f.awaitValue("north-2", "SELECT group_concat(day ORDER BY day) FROM ledger."+table, want)

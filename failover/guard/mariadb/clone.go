@@ -4,29 +4,42 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"net"
-	"os"
-	"slices"
+	"log/slog"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
-	"tripod.dev/tripod/failover/guard/mariadb/internal/dumpproxy"
-	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/internal/mysql/gtid"
 	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// Copy replaces the copy by a dump of one snapshot of the source.
+// maxBackupFailures is how many physical clones may fail in a row before one attempt uses a dump.
+const maxBackupFailures = 3
+
+// errNeedsDump means that a physical clone is not possible.
+var errNeedsDump = errors.New("a physical clone is not possible")
+
+// clone builds a new data directory from a source.
+type clone struct {
+	*place
+	// fresh is nil until the new database runs.
+	fresh, source *server.Client
+	login         server.Login
+	sourceVersion server.Version
+}
+
+// Copy replaces the data directory by a clone of the source. An interrupted clone leaves the present directory unchanged.
 func (c copies) Copy(ctx context.Context, source *agentv1.SourceFacts, epoch int64, keepAside bool) error {
 	from, password, err := c.ConnectToSource(ctx, source.GetAddress())
 	if err != nil {
 		return err
 	}
 	defer from.Close()
-	version, err := c.sourceVersion(ctx, from)
+	version, err := c.checkSourceVersion(ctx, from)
 	if err == nil {
 		err = from.Exec(ctx, "DO GET_LOCK(concat(?, md5(?)), 0)", mysqlfamily.CloningLock, c.Cluster)
+	}
+	if err == nil {
+		err = awaitExactPosition(ctx, from)
 	}
 	if err != nil {
 		return err
@@ -36,179 +49,58 @@ func (c copies) Copy(ctx context.Context, source *agentv1.SourceFacts, epoch int
 		return err
 	}
 	login := server.Login{Address: source.GetAddress(), User: server.ReplicationUser, Password: password}
-	err = c.build(ctx, 0, nil, func(d *daemon) error {
-		// The system tables will be the source's, and the first start upgrades them if they are older.
-		return errors.Join(clone{place: c.place, fresh: d.Client, source: from, login: login}.fill(ctx), c.recordVersion(c.Volume.Path(mysqlfamily.NewData), version))
-	})
-	if err != nil {
+	if err := (clone{place: c.place, source: from, login: login, sourceVersion: version}).run(ctx); err != nil {
 		return err
 	}
 	defer c.publishCrashCheck(nil)
 	return c.Swap(old)
 }
 
-// clone fills a new, running database from a source.
-type clone struct {
-	*place
-	fresh, source *server.Client
-	login         server.Login
-}
-
-func (c clone) fill(ctx context.Context) error {
-	before, err := c.readUnversioned(ctx)
-	if err != nil {
-		return err
-	}
-	generated, err := c.beginGeneratedCheck(ctx)
-	defer generated.close()
-	if err != nil {
-		return err
-	}
-	xa, err := c.readXAState(ctx)
-	if err != nil {
-		return err
-	}
-	if err := c.loadDump(ctx, before); err != nil {
-		return err
-	}
-	after, err := c.readUnversioned(ctx)
-	if err != nil {
-		return err
-	}
-	if before.renames != after.renames || !slices.Equal(before.views, after.views) || !maps.EqualFunc(before.floats, after.floats, slices.Equal) {
-		return errors.New("cloning must start over, because the source's schema changed during the dump (a renamed table, or a changed view or FLOAT column)")
-	}
-	if err := c.createViews(ctx, before.views); err != nil {
-		return err
-	}
-	// A MEMORY table would be empty after the next start, and the applier would fail on its rows again.
-	if err := eachMemoryTable(ctx, c.fresh, "ALTER TABLE %s ENGINE = InnoDB"); err != nil {
-		return err
-	}
-	if err := c.restoreGeneratedValues(ctx, &generated); err != nil {
-		return err
-	}
-	if err := c.copyPreparedXA(ctx, xa); err != nil { // it comes after every ALTER TABLE, which prepared transactions would block
-		return err
-	}
-	if err := c.converge(ctx); err != nil {
-		return fmt.Errorf("cannot apply the writes made to non-transactional tables during the dump: %w", err)
-	}
-	return c.inherit(ctx)
-}
-
-// unversioned is state of the source that the dump's snapshot does not cover, and whose change
-// neither the dump nor the applier would notice.
-type unversioned struct {
-	// renames counts RENAME TABLE statements: two tables that swap names would be swapped twice.
-	renames int64
-	views   []view
-	floats  dumpproxy.Columns
-}
-
-func (c clone) readUnversioned(ctx context.Context) (u unversioned, err error) {
-	row, err := c.source.Status(ctx, "Com_rename_table")
+func (c clone) run(ctx context.Context) error {
+	err := c.checkPhysical(ctx)
 	if err == nil {
-		u.renames = row.Int("Value")
-		u.views, err = undumpableViews(ctx, c.source)
+		var backup backupResult
+		err = c.buildWith(ctx, func() error { return c.restoreBackup(ctx, &backup) }, func(c clone) error { return c.startAt(ctx, backup.Position) })
+	}
+	if errors.Is(err, errNeedsDump) {
+		slog.Warn("cloning with a logical dump, which is slower", "source", c.login.Address, "reason", err)
+		c.backupFailures = 0
+		return c.buildWith(ctx, func() error { return c.installSystemTables(ctx) }, func(c clone) error { return c.loadSource(ctx) })
 	}
 	if err == nil {
-		u.floats, err = floatColumns(ctx, c.source)
+		slog.Info("cloned the source with mariadb-backup", "source", c.login.Address)
+		c.backupFailures = 0
+	} else if !errors.Is(err, errTransferInterrupted) && ctx.Err() == nil {
+		c.backupFailures++
 	}
-	if err != nil {
-		return u, fmt.Errorf("cannot read the source's schema: %w", err)
-	}
-	return u, nil
+	return err
 }
 
-// floatColumns lists the stored FLOAT columns. Those with a scale are printed with all its digits anyway.
-func floatColumns(ctx context.Context, source *server.Client) (dumpproxy.Columns, error) {
-	tables, err := source.Rows(ctx, "SELECT table_schema AS db, table_name AS name"+server.UserTables+" AND engine NOT IN ('MRG_MyISAM', 'FEDERATED')")
-	if err != nil {
-		return nil, err
-	}
-	dumped := map[string]bool{}
-	for _, table := range tables {
-		dumped[server.Quote(table["db"], table["name"])] = true
-	}
-	columns, err := source.Rows(ctx, `SELECT table_schema AS db, table_name AS name, column_name FROM information_schema.COLUMNS
-		WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
-		AND data_type = 'float' AND numeric_scale IS NULL AND is_generated = 'NEVER' ORDER BY ordinal_position`)
-	floats := dumpproxy.Columns{}
-	for _, column := range columns {
-		if table := server.Quote(column["db"], column["name"]); dumped[table] {
-			floats[table] = append(floats[table], server.Quote(column["column_name"]))
-		}
-	}
-	return floats, err
+func (c clone) buildWith(ctx context.Context, create func() error, fill func(clone) error) error {
+	return copies{c.place}.build(ctx, 0, nil, create, func(d *daemon) error {
+		c.fresh = d.Client
+		// The system tables are the source's, and the first start upgrades them if they are older.
+		return errors.Join(fill(c), c.recordVersion(c.Volume.Path(mysqlfamily.NewData), c.sourceVersion))
+	})
 }
 
-// loadDump loads a dump of the source, without the views that the dump would fail on.
-func (c clone) loadDump(ctx context.Context, schema unversioned) error {
-	dump := c.Tool("bin/mariadb-dump", "--user="+c.login.User,
-		"--all-databases", "--single-transaction", "--master-data=1", "--gtid", "--routines", "--events", "--hex-blob", "--dump-history",
-		"--max-allowed-packet=1G", "--ignore-table=mysql.gtid_slave_pos",
-		"--skip-add-locks") // LOCK TABLES would leave out the sequence of a column with DEFAULT nextval()
-	for _, v := range schema.views {
-		dump.Args = append(dump.Args, "--ignore-table="+v.database+"."+v.name)
-	}
-	dump.Env = append(dump.Env, "MYSQL_PWD="+c.login.Password)
-	if len(schema.floats) > 0 {
-		return c.loadThroughProxy(ctx, dump, schema.floats)
-	}
-	host, port, err := net.SplitHostPort(c.login.Address)
-	if err != nil {
-		return fmt.Errorf("cannot parse the address of the database to clone: %w", err)
-	}
-	dump.Args = append(dump.Args, "--protocol=tcp", "--host="+host, "--port="+port, "--ssl", "--skip-ssl-verify-server-cert")
-	return c.load(ctx, dump)
-}
-
-func (c clone) loadThroughProxy(ctx context.Context, dump process.Spec, floats dumpproxy.Columns) error {
-	socket := c.Volume.Path("run", "dump.sock")
-	if err := os.RemoveAll(socket); err != nil {
+// checkPhysical returns errNeedsDump if either server lacks something that a physical clone requires.
+func (c clone) checkPhysical(ctx context.Context) error {
+	installed, versionErr := c.version(ctx)
+	offered, err := c.source.Row(ctx, backupOffered)
+	switch err = errors.Join(versionErr, err); {
+	case err != nil:
 		return err
+	case !c.hasBackupTools():
+		return fmt.Errorf("%w, because this replica's image lacks mariadb-backup or mbstream", errNeedsDump)
+	case offered == nil:
+		return fmt.Errorf("%w, because the source's image lacks mariadb-backup, or its tripod-guard is older", errNeedsDump)
+	case installed.CompareSeries(c.sourceVersion) != 0:
+		return fmt.Errorf("%w, because MariaDB %s cannot prepare a backup of MariaDB %s", errNeedsDump, installed, c.sourceVersion)
+	case c.backupFailures >= maxBackupFailures:
+		return fmt.Errorf("%w, because the last %d attempts have failed", errNeedsDump, c.backupFailures)
 	}
-	listener, err := new(net.ListenConfig).Listen(ctx, "unix", socket)
-	if err != nil {
-		return err
-	}
-	relayed := make(chan error, 1)
-	go func() { relayed <- dumpproxy.Serve(ctx, listener, c.login.Address, floats) }()
-	dump.Args = append(dump.Args, "--protocol=socket", "--socket="+socket, "--skip-ssl")
-	if err = c.Own(socket); err == nil {
-		err = c.load(ctx, dump)
-	}
-	_ = listener.Close() // the dump may have failed before it connected
-	return errors.Join(err, <-relayed)
-}
-
-// converge makes tables without transactions consistent. The dump has read them later than its
-// snapshot, so they already have some of the changes that follow it. Row events that are applied
-// idempotently up to the end of the dump leave each row with a primary key as the source has it.
-func (c clone) converge(ctx context.Context) error {
-	other, err := c.source.Row(ctx, "SELECT 1"+server.UserTables+" AND engine <> 'InnoDB' LIMIT 1")
-	if err != nil || other == nil {
-		return err
-	}
-	state, err := c.source.State(ctx)
-	if err != nil {
-		return err
-	}
-	if err := changeSource(ctx, c.fresh, c.login); err != nil {
-		return err
-	}
-	end := state.History.Position()
-	if err := c.fresh.All(ctx, "SET GLOBAL slave_exec_mode = IDEMPOTENT", fmt.Sprintf("START SLAVE UNTIL master_gtid_pos = '%s'", end)); err != nil {
-		return err
-	}
-	if err := awaitApplied(ctx, c.fresh, end); err != nil {
-		return err
-	}
-	if err := resetReplication(ctx, c.fresh); err != nil {
-		return err
-	}
-	return c.fresh.Exec(ctx, "RESET MASTER") // the binlog lacks the events that changed nothing
+	return nil
 }
 
 // inherit gives the new copy its source's history up to its own position, by which others will
@@ -223,7 +115,7 @@ func (c clone) inherit(ctx context.Context) error {
 		return err
 	}
 	if len(dumped) == 0 || !state.History.Contains(dumped) {
-		return fmt.Errorf("the clone is unusable, because the source database does not have the dump's last transaction (dump at GTID %q, source at %s)",
+		return fmt.Errorf("the clone is unusable, because the source database does not have the clone's last transaction (clone at GTID %q, source at %s)",
 			dumped, state.History)
 	}
 	return c.fresh.Exec(ctx, "SET GLOBAL gtid_binlog_state = ?", state.History.Common(dumped).String())

@@ -42,7 +42,7 @@ func (c copies) Form(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	}
 	text := maps.Clone(s.GetOptions())
 	maps.DeleteFunc(text, func(name, _ string) bool { return name != "character_set_server" && name != "collation_server" })
-	err = c.build(ctx, freshID(), text, func(*daemon) error {
+	err = c.build(ctx, freshID(), text, func() error { return c.installSystemTables(ctx) }, func(*daemon) error {
 		return mysqlfamily.CreateSchema(ctx, c.Logged(), secrets, grants)
 	})
 	if err != nil {
@@ -51,8 +51,12 @@ func (c copies) Form(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	return c.Swap(c.Volume.Path(mysqlfamily.OldData))
 }
 
-// build makes a new database beside the copy, and has it filled. It is whole on return, or gone.
-func (c copies) build(ctx context.Context, domain uint32, options map[string]string, fill func(*daemon) error) error {
+// skipFlush speeds up a data directory that is being built. build syncs all its files at the end.
+const skipFlush = "--innodb-flush-log-at-trx-commit=0"
+
+// build makes a new data directory beside the present one. create writes its first files, and fill gets a server that runs on them.
+// The directory is complete on return, or gone.
+func (c copies) build(ctx context.Context, domain uint32, options map[string]string, create func() error, fill func(*daemon) error) error {
 	version, err := c.version(ctx)
 	if err == nil {
 		err = version.CheckSupported()
@@ -60,27 +64,31 @@ func (c copies) build(ctx context.Context, domain uint32, options map[string]str
 	if err != nil {
 		return err
 	}
-	args, err := c.arguments(c.Volume.Path(mysqlfamily.NewData), domain, options)
+	directory := c.Volume.Path(mysqlfamily.NewData)
+	args, err := c.arguments(directory, domain, options)
+	if err := errors.Join(err, os.RemoveAll(directory), c.MakeDirectory(directory)); err != nil {
+		return err
+	}
+	if err = create(); err == nil {
+		err = c.apart(ctx, append(args, skipFlush, "--max-allowed-packet=1G"), fill)
+	}
+	if err == nil {
+		err = mysqlfamily.SyncTree(directory)
+	}
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(directory))
+	}
+	return durable.WriteFile(filepath.Join(directory, mysqlfamily.UnusedMarker), nil, 0o600)
+}
+
+// installSystemTables creates an empty database in the directory that build has made.
+func (p *place) installSystemTables(ctx context.Context) error {
+	fixed, err := p.FixedArguments()
 	if err != nil {
 		return err
 	}
-	folder := c.Volume.Path(mysqlfamily.NewData)
-	fixed, err := c.FixedArguments()
-	if err := errors.Join(err, os.RemoveAll(folder), c.MakeDirectory(folder)); err != nil {
-		return err
-	}
-	const quick = "--innodb-flush-log-at-trx-commit=0" // the whole is flushed at the end
-	_, err = c.Processes.Output(ctx,
-		c.Tool("bin/mariadb-install-db", append(fixed, "--basedir="+c.Programs, "--datadir="+folder, "--skip-test-db", "--skip-name-resolve", "--force",
-			"--auth-root-authentication-method=socket", "--auth-root-socket-user="+c.Admin, "--innodb-log-file-size=32M", quick)...), "")
-	if err == nil {
-		err = c.apart(ctx, append(args, quick, "--max-allowed-packet=1G"), fill)
-	}
-	if err == nil {
-		err = mysqlfamily.SyncTree(folder)
-	}
-	if err != nil {
-		return errors.Join(err, os.RemoveAll(folder))
-	}
-	return durable.WriteFile(filepath.Join(folder, mysqlfamily.UnusedMarker), nil, 0o600)
+	_, err = p.Processes.Output(ctx, p.Tool("bin/mariadb-install-db", append(fixed, "--basedir="+p.Programs, "--datadir="+p.Volume.Path(mysqlfamily.NewData),
+		"--skip-test-db", "--skip-name-resolve", "--force", "--auth-root-authentication-method=socket", "--auth-root-socket-user="+p.Admin,
+		"--innodb-log-file-size=32M", skipFlush)...), "")
+	return err
 }

@@ -32,7 +32,7 @@ func (p *place) endEndlessWaits(ctx context.Context, l *instance) {
 const blockedFor = 10 * time.Second
 
 // cloneWatch resolves a deadlock: a statement waits for the standby and keeps its locks, and the
-// dump for that standby's clone waits for these locks. Ending the wait would answer the client too
+// dump or backup for that standby's clone waits for these locks. Ending the wait would answer the client too
 // early. A restart answers nobody: the guard starts the primary again, and keeps clients out until
 // the standby has caught up.
 type cloneWatch struct {
@@ -48,9 +48,9 @@ type cloneWatch struct {
 func (w *cloneWatch) restartIfBlocked(ctx context.Context, d *mysqlfamily.Daemon) error {
 	silent, err := d.Row(ctx, `SELECT cluster, query_id, info FROM information_schema.PROCESSLIST,
 		(SELECT cluster, IS_USED_LOCK(concat(?, md5(CONVERT(cluster USING utf8mb4)))) AS guard FROM tripod.awaited) AS cloning
-		WHERE guard AND (user = ? OR id = guard OR info LIKE 'SHOW %') AND command NOT IN ('Sleep', 'Binlog Dump')
+		WHERE guard AND (user = ? OR id = guard OR info LIKE 'SHOW %' OR LOCATE(?, info) = 1) AND command NOT IN ('Sleep', 'Binlog Dump')
 		AND NOT state <=> 'Writing to net' AND NOT LOCATE(?, info) <=> 1 ORDER BY query_id LIMIT 1`,
-		mysqlfamily.CloningLock, server.ReplicationUser, crashCheckComment)
+		mysqlfamily.CloningLock, server.ReplicationUser, backupComment, crashCheckComment)
 	switch {
 	case silent == nil || silent["query_id"] != w.query:
 		w.query, w.since = silent["query_id"], time.Now()

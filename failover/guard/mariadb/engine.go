@@ -23,6 +23,8 @@ var flavor = mysqlfamily.Flavor{
 type engine struct {
 	*place
 	*mysqlfamily.Lifecycle
+	// stopBackups returns when no backup of the current server runs, and none can begin.
+	stopBackups func()
 }
 
 // instance is one start of the server.
@@ -30,7 +32,7 @@ type instance = mysqlfamily.Instance
 
 func newEngine(p *place) *engine {
 	early := mysqlfamily.NewEarlyAnswers("Rpl_semi_sync_master_no_tx", "MariaDB's KILL statement can complete a commit before the synchronous standby has it")
-	return &engine{place: p, Lifecycle: mysqlfamily.NewLifecycle(p.Place, flavor, early, &mysqlfamily.Tuner{Try: p.tryOptions})}
+	return &engine{place: p, stopBackups: func() {}, Lifecycle: mysqlfamily.NewLifecycle(p.Place, flavor, early, &mysqlfamily.Tuner{Try: p.tryOptions})}
 }
 
 // Start runs the copy as mode and returns when it accepts connections.
@@ -68,6 +70,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	}
 	if !e.Apart {
 		l.Run((&passwordKeeper{place: e.place, db: l.Client}).run)
+		e.stopBackups = e.offerBackups(ctx, l)
 	}
 	if primary {
 		return e.startPrimary(ctx, l, s.GetWaitFor())
@@ -178,6 +181,7 @@ func (e *engine) Stop(ctx context.Context) error {
 	if l := e.Current(); l != nil && !l.Ended() {
 		l.StopFollowing()
 		l.StopEvents()
+		e.stopBackups()
 		d := &daemon{l.Daemon}
 		if writable, _ := e.Writable(); writable {
 			release, err := d.blockCommits(ctx)

@@ -20,6 +20,8 @@ type place struct {
 	crashCheck atomic.Pointer[agentv1.CrashCheck]
 	// recloneLock is the primary's session that holds recloneLockName, or nil.
 	recloneLock atomic.Pointer[server.Client]
+	// backupFailures counts the physical clones that have failed in a row. Only the guard's worker uses it.
+	backupFailures int
 }
 
 func newPlace(at guard.Place) (*place, error) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -93,12 +92,7 @@ func (s *snapshot) begin(ctx context.Context) error {
 	}
 	rows, err := s.Query(ctx, "SHOW STATUS LIKE 'Binlog_snapshot_%'")
 	for _, row := range rows {
-		switch strings.ToLower(row[0]) {
-		case "binlog_snapshot_file":
-			s.position.File = row[1]
-		case "binlog_snapshot_position":
-			s.position.Offset, _ = strconv.ParseInt(row[1], 10, 64)
-		}
+		s.position.setStatus(row[0], row[1])
 	}
 	return err
 }

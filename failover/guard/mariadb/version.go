@@ -78,8 +78,8 @@ func (p *place) recordVersion(directory string, version server.Version) error {
 	return errors.Join(p.Own(path), os.RemoveAll(other))
 }
 
-// sourceVersion fails for a source whose system tables the installed binaries could not read.
-func (p *place) sourceVersion(ctx context.Context, source *server.Client) (server.Version, error) {
+// checkSourceVersion fails for a source whose system tables the installed binaries could not read.
+func (p *place) checkSourceVersion(ctx context.Context, source *server.Client) (server.Version, error) {
 	installed, err := p.version(ctx)
 	if err != nil {
 		return server.Version{}, err

@@ -70,7 +70,7 @@ var recipes = map[Set]recipe{
 	Lab: {release: debian12, packages: shell + "btrfs-progs conntrack containerd containernetworking-plugins curl diffutils " +
 		"e2fsprogs etcd-client findutils gzip hostname iproute2 iptables jq mawk mount netbase nftables procps runc tar util-linux"},
 	Compiler: {release: debian12, packages: "gcc libc6-dev"},
-	Tests: {release: debian12, packages: "bsdutils gcc git libc6-dev make mariadb-client mariadb-server-core openssl " +
+	Tests: {release: debian12, packages: "bsdutils gcc git libc6-dev make mariadb-backup mariadb-client mariadb-server-core openssl " +
 		"patchelf pgbackrest postgresql-15 unbound-host xz-utils"},
 	Peers: {release: debian12, packages: "etcd-server haproxy openssl patroni pg-auto-failover-cli postgresql-15 " +
 		"postgresql-15-auto-failover postgresql-15-repmgr python3-etcd"},
@@ -79,7 +79,7 @@ var recipes = map[Set]recipe{
 	// same image, and generates its own certificate.
 	PostgreSQLImage: {release: debian12, packages: shell + "findutils gzip openssl pgbouncer postgresql-15 tar"},
 	// mariadb-install-db is a shell script.
-	MariaDBImage:  {release: debian12, packages: shell + "hostname mariadb-client mariadb-server-core tar"},
+	MariaDBImage:  {release: debian12, packages: shell + "hostname mariadb-backup mariadb-client mariadb-server-core tar"},
 	OfficialLayer: {release: debian12, packages: "gosu libbz2-1.0 locales pgbackrest", alone: true},
 	BitnamiLayer:  {release: debian12, packages: "libnss-wrapper locales", alone: true},
 
@@ -93,7 +93,7 @@ var recipes = map[Set]recipe{
 
 	// test/debian13/unpack.sh makes these run beside the toolbox's older versions.
 	"postgresql-17": {release: debian13, packages: "postgresql-17"},
-	"mariadb-11.8":  {release: debian13, packages: "mariadb-client mariadb-server-core"},
+	"mariadb-11.8":  {release: debian13, packages: "mariadb-backup mariadb-client mariadb-server-core"},
 	"patroni-4":     {release: debian13, packages: "patroni", alone: true},
 
 	// make prometheus and make blackbox-exporter copy their binaries into bin/, and make test-images runs the registry.

@@ -17,6 +17,9 @@ import (
 // them to every replica, because any replica may be the one that is released.
 var carriedFiles = []string{"mysqld-auto.cnf", ".my-healthcheck.cnf"}
 
+// BackupFunction is the stored function through which a MariaDB replica fetches a backup from its source's guard.
+const BackupFunction = "mysql.tripod_backup_chunk"
+
 // InstallSchema adds Tripod's accounts and tables to an existing database, and logs the dataset's first
 // transaction. identified is the clause of CREATE USER that precedes the password.
 func (p *Place) InstallSchema(ctx context.Context, db *server.Client, identified string, grants []string) error {
@@ -47,7 +50,8 @@ func dropSchema(ctx context.Context, db *server.Client) error {
 	for _, account := range accounts {
 		err = errors.Join(err, db.Exec(ctx, "DROP USER ?", account["name"]))
 	}
-	return errors.Join(err, db.All(ctx, "DROP TABLE IF EXISTS mysql.tripod_passwords, mysql.tripod_files", "DROP DATABASE IF EXISTS tripod"))
+	return errors.Join(err, db.All(ctx, "DROP TABLE IF EXISTS mysql.tripod_passwords, mysql.tripod_files", "DROP FUNCTION IF EXISTS "+BackupFunction,
+		"DROP DATABASE IF EXISTS tripod"))
 }
 
 func (p *Place) storeFiles(ctx context.Context, db *server.Client) error {

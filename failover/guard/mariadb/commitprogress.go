@@ -1,0 +1,91 @@
+package mariadb
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/internal/mysql/gtid"
+	"tripod.dev/tripod/internal/mysql/server"
+)
+
+// commitProgress tracks the commits of a server. Its queries take no lock that a waiting commit holds.
+type commitProgress struct {
+	// position is the end of the last commit, without a GTID.
+	position binlogPosition
+	// waiting is true if a commit waits for the standby, and since is when a poll first found that at this position.
+	waiting bool
+	since   time.Time
+}
+
+func (c *commitProgress) poll(ctx context.Context, db *server.Client) error {
+	rows, positionErr := db.Rows(ctx, "SHOW STATUS LIKE 'Binlog_snapshot_%'")
+	sessions, err := db.Status(ctx, "Rpl_semi_sync_master_wait_sessions")
+	if err := errors.Join(positionErr, err); err != nil {
+		return err
+	}
+	var position binlogPosition
+	for _, row := range rows {
+		position.setStatus(row["Variable_name"], row["Value"])
+	}
+	if !c.waiting || position != c.position {
+		c.since = time.Now()
+	}
+	c.position, c.waiting = position, sessions.Int("Value") > 0
+	return nil
+}
+
+// setStatus takes one of the status variables Binlog_snapshot_%.
+func (p *binlogPosition) setStatus(name, value string) {
+	switch strings.ToLower(name) {
+	case "binlog_snapshot_file":
+		p.File = value
+	case "binlog_snapshot_position":
+		p.Offset, _ = strconv.ParseInt(value, 10, 64)
+	}
+}
+
+func (c *commitProgress) stalledFor() time.Duration {
+	if !c.waiting {
+		return 0
+	}
+	return time.Since(c.since)
+}
+
+// isExact is false if the position may include a commit that still waits. A rotation of the binlog moves the
+// position to the beginning of the new file at once, past the waiting commits in the previous file.
+func (c *commitProgress) isExact(ctx context.Context, db *server.Client) (bool, error) {
+	if !c.waiting {
+		return true, nil
+	}
+	row, err := db.Row(ctx, "SELECT BINLOG_GTID_POS(?, 4) AS beginning, BINLOG_GTID_POS(?, ?) AS committed, @@GLOBAL.server_id AS server",
+		c.position.File, c.position.File, c.position.Offset)
+	if err != nil {
+		return false, err
+	}
+	beginning, beginningErr := gtid.Parse(row["beginning"])
+	committed, err := gtid.Parse(row["committed"])
+	// Each start has a server ID of its own, and has committed all that the earlier ones had logged.
+	rotated := slices.ContainsFunc(beginning, func(id gtid.ID) bool { return int64(id.Server) == row.Int("server") })
+	return !rotated || committed.Count() > beginning.Count(), errors.Join(beginningErr, err)
+}
+
+// awaitExactPosition keeps a clone from skipping a waiting commit. If that commit waits for the very replica that is
+// being cloned, only a restart of the primary helps. Its guard restarts it when a statement of the clone has run for blockedFor.
+func awaitExactPosition(ctx context.Context, source *server.Client) error {
+	var commits commitProgress
+	return mysqlfamily.Every(ctx, mysqlfamily.PollInterval, func() (bool, error) {
+		if err := commits.poll(ctx, source); err != nil {
+			return false, err
+		}
+		exact, err := commits.isExact(ctx, source)
+		if err == nil && !exact && commits.stalledFor() >= stallThreshold {
+			err = source.Exec(ctx, "DO SLEEP(?) /* the binlog was rotated while a commit waited */", (blockedFor + 5*time.Second).Seconds())
+		}
+		return exact, err
+	})
+}
