@@ -259,6 +259,9 @@ func (f *mariadbs) shopLoad(name string) (stop func()) {
 func TestMariaDBChecksCrashedServersWithoutACloneIfNothingDiffers(t *testing.T) {
 	beyondCI(t)
 	f := formShop(t)
+	// Only the replica grants the definer its routine.
+	must(t, f.root("north-1").Exec(t.Context(), "CREATE DEFINER = seller PROCEDURE shop.sell() DO 1"))
+	f.awaitValue("north-2", "SELECT count(*) FROM mysql.procs_priv WHERE user = 'seller'", "1")
 	// The crash marks this table as crashed, and no client opens it afterwards.
 	must(t, f.root("north-1").All(t.Context(), "CREATE TABLE shop.quiet (id int) ENGINE = MyISAM", "INSERT INTO shop.quiet VALUES (1)"))
 	f.cutPower("north-1")

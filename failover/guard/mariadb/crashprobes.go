@@ -45,6 +45,10 @@ const (
 	comparedSchema = "table_schema <> 'tripod' AND table_schema NOT LIKE '#mysql50#%'"
 	// comparedAccount leaves out Tripod's accounts, which each guard maintains outside the binlog.
 	comparedAccount = "LOCATE('tripod_', user) <> 1"
+	// notForDefiner leaves out a definer's permissions on its own routine. When a replica applies CREATE PROCEDURE or CREATE FUNCTION,
+	// it grants them to the definer, whereas the primary grants them only to a creator who lacks them (automatic_sp_privileges).
+	notForDefiner = `NOT EXISTS (SELECT 1 FROM mysql.proc r WHERE r.db = procs_priv.db AND r.name = routine_name AND r.type = routine_type
+		AND r.definer = concat(user, '@', host))`
 	// listPreparedXA is the only probe without a digest. Its last column names a transaction.
 	listPreparedXA = "XA RECOVER FORMAT = 'SQL'"
 	// partitionName is empty for a table without partitions.
@@ -110,7 +114,8 @@ func catalogProbes(skipPasswordsOf []string) []probe {
 			show_view_priv create_routine_priv alter_routine_priv execute_priv event_priv trigger_priv delete_history_priv`)...),
 		catalog("the table grants", "the grant to %s@%s on table %s.%s", "user, host, db, table_name", grants("tables_priv"), "table_priv", "column_priv"),
 		catalog("the column grants", "the grant to %s@%s on column %s.%s.%s", "user, host, db, table_name, column_name", grants("columns_priv"), "column_priv"),
-		catalog("the routine grants", "the grant to %s@%s on %s %s.%s", "user, host, lower(routine_type), db, routine_name", grants("procs_priv"), "proc_priv"),
+		catalog("the routine grants", "the grant to %s@%s on %s %s.%s", "user, host, lower(routine_type), db, routine_name",
+			grants("procs_priv")+" AND "+notForDefiner, "proc_priv"),
 		catalog("the proxy grants", "the grant to %s@%s of proxy %s@%s", "user, host, proxied_user, proxied_host", grants("proxies_priv"), "with_grant"),
 		catalog("the role grants", "the grant to %s@%s of role %s", "user, host, role", grants("roles_mapping"), "admin_option"),
 		catalog("the routines", "%s %s.%s", "lower(type), db, name", "FROM mysql.proc WHERE db NOT IN ('sys', 'mysql')",
