@@ -67,8 +67,11 @@ func (w *cloneWatch) restartIfBlocked(ctx context.Context, d *mysqlfamily.Daemon
 // not sent what it already has. A later commit would cover the earlier ones, but once two groups of
 // commits wait, MariaDB writes no further one, and all writes would hang for good.
 func (p *place) acknowledgeReceived(ctx context.Context, c *server.Client) error {
-	return p.AcknowledgeReceived(ctx, c, binaryLogs, func() (int64, error) {
-		state, err := c.State(ctx)
-		return state.History.Count(), err
-	})
+	return p.AcknowledgeReceived(ctx, c, binaryLogs, countLogged)
+}
+
+// countLogged implements mysqlfamily.Flavor.CountLogged.
+func countLogged(ctx context.Context, c *server.Client) (int64, error) {
+	state, err := c.State(ctx)
+	return state.History.Count(), err
 }

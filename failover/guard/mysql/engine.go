@@ -24,7 +24,7 @@ const (
 
 var flavor = mysqlfamily.Flavor{
 	SourcePrefix: "rpl_semi_sync_source_", ProcessList: "performance_schema.processlist", EventCatalog: eventCatalog,
-	AdmitClients: admitClients, Managed: managed, CanCommit: canCommit, CountReceived: countReceived,
+	AdmitClients: admitClients, Managed: managed, CanCommit: canCommit, CountReceived: countReceived, CountLogged: countLogged,
 }
 
 // engine implements guard.Engine.

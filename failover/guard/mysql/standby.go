@@ -169,11 +169,14 @@ func (p place) acknowledgeSkipped(ctx context.Context, db *server.Client) {
 		if waiting, err := db.Row(ctx, "SELECT 1 WHERE "+commitWaits+" AND NOT "+ackReceiverBusy); waiting == nil {
 			return err
 		}
-		return p.AcknowledgeReceived(ctx, db, binaryLogs, func() (int64, error) {
-			logged, err := mysqlserver.Logged(ctx, db)
-			return logged.Count(), err
-		})
+		return p.AcknowledgeReceived(ctx, db, binaryLogs, countLogged)
 	})
+}
+
+// countLogged implements mysqlfamily.Flavor.CountLogged.
+func countLogged(ctx context.Context, db *server.Client) (int64, error) {
+	logged, err := mysqlserver.Logged(ctx, db)
+	return logged.Count(), err
 }
 
 // resolveDeadlocks watches a primary until ctx ends. A waiting commit blocks the standby's clone, and

@@ -21,6 +21,9 @@ import (
 // last one took. That time grows with the number of tables.
 const schemaPause = 50
 
+// enginesCheck reports the tables that do not use InnoDB.
+const enginesCheck = "Engines"
+
 // inspection is what Maintain last found in a running copy.
 type inspection struct {
 	server, schema []driver.Check
@@ -56,7 +59,20 @@ func (d *Driver) checks(set driver.Dataset, status *agentv1.GuardStatus) []drive
 	if d.flavor.ChecksCrashes {
 		checks = append(checks, crashRecoveryCheck(status.GetCrashCheck()))
 	}
-	return slices.Concat(checks, guardChecks(status), found.server, found.schema)
+	return withEnginesAsHazard(slices.Concat(checks, guardChecks(status), found.server, found.schema))
+}
+
+// withEnginesAsHazard makes a failed check Engines fail DataSafety too, so that the hub withdraws the condition Protected.
+// An older guard reports no check DataSafety.
+func withEnginesAsHazard(checks []driver.Check) []driver.Check {
+	safety := slices.IndexFunc(checks, func(c driver.Check) bool { return c.Name == traits.DataSafetyCheck })
+	if safety < 0 {
+		safety, checks = len(checks), append(checks, driver.Check{Name: traits.DataSafetyCheck, Advisory: true})
+	}
+	if engines := slices.IndexFunc(checks, func(c driver.Check) bool { return c.Name == enginesCheck }); engines >= 0 {
+		checks[safety].Problem = cmp.Or(checks[safety].Problem, checks[engines].Problem)
+	}
+	return checks
 }
 
 // inspect renews the checks that need SQL. Only the replication user can see the whole schema.
@@ -139,7 +155,7 @@ func (f *Flavor) schemaChecks(ctx context.Context, c *server.Client, options map
 		name, query, problem string
 		args                 []any
 	}{
-		{"Engines", "SELECT concat(table_schema, '.', table_name) AS name" + server.UserTables + " AND engine <> 'InnoDB'",
+		{enginesCheck, "SELECT concat(table_schema, '.', table_name) AS name" + server.UserTables + " AND engine <> 'InnoDB'",
 			"only InnoDB tables are protected against data loss in a failover, and these tables use another engine: %s. Run ALTER TABLE ... " +
 				"ENGINE = InnoDB on the primary", nil},
 		{"DefaultCollation", `SELECT schema_name AS name FROM information_schema.SCHEMATA WHERE ? AND default_collation_name <> @@GLOBAL.collation_server

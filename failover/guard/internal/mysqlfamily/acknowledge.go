@@ -9,8 +9,9 @@ import (
 )
 
 // AcknowledgeReceived ends the wait of a primary's commits if a synchronous standby has reported the
-// whole binlog as on its disk. countLogged counts the primary's transactions, including those that wait.
-func (p *Place) AcknowledgeReceived(ctx context.Context, c *server.Client, binlog string, countLogged func() (int64, error)) error {
+// whole binlog as on its disk. countLogged is Flavor.CountLogged.
+func (p *Place) AcknowledgeReceived(ctx context.Context, c *server.Client, binlog string,
+	countLogged func(context.Context, *server.Client) (int64, error)) error {
 	files, err := p.Series(binlog)
 	if err != nil || len(files) == 0 {
 		return err
@@ -21,7 +22,7 @@ func (p *Place) AcknowledgeReceived(ctx context.Context, c *server.Client, binlo
 	}
 	// The order matters. A transaction gets its GTID before it is written to the file, so a count
 	// that is read after the size includes every transaction below that size.
-	logged, err := countLogged()
+	logged, err := countLogged(ctx, c)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -16,6 +17,7 @@ const warningLifetime = time.Hour
 type Checks struct {
 	mu       sync.Mutex
 	refusal  string
+	hazard   string
 	warnings map[string]warning
 }
 
@@ -31,6 +33,13 @@ func (c *Checks) setRefusal(err error) {
 	if c.refusal = ""; err != nil {
 		c.refusal = err.Error()
 	}
+}
+
+// setHazard publishes how a failover could lose acknowledged commits, which withdraws the condition Protected. The text may be empty.
+func (c *Checks) setHazard(text string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.hazard = text
 }
 
 func (c *Checks) warn(check, text string) {
@@ -49,7 +58,8 @@ func (*Checks) Hear(*agentv1.GuardCommand) {}
 func (c *Checks) Tell(status *agentv1.GuardStatus) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	status.Checks = append(status.Checks, &agentv1.CopyCheck{Name: mysqlserver.MissingTransactionsCheck, Problem: c.refusal})
+	status.Checks = append(status.Checks, &agentv1.CopyCheck{Name: mysqlserver.MissingTransactionsCheck, Problem: c.refusal},
+		&agentv1.CopyCheck{Name: traits.DataSafetyCheck, Problem: c.hazard, Advisory: true})
 	for _, name := range []string{mysqlserver.ForeignReplicasCheck, mysqlserver.ManagedSettingsCheck} {
 		check := &agentv1.CopyCheck{Name: name, Advisory: true}
 		if w := c.warnings[name]; time.Now().Before(w.until) {

@@ -15,6 +15,8 @@ type EarlyAnswers struct {
 	seen   atomic.Int64
 	unread atomic.Int64
 	grown  chan struct{}
+	// total counts the early acknowledgements of the running server.
+	total atomic.Int64
 	// incident says why commits of the running server may have skipped their wait. It may be nil.
 	incident atomic.Pointer[string]
 }
@@ -34,6 +36,7 @@ func (a *EarlyAnswers) unconfirmed(ctx context.Context, c *server.Client) (int64
 // Reset stops counting, for a server that has just started.
 func (a *EarlyAnswers) Reset() {
 	a.seen.Store(paused)
+	a.total.Store(0)
 	a.incident.Store(nil)
 }
 
@@ -71,6 +74,7 @@ func (a *EarlyAnswers) Suspect(reason string) {
 }
 
 func (a *EarlyAnswers) add(n int64) {
+	a.total.Add(n)
 	a.unread.Add(n)
 	select {
 	case a.grown <- struct{}{}:

@@ -24,6 +24,8 @@ type Flavor struct {
 	CanCommit func(context.Context, *server.Client) bool
 	// CountReceived counts the transactions that a replica has applied, or has acknowledged and can still apply.
 	CountReceived func(context.Context, *server.Client) (int64, error)
+	// CountLogged counts the transactions in a primary's binlog, including those that wait.
+	CountLogged func(context.Context, *server.Client) (int64, error)
 }
 
 // Lifecycle is the part of a guard.Engine that both products share. It implements guard.Gate.
@@ -199,6 +201,7 @@ func (in *Instance) Promote(ctx context.Context, applyRelayLog, acceptWrites fun
 func (in *Instance) StartPrimaryTasks() {
 	l := in.lifecycle
 	in.Run((&foreignReplicas{Instance: in}).run)
+	in.Run((&unreplicatedCommits{Instance: in}).run)
 	events := &EventKeeper{Place: l.place, DB: in.Client, Catalog: l.flavor.EventCatalog, Scheduler: l.Options.RunsEvents()}
 	in.stopEvents = in.Run(func(ctx context.Context) {
 		// Events are clients, too.
