@@ -3,6 +3,8 @@ package effector
 import (
 	"fmt"
 	"time"
+
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 // A Dataset that is deleted and created again has the same name and a new UID, and its epochs begin at 1.
@@ -23,13 +25,15 @@ func (s *replica) assign(uid string) {
 	s.uid = uid
 }
 
-// checkUID rejects a command for another Dataset than that of the newest grant. The hub repeats a command that was
-// faster than its grant.
-func (s *replica) checkUID(uid string) error {
+// admitRole is admit, and also rejects a role of another Dataset than that of the newest grant. The hub repeats a
+// command that was faster than its grant.
+func (s *replica) admitRole(role *agentv1.RoleGrant, incarnation uint64, revision int64) error {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	if uid != "" && s.uid != "" && uid != s.uid {
-		return fmt.Errorf("dataset %s: the command is for the Dataset with UID %s, but the hub has assigned the one with UID %s to this cluster", s.key, uid, s.uid)
+	assigned := s.uid
+	s.mu.Unlock()
+	if uid := role.GetUid(); uid != "" && assigned != "" && uid != assigned {
+		return fmt.Errorf("dataset %s: the command is for the Dataset with UID %s, but the hub has assigned the one with UID %s to this cluster",
+			s.key, uid, assigned)
 	}
-	return nil
+	return s.admit(incarnation, role.GetEpoch(), revision)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"tripod.dev/tripod/failover/driver"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 func TestANewDatasetOfTheSameNameBeginsAtEpochOne(t *testing.T) {
@@ -19,10 +20,10 @@ func TestANewDatasetOfTheSameNameBeginsAtEpochOne(t *testing.T) {
 		t.Errorf("an old epoch of the same Dataset gets %v", err)
 	}
 	s.assign("second")
-	if err := errors.Join(s.checkUID("second"), s.admit(1, 1, 200)); err != nil {
+	if err := s.admitRole(&agentv1.RoleGrant{Uid: "second", Epoch: 1}, 1, 200); err != nil {
 		t.Error(err)
 	}
-	if s.checkUID("first") == nil {
+	if s.admitRole(&agentv1.RoleGrant{Uid: "first", Epoch: 8}, 1, 150) == nil {
 		t.Error("a delayed command for the deleted Dataset is accepted")
 	}
 }

@@ -109,10 +109,7 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 	if d.GetVerb() == agentv1.Verb_VERB_DRILL_STOP {
 		return e.stopDrill(ctx, d, role) // at any epoch, because leftovers must be removed
 	}
-	if err := s.checkUID(role.GetUid()); err != nil {
-		return nil, "", err
-	}
-	if err := s.admit(d.GetIncarnation(), d.GetEpoch(), revision); err != nil {
+	if err := s.admitRole(role, d.GetIncarnation(), revision); err != nil {
 		return nil, "", err
 	}
 	if e.grants.epoch(s.key) < d.GetEpoch() {

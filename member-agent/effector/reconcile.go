@@ -32,7 +32,7 @@ func (e reconciler) reconcile(ctx context.Context, s *replica, role *agentv1.Rol
 	if p.GetRole() == nil || s.backingOff(time.Now()) {
 		return
 	}
-	if s.checkUID(role.GetUid()) != nil || s.admit(p.GetIncarnation(), role.GetEpoch(), 0) != nil {
+	if s.admitRole(role, p.GetIncarnation(), 0) != nil {
 		return
 	}
 	status, _, ok := e.guards.Host(s.key.namespace, s.key.name).Status()

@@ -105,5 +105,6 @@ type Owner struct {
 
 // replaces is true if o is a later Dataset than other.
 func (o Owner) replaces(other Owner) bool {
-	return o.UID != "" && other.UID != "" && o.UID != other.UID && cmp.Or(cmp.Compare(o.Incarnation, other.Incarnation), cmp.Compare(o.Revision, other.Revision)) > 0
+	later := cmp.Or(cmp.Compare(o.Incarnation, other.Incarnation), cmp.Compare(o.Revision, other.Revision)) > 0
+	return later && o.UID != "" && other.UID != "" && o.UID != other.UID
 }

@@ -72,7 +72,8 @@ func hubOutageRisk(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Da
 			return stops("PledgerDisconnected", fmt.Sprintf(
 				"its standby's cluster %s is disconnected. See tripodctl clusters", name))
 		case det.Classes[name] == detection.Unobservable:
-			return stops("PledgerDisconnected", fmt.Sprintf("the agent in its standby's cluster %s is down or cannot reach its API server. See tripodctl clusters", name))
+			return stops("PledgerDisconnected", fmt.Sprintf(
+				"the agent in its standby's cluster %s is down or cannot reach its API server. See tripodctl clusters", name))
 		case fault.Reason == v1alpha1.FaultPodMissing || fault.Reason == v1alpha1.FaultUnreachable:
 			return stops("PledgerDisconnected", fmt.Sprintf("its standby's pod in cluster %s is down. Check that pod", name))
 		case !cluster.HasAgentAddress:
