@@ -17,19 +17,26 @@ func (s *Server) AskClientProber(ctx context.Context, name string, targets []str
 		return reachable, nil
 	}
 	for _, member := range s.peers.names() {
-		client, unknown := s.peers.client(member)
+		conn, unknown := s.peers.conn(member)
 		if unknown != nil {
 			continue
 		}
-		if response, failed := client.AskClientProber(ctx, &hubv1.AskClientProberRequest{Name: name, Targets: targets}); failed == nil {
+		response, failed := hubv1.NewClientProbersClient(conn).AskClientProber(ctx, &hubv1.AskClientProberRequest{Name: name, Targets: targets})
+		if failed == nil {
 			return response.GetReachable(), nil
 		}
 	}
 	return nil, err
 }
 
-// AskClientProber of the Peer service only asks directly.
-func (p peerService) AskClientProber(ctx context.Context, request *hubv1.AskClientProberRequest) (*hubv1.AskClientProberResponse, error) {
+// clientProberService serves the other members.
+type clientProberService struct {
+	hubv1.UnimplementedClientProbersServer
+	server *Server
+}
+
+// AskClientProber only asks directly, so that no request goes in circles.
+func (p clientProberService) AskClientProber(ctx context.Context, request *hubv1.AskClientProberRequest) (*hubv1.AskClientProberResponse, error) {
 	if _, err := p.server.memberOf(ctx); err != nil {
 		return nil, err
 	}

@@ -62,6 +62,14 @@ func (p *peers) close() {
 
 // client calls another member, where the hub now says that it is.
 func (p *peers) client(member string) (hubv1.PeerClient, error) {
+	conn, err := p.conn(member)
+	if err != nil {
+		return nil, err
+	}
+	return hubv1.NewPeerClient(conn), nil
+}
+
+func (p *peers) conn(member string) (*grpc.ClientConn, error) {
 	all := p.members()
 	i := slices.IndexFunc(all, func(m Member) bool { return m.Name == member })
 	if i < 0 {
@@ -71,7 +79,7 @@ func (p *peers) client(member string) (hubv1.PeerClient, error) {
 	defer p.mu.Unlock()
 	conn, ok := p.conns[member]
 	if ok && conn.address == all[i].Address {
-		return hubv1.NewPeerClient(conn), nil
+		return conn.ClientConn, nil
 	}
 	if ok {
 		_ = conn.Close() // another one has taken its name
@@ -81,7 +89,7 @@ func (p *peers) client(member string) (hubv1.PeerClient, error) {
 		return nil, err
 	}
 	p.conns[member] = peerConn{fresh, all[i].Address}
-	return hubv1.NewPeerClient(fresh), nil
+	return fresh, nil
 }
 
 func (p *peers) dial(member Member) (*grpc.ClientConn, error) {

@@ -125,6 +125,7 @@ func (s *Server) grpcServer() *grpc.Server {
 	server := grpc.NewServer(options...)
 	agentv1.RegisterSessionsServer(server, s)
 	hubv1.RegisterPeerServer(server, peerService{server: s})
+	hubv1.RegisterClientProbersServer(server, clientProberService{server: s})
 	agentv1.RegisterGuardsServer(server, guardService{server: s})
 	if s.config.Directory != nil {
 		agentv1.RegisterDirectoriesServer(server, directoryService{server: s})

@@ -413,10 +413,11 @@ const file_hub_v1_peer_proto_rawDesc = "" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x128\n" +
 	"\tdirective\x18\x02 \x01(\v2\x1a.tripod.agent.v1.DirectiveR\tdirective\"J\n" +
 	"\x0eDirectResponse\x128\n" +
-	"\x06result\x18\x01 \x01(\v2 .tripod.agent.v1.DirectiveResultR\x06result2\xf3\x01\n" +
+	"\x06result\x18\x01 \x01(\v2 .tripod.agent.v1.DirectiveResultR\x06result2\x91\x01\n" +
 	"\x04Peer\x12B\n" +
 	"\x05Relay\x12\x1b.tripod.hub.v1.RelayRequest\x1a\x1c.tripod.hub.v1.RelayResponse\x12E\n" +
-	"\x06Direct\x12\x1c.tripod.hub.v1.DirectRequest\x1a\x1d.tripod.hub.v1.DirectResponse\x12`\n" +
+	"\x06Direct\x12\x1c.tripod.hub.v1.DirectRequest\x1a\x1d.tripod.hub.v1.DirectResponse2q\n" +
+	"\rClientProbers\x12`\n" +
 	"\x0fAskClientProber\x12%.tripod.hub.v1.AskClientProberRequest\x1a&.tripod.hub.v1.AskClientProberResponseB&Z$tripod.dev/tripod/proto/hub/v1;hubv1b\x06proto3"
 
 var (
@@ -453,10 +454,10 @@ var file_hub_v1_peer_proto_depIdxs = []int32{
 	10, // 4: tripod.hub.v1.DirectResponse.result:type_name -> tripod.agent.v1.DirectiveResult
 	2,  // 5: tripod.hub.v1.Peer.Relay:input_type -> tripod.hub.v1.RelayRequest
 	5,  // 6: tripod.hub.v1.Peer.Direct:input_type -> tripod.hub.v1.DirectRequest
-	0,  // 7: tripod.hub.v1.Peer.AskClientProber:input_type -> tripod.hub.v1.AskClientProberRequest
+	0,  // 7: tripod.hub.v1.ClientProbers.AskClientProber:input_type -> tripod.hub.v1.AskClientProberRequest
 	4,  // 8: tripod.hub.v1.Peer.Relay:output_type -> tripod.hub.v1.RelayResponse
 	6,  // 9: tripod.hub.v1.Peer.Direct:output_type -> tripod.hub.v1.DirectResponse
-	1,  // 10: tripod.hub.v1.Peer.AskClientProber:output_type -> tripod.hub.v1.AskClientProberResponse
+	1,  // 10: tripod.hub.v1.ClientProbers.AskClientProber:output_type -> tripod.hub.v1.AskClientProberResponse
 	8,  // [8:11] is the sub-list for method output_type
 	5,  // [5:8] is the sub-list for method input_type
 	5,  // [5:5] is the sub-list for extension type_name
@@ -477,7 +478,7 @@ func file_hub_v1_peer_proto_init() {
 			NumEnums:      0,
 			NumMessages:   7,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_hub_v1_peer_proto_goTypes,
 		DependencyIndexes: file_hub_v1_peer_proto_depIdxs,

@@ -22,9 +22,8 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Peer_Relay_FullMethodName           = "/tripod.hub.v1.Peer/Relay"
-	Peer_Direct_FullMethodName          = "/tripod.hub.v1.Peer/Direct"
-	Peer_AskClientProber_FullMethodName = "/tripod.hub.v1.Peer/AskClientProber"
+	Peer_Relay_FullMethodName  = "/tripod.hub.v1.Peer/Relay"
+	Peer_Direct_FullMethodName = "/tripod.hub.v1.Peer/Direct"
 )
 
 // PeerClient is the client API for Peer service.
@@ -39,8 +38,6 @@ type PeerClient interface {
 	Relay(ctx context.Context, in *RelayRequest, opts ...grpc.CallOption) (*RelayResponse, error)
 	// Direct forwards a directive to an agent that is connected to this member, and waits for the result.
 	Direct(ctx context.Context, in *DirectRequest, opts ...grpc.CallOption) (*DirectResponse, error)
-	// AskClientProber asks a client prober of hub.yaml on behalf of a leader that cannot reach it.
-	AskClientProber(ctx context.Context, in *AskClientProberRequest, opts ...grpc.CallOption) (*AskClientProberResponse, error)
 }
 
 type peerClient struct {
@@ -71,16 +68,6 @@ func (c *peerClient) Direct(ctx context.Context, in *DirectRequest, opts ...grpc
 	return out, nil
 }
 
-func (c *peerClient) AskClientProber(ctx context.Context, in *AskClientProberRequest, opts ...grpc.CallOption) (*AskClientProberResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(AskClientProberResponse)
-	err := c.cc.Invoke(ctx, Peer_AskClientProber_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // PeerServer is the server API for Peer service.
 // All implementations must embed UnimplementedPeerServer
 // for forward compatibility.
@@ -93,8 +80,6 @@ type PeerServer interface {
 	Relay(context.Context, *RelayRequest) (*RelayResponse, error)
 	// Direct forwards a directive to an agent that is connected to this member, and waits for the result.
 	Direct(context.Context, *DirectRequest) (*DirectResponse, error)
-	// AskClientProber asks a client prober of hub.yaml on behalf of a leader that cannot reach it.
-	AskClientProber(context.Context, *AskClientProberRequest) (*AskClientProberResponse, error)
 	mustEmbedUnimplementedPeerServer()
 }
 
@@ -110,9 +95,6 @@ func (UnimplementedPeerServer) Relay(context.Context, *RelayRequest) (*RelayResp
 }
 func (UnimplementedPeerServer) Direct(context.Context, *DirectRequest) (*DirectResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Direct not implemented")
-}
-func (UnimplementedPeerServer) AskClientProber(context.Context, *AskClientProberRequest) (*AskClientProberResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method AskClientProber not implemented")
 }
 func (UnimplementedPeerServer) mustEmbedUnimplementedPeerServer() {}
 func (UnimplementedPeerServer) testEmbeddedByValue()              {}
@@ -171,24 +153,6 @@ func _Peer_Direct_Handler(srv interface{}, ctx context.Context, dec func(interfa
 	return interceptor(ctx, in, info, handler)
 }
 
-func _Peer_AskClientProber_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(AskClientProberRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(PeerServer).AskClientProber(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Peer_AskClientProber_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PeerServer).AskClientProber(ctx, req.(*AskClientProberRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 // Peer_ServiceDesc is the grpc.ServiceDesc for Peer service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -204,9 +168,113 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "Direct",
 			Handler:    _Peer_Direct_Handler,
 		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "hub/v1/peer.proto",
+}
+
+const (
+	ClientProbers_AskClientProber_FullMethodName = "/tripod.hub.v1.ClientProbers/AskClientProber"
+)
+
+// ClientProbersClient is the client API for ClientProbers service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// ClientProbers is for hub members only, too.
+type ClientProbersClient interface {
+	// AskClientProber asks a client prober of hub.yaml on behalf of a leader that cannot reach it.
+	AskClientProber(ctx context.Context, in *AskClientProberRequest, opts ...grpc.CallOption) (*AskClientProberResponse, error)
+}
+
+type clientProbersClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewClientProbersClient(cc grpc.ClientConnInterface) ClientProbersClient {
+	return &clientProbersClient{cc}
+}
+
+func (c *clientProbersClient) AskClientProber(ctx context.Context, in *AskClientProberRequest, opts ...grpc.CallOption) (*AskClientProberResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AskClientProberResponse)
+	err := c.cc.Invoke(ctx, ClientProbers_AskClientProber_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// ClientProbersServer is the server API for ClientProbers service.
+// All implementations must embed UnimplementedClientProbersServer
+// for forward compatibility.
+//
+// ClientProbers is for hub members only, too.
+type ClientProbersServer interface {
+	// AskClientProber asks a client prober of hub.yaml on behalf of a leader that cannot reach it.
+	AskClientProber(context.Context, *AskClientProberRequest) (*AskClientProberResponse, error)
+	mustEmbedUnimplementedClientProbersServer()
+}
+
+// UnimplementedClientProbersServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedClientProbersServer struct{}
+
+func (UnimplementedClientProbersServer) AskClientProber(context.Context, *AskClientProberRequest) (*AskClientProberResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AskClientProber not implemented")
+}
+func (UnimplementedClientProbersServer) mustEmbedUnimplementedClientProbersServer() {}
+func (UnimplementedClientProbersServer) testEmbeddedByValue()                       {}
+
+// UnsafeClientProbersServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to ClientProbersServer will
+// result in compilation errors.
+type UnsafeClientProbersServer interface {
+	mustEmbedUnimplementedClientProbersServer()
+}
+
+func RegisterClientProbersServer(s grpc.ServiceRegistrar, srv ClientProbersServer) {
+	// If the following call panics, it indicates UnimplementedClientProbersServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&ClientProbers_ServiceDesc, srv)
+}
+
+func _ClientProbers_AskClientProber_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AskClientProberRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClientProbersServer).AskClientProber(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClientProbers_AskClientProber_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClientProbersServer).AskClientProber(ctx, req.(*AskClientProberRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// ClientProbers_ServiceDesc is the grpc.ServiceDesc for ClientProbers service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var ClientProbers_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "tripod.hub.v1.ClientProbers",
+	HandlerType: (*ClientProbersServer)(nil),
+	Methods: []grpc.MethodDesc{
 		{
 			MethodName: "AskClientProber",
-			Handler:    _Peer_AskClientProber_Handler,
+			Handler:    _ClientProbers_AskClientProber_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
