@@ -75,7 +75,7 @@ func (r *rotating) PutSecret(_ context.Context, _, _ string, data map[string][]b
 func TestGuardsFollowTheHubsCA(t *testing.T) {
 	before, after := authority.New(t, "hub"), authority.New(t, "hub")
 	r := &rotating{trusted: []*authority.Authority{before}, issuer: before}
-	e := &Effector{replicas: map[key]*replica{}, cfg: Config{Cluster: "north", Identity: r, Certificates: r, Secrets: r,
+	e := &Effector{replicas: map[key]*replica{}, grants: newGrants(), cfg: Config{Cluster: "north", Identity: r, Certificates: r, Secrets: r,
 		Hubs: func() []string { return []string{"192.0.2.1:6444"} }, Log: slog.New(slog.DiscardHandler)}}
 	s := e.replica(key{"pay", "db"})
 	probe := func(want ...string) {

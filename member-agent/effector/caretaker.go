@@ -12,7 +12,7 @@ import (
 // API server, and so do pods, certificates and drills.
 
 // Caretaker is true while this agent replica is not the active one, and a valid grant appoints it.
-func (e *Effector) Caretaker() bool { return !e.cfg.Active() && e.grants.appointed(time.Now()) }
+func (e *Effector) Caretaker() bool { return e.grants.appointed(time.Now()) && !e.cfg.Active() }
 
 func (s *grants) appointed(now time.Time) bool {
 	s.mu.Lock()

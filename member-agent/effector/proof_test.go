@@ -74,7 +74,7 @@ func TestARecalledGrantIsWorthItsPledgesAndNoLease(t *testing.T) {
 	g.TtlMillis = 5000
 	g.Roles[0].Failsafe = &agentv1.Failsafe{}
 	p := &promised{}
-	e := &Effector{cfg: Config{Pledges: p, Tick: time.Second}, grants: newGrants()}
+	e := &Effector{cfg: Config{Pledges: p, Tick: time.Second}, grants: newGrants(), replicas: map[key]*replica{}}
 	e.guards = newGuardSessions(e)
 	e.Recall(g)
 	request := &agentv1.ProofRequest{Seq: 1, HeldEpoch: 3, Running: true}
