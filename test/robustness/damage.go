@@ -112,7 +112,11 @@ func (b *bench) prepare(ctx context.Context, random *rand.Rand) error {
 		return err
 	}
 	for i := range 600 {
-		r, err := b.client.Put(ctx, fmt.Sprintf("k%03d", random.IntN(200)), fmt.Sprintf("%d-%x", i, random.Uint64()))
+		key, value := fmt.Sprintf("k%03d", random.IntN(200)), fmt.Sprintf("%d-%x", i, random.Uint64())
+		r, err := b.client.Put(ctx, key, value)
+		for retry := 0; err != nil && retry < 3; retry++ { // a busy machine can cause an election
+			r, err = b.client.Put(ctx, key, value)
+		}
 		if err != nil {
 			return fmt.Errorf("write: %w", err)
 		}
