@@ -40,10 +40,14 @@ func operatorsAtRealDistances(t *testing.T, f *Fleet) *Operators {
 	return operators
 }
 
-func newRegionTest(t *testing.T) regionTest {
+// newRegionTest calls prepare before it starts the load. Two loads at once overload a machine with two slow cores.
+func newRegionTest(t *testing.T, prepare ...func(*testing.T, *Bank)) regionTest {
 	f := fleetForCells(t)
 	b, err := f.DeployCells(t.Context(), true)
 	noError(t, err)
+	for _, step := range prepare {
+		step(t, b)
+	}
 
 	r := regionTest{Bank: b, T: t}
 	says(t, r.complaints("region", "check", "north"), "OperatorKeys")
@@ -170,9 +174,8 @@ func (r regionTest) followsTheWayBack() {
 }
 
 func TestS151TheNorthIsLostAndReturns(t *testing.T) {
-	r := newRegionTest(t)
+	r := newRegionTest(t, moveSlotsSouth) // The audit then shows that moved slots survive the loss of their former owner.
 	f, ctx := r.fleet, t.Context()
-	moveSlotsSouth(t, r.Bank) // The audit then shows that moved slots survive the loss of their former owner.
 	f.follows(t, "region", "Prepare")
 	stopped, err := r.LoseNorth(ctx)
 	noError(t, err)
