@@ -157,7 +157,9 @@ func (c *caseOf) discovery(t *testing.T) {
 			t.Fatal(err)
 		}
 		_ = again.Body.Close()
-		if response.StatusCode != 200 || response.Header.Get("Etag") != "" && again.StatusCode != http.StatusNotModified {
+		tag, newTag := response.Header.Get("Etag"), again.Header.Get("Etag")
+		changed := newTag != "" && newTag != tag // The API server adds the schemas of new kinds in the background.
+		if response.StatusCode != 200 || tag != "" && !changed && again.StatusCode != http.StatusNotModified {
 			t.Errorf("%s: %d, then with its tag %d", path, response.StatusCode, again.StatusCode)
 		}
 	}
