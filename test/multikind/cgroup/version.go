@@ -22,8 +22,10 @@ type version struct {
 	// freezeFile takes the values frozen and thawed. stateFile has the line frozenState once all processes have stopped.
 	freezeFile, frozen, thawed string
 	stateFile, frozenState     string
-	// weightFile takes labWeight, which is 64 times the default.
-	weightFile, labWeight string
+	// cpu is the hierarchy that has weightFile, and cpuController its name in /proc/PID/cgroup.
+	cpu, cpuController string
+	// weightFile takes labWeight and clientsWeight, which are 64 and 8 times the default.
+	weightFile, labWeight, clientsWeight string
 	// throttleFile takes the result of throttle.
 	throttleFile string
 	throttle     func(device string, writesPerSecond int) string
@@ -46,9 +48,9 @@ func Unified() bool {
 
 func version2() version {
 	return version{
-		hierarchies: []string{mountPoint}, freezer: mountPoint, io: mountPoint,
+		hierarchies: []string{mountPoint}, freezer: mountPoint, io: mountPoint, cpu: mountPoint,
 		freezeFile: "cgroup.freeze", frozen: "1", thawed: "0", stateFile: "cgroup.events", frozenState: "frozen 1",
-		weightFile: "cpu.weight", labWeight: "6400", throttleFile: "io.max",
+		weightFile: "cpu.weight", labWeight: "6400", clientsWeight: "800", throttleFile: "io.max",
 		throttle: func(device string, writesPerSecond int) string {
 			if writesPerSecond == 0 {
 				return device + " wiops=max"
@@ -68,8 +70,9 @@ func version2() version {
 func version1() (version, error) {
 	v := version{
 		freezer: filepath.Join(mountPoint, "freezer"), io: filepath.Join(mountPoint, "blkio"),
+		cpu: filepath.Join(mountPoint, "cpu"), cpuController: "cpu",
 		freezeFile: "freezer.state", frozen: "FROZEN", thawed: "THAWED", stateFile: "freezer.state", frozenState: "FROZEN",
-		weightFile: "cpu.shares", labWeight: "65536", throttleFile: "blkio.throttle.write_iops_device",
+		weightFile: "cpu.shares", labWeight: "65536", clientsWeight: "8192", throttleFile: "blkio.throttle.write_iops_device",
 		throttle: func(device string, writesPerSecond int) string { return fmt.Sprintf("%s %d", device, writesPerSecond) },
 		prepare:  func(directory string, _ bool) error { return inheritCPUSet(directory) },
 	}

@@ -11,6 +11,9 @@ import (
 // poll is how often a condition is looked at.
 const poll = 100 * time.Millisecond
 
+// progressInterval is how often a long wait reports what is missing.
+const progressInterval = 30 * time.Second
+
 // await looks at a condition until it holds: look returns "" when it does, and
 // otherwise what is still missing. An error is what is missing, too: the fleet
 // may be recovering. It fails with the last answer when the time is over.
@@ -25,6 +28,7 @@ func (f *Fleet) awaitEvery(ctx context.Context, every, limit time.Duration, what
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()
 	var last, failed string
+	reported := time.Now()
 	for {
 		missing, err := look(ctx)
 		switch {
@@ -38,6 +42,10 @@ func (f *Fleet) awaitEvery(ctx context.Context, every, limit time.Duration, what
 				failed = err.Error()
 			}
 			f.forget()
+		}
+		if time.Since(reported) >= progressInterval {
+			reported = time.Now()
+			f.tell(fmt.Sprintf("still waiting until %s: %.300s", what, strings.TrimSpace(last+" "+failed)))
 		}
 		select {
 		case <-ctx.Done():
@@ -69,7 +77,9 @@ func (f *Fleet) Throughout(ctx context.Context, d time.Duration, what string, lo
 			return nil
 		case <-ticker.C:
 		}
-		wrong, err := look(ctx)
+		limited, cancel := context.WithTimeout(ctx, commandTimeout) // With a deadline, a read of the hub fails without a retry.
+		wrong, err := look(limited)
+		cancel()
 		if err != nil {
 			f.forget()
 			continue

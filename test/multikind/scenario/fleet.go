@@ -57,7 +57,19 @@ func Boot(ctx context.Context, config lab.Config, tell func(string)) (*Fleet, er
 // API returns a client to the hub through the first member that answers;
 // members in the avoided centers are asked last. A client is kept until forget,
 // because connections to a center without power hang rather than fail.
+// Reads without a deadline survive an election; see retryingReader.
 func (f *Fleet) API(avoid ...string) (client.WithWatch, error) {
+	c, err := f.connect(avoid)
+	if err != nil {
+		return nil, err
+	}
+	return retryingReader{WithWatch: c, tell: f.tell, reconnect: func() (client.WithWatch, error) {
+		f.forget()
+		return f.connect(avoid)
+	}}, nil
+}
+
+func (f *Fleet) connect(avoid []string) (client.WithWatch, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	door := strings.Join(avoid, ",")

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/test/multikind/cgroup"
 	"tripod.dev/tripod/test/multikind/lab"
 )
 
@@ -87,6 +88,11 @@ func record(t *testing.T) {
 		t.Skip("the lab takes minutes: not with -short")
 	case !*all && !named && !InSlice(t.Name()):
 		t.Skip("`make scenarios` runs it")
+	}
+	if leave, err := cgroup.JoinClients(); err != nil {
+		t.Logf("a busy lab may starve this test of CPU time: %v", err)
+	} else {
+		t.Cleanup(leave)
 	}
 	start := time.Now()
 	played := &Outcome{Test: t.Name(), Round: shared.recorder.Round(t.Name())}

@@ -63,6 +63,17 @@ func (r regionTest) awaitWrites() {
 	noError(r.T, r.AwaitTransfers(r.Context(), r.load, 30))
 }
 
+// returnRate is the number of transfers per second while the north returns. Its clusters, hub members and
+// six replicas start at once, which leaves two cores no time for the full load.
+const returnRate = 9
+
+// reduceLoad returns the test with a load of returnRate.
+func (r regionTest) reduceLoad() regionTest {
+	r.load.Stop()
+	r.load = r.Start(r.Context(), cellload.Config{PerSecond: returnRate}, northernCenters...)
+	return r
+}
+
 func (r regionTest) cutNorth() {
 	for _, center := range northernCenters {
 		r.fleet.inject(r.T, fault.Fault{Kind: fault.Cut, Center: center, Peer: remoteCenter})
@@ -195,6 +206,7 @@ func TestS151TheNorthIsLostAndReturns(t *testing.T) {
 	shown, err := r.operators.Status(ctx)
 	noError(t, err)
 
+	r = r.reduceLoad()
 	r.powerNorth(fault.PowerOn)
 	r.followsTheWayBack()
 	r.checkReturned()
@@ -249,6 +261,7 @@ func TestS152AFalseStatement(t *testing.T) {
 	}))
 	t.Logf("the north stopped %.1f s after the link had returned", time.Since(healed).Seconds())
 	f.leftBehind(t)
+	r = r.reduceLoad()
 	t.Log(must(t)(r.operators.Return(ctx)))
 	r.checkReturned()
 
@@ -276,6 +289,7 @@ func TestS153TheNorthIsEvacuated(t *testing.T) {
 		t.Errorf("%d requests failed after the north was switched off: %s", len(failed), failed[0].FirstError)
 	}
 	must(t)(r.fleet.Kubectl(t.Context(), nil, "--context", "hub", "-n", "default", "create", "configmap", "written-without-the-north"))
+	r = r.reduceLoad()
 	r.powerNorth(fault.PowerOn)
 	r.followsTheWayBack()
 	r.checkReturned()
@@ -314,6 +328,7 @@ func TestS154AnInterruptedRecoveryAndARebuiltNorth(t *testing.T) {
 	r.awaitWrites()
 	losses := r.checkLoss("cut-before-power-loss", stopped, confirmed)
 
+	r = r.reduceLoad()
 	for _, center := range northernCenters {
 		noError(t, os.RemoveAll(filepath.Join(f.Lab.Folder(center), "lib")))
 	}
