@@ -56,22 +56,32 @@ func (c *commitProgress) stalledFor() time.Duration {
 	return time.Since(c.since)
 }
 
-// isExact is false if the position may include a commit that still waits. A rotation of the binlog moves the
-// position to the beginning of the new file at once, past the waiting commits in the previous file.
+// isExact is false if the position may include a commit that still waits.
 func (c *commitProgress) isExact(ctx context.Context, db *server.Client) (bool, error) {
 	if !c.waiting {
 		return true, nil
 	}
-	row, err := db.Row(ctx, "SELECT BINLOG_GTID_POS(?, 4) AS beginning, BINLOG_GTID_POS(?, ?) AS committed, @@GLOBAL.server_id AS server",
-		c.position.File, c.position.File, c.position.Offset)
+	moved, err := c.position.movedByRotation(ctx, db)
+	return !moved, err
+}
+
+// checkpointEventOverhead is the size of a Binlog_checkpoint event without the file name in it.
+const checkpointEventOverhead = 27
+
+// movedByRotation is true if a rotation of the binlog, and not a commit, may have set the position. A rotation
+// moves the position past all waiting commits twice: when it begins the new file, and when it later records
+// there that the previous file is durable. Both times the position is the end of a Binlog_checkpoint event.
+func (p *binlogPosition) movedByRotation(ctx context.Context, db *server.Client) (bool, error) {
+	// BINLOG_GTID_POS returns NULL for an offset at which no event begins.
+	row, err := db.Row(ctx, "SELECT BINLOG_GTID_POS(?, 4) AS beginning, BINLOG_GTID_POS(?, ?) IS NOT NULL AS checkpoint, @@GLOBAL.server_id AS server",
+		p.File, p.File, p.Offset-checkpointEventOverhead-int64(len(p.File)))
 	if err != nil {
 		return false, err
 	}
-	beginning, beginningErr := gtid.Parse(row["beginning"])
-	committed, err := gtid.Parse(row["committed"])
+	beginning, err := gtid.Parse(row["beginning"])
 	// Each start has a server ID of its own, and has committed all that the earlier ones had logged.
 	rotated := slices.ContainsFunc(beginning, func(id gtid.ID) bool { return int64(id.Server) == row.Int("server") })
-	return !rotated || committed.Count() > beginning.Count(), errors.Join(beginningErr, err)
+	return rotated && row.Int("checkpoint") == 1, err
 }
 
 // awaitExactPosition keeps a clone from skipping a waiting commit. If that commit waits for the very replica that is

@@ -18,7 +18,11 @@ import (
 // A replica opens its primary's snapshot by stopping its SQL thread at the snapshot's binlog
 // position. The IO thread keeps receiving and acknowledging, so no commit on the primary waits.
 
-const replayPoll = 5 * time.Millisecond
+const (
+	replayPoll = 5 * time.Millisecond
+	// exactPositionTimeout is shorter than the time for which a replica stays paused for a snapshot.
+	exactPositionTimeout = 2 * time.Second
+)
 
 // binlogPosition is a snapshot's position in the binlog of the server that took it.
 type binlogPosition struct {
@@ -72,10 +76,30 @@ func (v verifier) Export(ctx context.Context, database string) (guard.Snapshot, 
 
 // export takes a snapshot, and completes its position with the GTID.
 func (s *snapshot) export(ctx context.Context) error {
-	if err := s.begin(ctx); err != nil {
-		return err
+	waiting, cancel := context.WithTimeout(ctx, exactPositionTimeout)
+	defer cancel()
+	var commits commitProgress
+	for {
+		if err := commits.poll(ctx, s.Admin); err != nil {
+			return err
+		}
+		if err := s.begin(ctx); err != nil {
+			return err
+		}
+		if s.position.File != commits.position.File || s.position.Offset != commits.position.Offset {
+			commits.position, commits.waiting = s.position, true // a commit may have been in progress
+		}
+		if exact, err := commits.isExact(ctx, s.Admin); err != nil {
+			return err
+		} else if exact {
+			return s.position.findGTID(ctx, s.Admin)
+		}
+		select {
+		case <-waiting.Done():
+			return errors.New("the snapshot has no exact binlog position, because the binlog was rotated while a commit waits for the synchronous standby")
+		case <-time.After(10 * replayPoll):
+		}
 	}
-	return s.position.findGTID(ctx, s.Admin)
 }
 
 func (p *binlogPosition) findGTID(ctx context.Context, c *server.Client) error {
