@@ -47,7 +47,7 @@ func (i Importer) Cutover(ctx context.Context, database string, options workflow
 			"Nothing was changed: add --yes to perform these steps.", database, o.Source.Host)
 		return nil
 	}
-	return workflow.InOrder(ctx, channel{o}.ensureRunning, c.checkContents, c.checkServers, c.switchWrites, c.cleanUp)
+	return workflow.InOrder(ctx, channel{o}.ensureRunning, c.checkContents, c.checkExpressions, c.checkServers, c.switchWrites, c.cleanUp)
 }
 
 func (c cutover) checkContents(ctx context.Context) error {
@@ -59,6 +59,23 @@ func (c cutover) checkContents(ctx context.Context) error {
 		return workflow.ErrNotVerified
 	}
 	return err
+}
+
+// checkExpressions can be overridden, because MySQL may rewrite an expression into an equivalent one when it loads a dump.
+func (c cutover) checkExpressions(ctx context.Context) error {
+	if err := (channel{c.operation}).catchUp(ctx); err != nil {
+		return err
+	}
+	different, err := comparison{c.operation}.differentObjects(ctx, "expressions")
+	if err != nil || len(different) == 0 {
+		return err
+	}
+	if c.options.SkipVerify {
+		c.printf("Warning: the expressions or bodies of these objects differ between the source and the Dataset: %q.", different)
+		return nil
+	}
+	return workflow.Refusal("expressions or bodies differ between the source and the Dataset. Compare them with SHOW CREATE. "+
+		"If they are equivalent, repeat the command with --skip-verify", different)
 }
 
 // switchWrites contains the whole pause. It returns nil if the target is open.
@@ -79,7 +96,7 @@ func (c cutover) switchWrites(ctx context.Context) error {
 	limited, cancel := context.WithTimeoutCause(ctx, c.options.MaxPause, fmt.Errorf("the pause reached --max-pause (%v)", c.options.MaxPause))
 	defer cancel()
 	if err = blocker.exec(limited, c.source.closeStatement()); err == nil {
-		err = workflow.InOrder(limited, channel{c.operation}.catchUp, comparison{c.operation}.compareSchemas, c.confirmSource)
+		err = workflow.InOrder(limited, channel{c.operation}.catchUp, comparison{c.operation}.compareSchemas, c.awaitSourceReplicas, c.confirmSource)
 	} else {
 		err = fmt.Errorf("cannot make the source read-only, which waits for its open transactions: %w", err)
 	}
@@ -100,6 +117,23 @@ func (c cutover) switchWrites(ctx context.Context) error {
 	c.Pause = time.Since(began).Round(time.Millisecond)
 	c.printf("The Dataset accepts writes after a pause of %v. Point the clients at it.", c.Pause)
 	return nil
+}
+
+// awaitSourceReplicas waits until the source has sent the fence to its connected replicas. One that lacks it would accept writes after a promotion.
+func (c cutover) awaitSourceReplicas(ctx context.Context) error {
+	var lagging []string
+	err := workflow.Poll(ctx, fastPoll, "the source has sent its whole binlog to its replicas", func() (bool, error) {
+		found, err := c.source.column(ctx, `SELECT concat(user, '@', host) FROM information_schema.PROCESSLIST
+			WHERE command LIKE 'Binlog Dump%' AND state NOT LIKE '%has sent all binlog%'`)
+		if err == nil {
+			lagging = found
+		}
+		return len(found) == 0, err
+	})
+	if err != nil && len(lagging) > 0 {
+		return fmt.Errorf("the source's replicas %q are behind. Let them catch up, or disconnect them: %w", lagging, err)
+	}
+	return err
 }
 
 // confirmSource checks the fence on the server that was compared.

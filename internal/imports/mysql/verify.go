@@ -92,9 +92,16 @@ func (c comparison) onBoth(ctx context.Context, query string) (source, target []
 }
 
 func (c comparison) compareSchemas(ctx context.Context) error {
-	source, target, err := c.onBoth(ctx, c.source.sql("schema"))
+	different, err := c.differentObjects(ctx, "schema")
+	return cmp.Or(err, workflow.Refusal("the schemas differ. If DDL was running on the source, repeat the command. Otherwise abort the import, and start again",
+		different))
+}
+
+// differentObjects runs an embedded query for definitions on both servers, and names the first ten objects that differ.
+func (c comparison) differentObjects(ctx context.Context, query string) ([]string, error) {
+	source, target, err := c.onBoth(ctx, c.source.sql(query))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	counts := map[[2]string]int{}
 	for _, r := range source {
@@ -110,8 +117,7 @@ func (c comparison) compareSchemas(ctx context.Context) error {
 		}
 	}
 	different = slices.Compact(slices.Sorted(slices.Values(different)))
-	return workflow.Refusal("the schemas differ. If DDL was running on the source, repeat the command. Otherwise abort the import, and start again",
-		different[:min(len(different), 10)])
+	return different[:min(len(different), 10)], nil
 }
 
 // compareRows sets DifferentTable.
