@@ -35,7 +35,7 @@ func TestTakeoverOfBitnamiMariaDB(t *testing.T) {
 
 const (
 	createTransfers = "CREATE TABLE ledger.transfer (id int PRIMARY KEY)"
-	visibleSettings = `SELECT @@sql_mode, @@autocommit, @@collation_server, @@lower_case_table_names, @@wait_timeout, @@lock_wait_timeout,
+	visibleSettings = `SELECT @@sql_mode, @@autocommit, @@collation_server, @@lower_case_table_names, @@GLOBAL.wait_timeout, @@GLOBAL.lock_wait_timeout,
 		@@max_allowed_packet, from_unixtime(0)`
 )
 

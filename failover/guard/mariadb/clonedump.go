@@ -116,15 +116,7 @@ func (c clone) loadDump(ctx context.Context, schema unversioned) error {
 		dump.Args = append(dump.Args, "--ignore-table="+v.database+"."+v.name)
 	}
 	dump.Env = append(dump.Env, "MYSQL_PWD="+c.login.Password)
-	if len(schema.floats) > 0 {
-		return c.loadThroughProxy(ctx, dump, schema.floats)
-	}
-	host, port, err := net.SplitHostPort(c.login.Address)
-	if err != nil {
-		return fmt.Errorf("cannot parse the address of the database to clone: %w", err)
-	}
-	dump.Args = append(dump.Args, "--protocol=tcp", "--host="+host, "--port="+port, "--ssl", "--skip-ssl-verify-server-cert")
-	return c.load(ctx, dump)
+	return c.loadThroughProxy(ctx, dump, schema.floats)
 }
 
 func (c clone) loadThroughProxy(ctx context.Context, dump process.Spec, floats dumpproxy.Columns) error {

@@ -45,6 +45,11 @@ const CannotApply = "cannot apply: "
 // everything before it.
 const Mark = "REPLACE INTO tripod.mark VALUES (1, UUID())"
 
+// SessionSettings are assignments that shield Tripod's sessions from the limits that an administrator sets for clients.
+// MariaDB and MySQL each ignore the other's comment.
+const SessionSettings = "sql_safe_updates = 0, sql_select_limit = 18446744073709551615, sql_big_selects = 1, group_concat_max_len = 1048576, " +
+	"wait_timeout = 28800, lock_wait_timeout = 86400 /*M! , max_statement_time = 0 */ /*!80000 , max_execution_time = 0 */"
+
 const dialTimeout = 2 * time.Second
 
 // Login says how a server is reached.
@@ -79,7 +84,7 @@ func (l Login) config() *mysql.Config {
 		// Each copy makes its own certificate.
 		cfg.Net, cfg.TLS = "tcp", &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}
 	}
-	cfg.Params = map[string]string{"autocommit": "1"} // my.cnf may turn it off
+	cfg.Params = map[string]string{"autocommit": "1, " + SessionSettings} // the driver joins them into one SET statement
 	if !l.Logged {
 		cfg.Params["sql_log_bin"] = "0"
 	}

@@ -109,7 +109,7 @@ func (f *Fleet) takesOverMySQL(t *testing.T, product string, port int, manifests
 	reportPause("protect")
 	says(t, must(t)(s.Tripodctl(t.Context(), "switchover", product+"/db")), "Completed")
 	s.allWrite(t, o) // through the original Service
-	says(t, must(t)(s.queryMySQL(t.Context(), "SELECT @@lock_wait_timeout")), "77")
+	says(t, must(t)(s.queryMySQL(t.Context(), "SELECT @@GLOBAL.lock_wait_timeout")), "77")
 
 	s.send(s.address("north-2"), 1)
 	o.pause()

@@ -1,7 +1,8 @@
 // Package dumpproxy makes mariadb-dump write FLOAT values exactly. MariaDB's text protocol rounds
 // them to six digits, so a dump stores 16777215 as 16777200. The tool has no option for that, and no
 // other session can share its snapshot. So its one connection passes through this proxy, which
-// casts FLOAT columns to DOUBLE in the queries that read the rows.
+// casts FLOAT columns to DOUBLE in the queries that read the rows. The proxy also applies
+// server.SessionSettings, for which the tool has no option either.
 package dumpproxy
 
 import (
@@ -66,6 +67,8 @@ func Serve(ctx context.Context, listener net.Listener, address string, floats Co
 	}
 }
 
+const okPacket, errorPacket = 0x00, 0xff
+
 // packet is one of MariaDB's client/server protocol.
 type packet struct {
 	sequence byte
@@ -100,7 +103,7 @@ func relay(from io.Reader, to io.Writer, shift int) ([]byte, error) {
 // logIn relays the handshake of a client without TLS. It inserts the request for TLS, which is the
 // beginning of the client's response, so the server counts one packet more than the client.
 func logIn(client, plain net.Conn) (net.Conn, error) {
-	const clientSSL, requestSize, okPacket, errorPacket = 0x800, 32, 0x00, 0xff
+	const clientSSL, requestSize = 0x800, 32
 	if _, err := relay(plain, client, 0); err != nil {
 		return nil, err
 	}
@@ -116,11 +119,25 @@ func logIn(client, plain net.Conn) (net.Conn, error) {
 	response.sequence++
 	for err = response.write(source); err == nil; _, err = relay(client, source, 1) {
 		answer, err := relay(source, client, -1)
-		if err != nil || len(answer) == 0 || answer[0] == okPacket || answer[0] == errorPacket {
+		if err != nil || len(answer) == 0 || answer[0] == errorPacket {
 			return source, err
+		}
+		if answer[0] == okPacket {
+			return source, applySessionSettings(source)
 		}
 	}
 	return nil, err
+}
+
+func applySessionSettings(source net.Conn) error {
+	if err := (packet{payload: []byte(comQuery + "SET " + server.SessionSettings)}).write(source); err != nil {
+		return err
+	}
+	answer, err := readPacket(source)
+	if err == nil && !bytes.HasPrefix(answer.payload, []byte{okPacket}) {
+		return fmt.Errorf("the server rejected the session's settings: %q", answer.payload)
+	}
+	return err
 }
 
 // rewriter follows the commands of one session.
@@ -132,7 +149,8 @@ type rewriter struct {
 const (
 	quotedName = "`(?:[^`]|``)+`"
 	// readRows begins each query for a table's rows (dump_table in MariaDB's client/mysqldump.c).
-	readRows = "\x03SELECT /*!40001 SQL_NO_CACHE */ "
+	readRows = comQuery + "SELECT /*!40001 SQL_NO_CACHE */ "
+	comQuery = "\x03"
 	initDB   = "\x02"
 )
 
