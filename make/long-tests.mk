@@ -200,9 +200,10 @@ test-etcd-standby: build bin/etcdutl ## Mirror a Kubernetes cluster's etcd, atte
 	$(HOST_TEST) ./failover/driver/internal/etcd -run '^TestA(ControlPlane|Snapshot)' -count 1 -v -etcd.etcdutl $(CURDIR)/bin/etcdutl
 
 .PHONY: test-workload
-test-workload: toolbox module ## An application and a DBA on real PostgreSQL and MariaDB under overlapping faults; SEEDS=50 SEED=1
+test-workload: toolbox module ## An application and a DBA on real PostgreSQL, MariaDB and MySQL under overlapping faults; SEEDS=50 SEED=1; needs micromamba
 	$(GO_TEST) ./member-agent/effector -run 'TestWorkloadOn(PostgreSQL|MariaDB)' -count 1 -v -timeout 0 -workload.seeds 2 -workload.seed $(SEED)
-	$(GO_TEST) ./member-agent/effector -run TestWorkload -count 1 -v -timeout 0 -workload.dba -workload.seeds $(SEEDS) -workload.seed $(SEED)
+	programs=$$($(AS_ROOT) test/mysql/programs.sh 8.4.2) && $(GO_TEST) ./member-agent/effector -run TestWorkload -count 1 -v -timeout 0 \
+		-mysql-programs $$programs -workload.dba -workload.seeds $(SEEDS) -workload.seed $(SEED)
 test-workload: SEEDS = 5
 test-workload: SEED = 1
 

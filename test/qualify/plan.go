@@ -73,7 +73,7 @@ func targets() []check {
 		target("test-robustness-bugs", 15, "hub"),
 		target("test-stalled-transfers", 5, "postgresql"),
 		target("test-verify", 15, "postgresql", "mariadb"),
-		target("test-workload", 60, "postgresql", "mariadb"),
+		target("test-workload", 60, "postgresql", "mariadb", "mysql"),
 	}
 }
 
