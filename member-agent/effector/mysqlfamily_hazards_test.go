@@ -1,10 +1,12 @@
 package effector_test
 
 import (
+	"os"
 	"testing"
 
 	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/internal/mysql/server"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 func TestMariaDBReportsAKilledCommitUntilTheStandbyHasIt(t *testing.T) {
@@ -26,4 +28,40 @@ func TestMariaDBReportsAKilledCommitUntilTheStandbyHasIt(t *testing.T) {
 	f.awaitCheck("north-1", traits.DataSafetyCheck, "ledger.legacy")
 	must(t, c.Exec(ctx, "ALTER TABLE ledger.legacy ENGINE = InnoDB"))
 	f.awaitCheck("north-1", traits.DataSafetyCheck, "")
+}
+
+func TestMariaDBRepairsAStandbyWithAReplicationFilter(t *testing.T) {
+	testReplicationFilter(t, server.Name, "SET GLOBAL replicate_ignore_table = 'ledger.transfer'")
+}
+
+func TestMySQLRepairsAStandbyWithAReplicationFilter(t *testing.T) {
+	testReplicationFilter(t, "mysql", "CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (ledger.transfer)")
+}
+
+func testReplicationFilter(t *testing.T, driver, filter string) {
+	f, ctx := newAdministeredPair(t, driver), t.Context()
+	statements := []string{"STOP REPLICA SQL_THREAD", filter, "START REPLICA SQL_THREAD"}
+	if driver == server.Name {
+		statements = []string{"STOP SLAVE", filter, "START SLAVE"}
+	}
+	f.agree("north-1", "north-2")
+	must(t, f.root("north-2").All(ctx, statements...))
+	answer, c := make(chan error, 1), f.client("north-1")
+	go func() { answer <- f.transfer(ctx, c, "") }()
+	f.awaitClone("north-2")
+	<-answer // MySQL restarts a primary whose waiting commit blocks the clone
+	f.awaitWrites("north-1")
+	f.agree("north-1", "north-2")
+	f.awaitCheck("north-2", traits.MissingTransactionsCheck, "")
+
+	t.Log("without a primary, only an operator can accept the loss")
+	f.commit(func() { f.mayReturnTo = "nobody" })
+	f.cutPower("north-1")
+	must(t, f.root("north-2").All(ctx, statements...))
+	file := f.volume("north-2", "data", "tripod.filtered-transactions")
+	f.requireRefusedPromotion(file)
+	must(t, os.Remove(file))
+	f.awaitCheck("north-2", traits.MissingTransactionsCheck, "")
+	f.must("north-2", agentv1.Verb_VERB_PROMOTE, nil)
+	f.transfers("north-2", 1)
 }

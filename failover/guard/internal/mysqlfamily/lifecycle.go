@@ -57,6 +57,8 @@ type Instance struct {
 	// gate names the standbys of which clients wait for one. It is nil when clients are admitted.
 	gate     atomic.Pointer[[]string]
 	received highWaterMark
+	// filtered is true once checkFilters has found a replication filter.
+	filtered bool
 	// These functions stop a background task and wait for it.
 	following                []func()
 	stopEvents, stopTracking func()

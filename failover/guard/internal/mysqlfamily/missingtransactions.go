@@ -20,6 +20,8 @@ const (
 	lostTransactionsFile = "tripod.lost-transactions"
 	// UnloggedTransactionsFile exists while the replica lacks transactions that its primary cannot send.
 	UnloggedTransactionsFile = "tripod.unlogged-transactions"
+	// filteredTransactionsFile exists from when the replica has had a replication filter until it is re-cloned.
+	filteredTransactionsFile = "tripod.filtered-transactions"
 )
 
 // hadGapFile stays when a gap is closed or accepted, until a clone replaces the data directory.
@@ -64,7 +66,7 @@ func (p *Place) RecordUnloggedTransactions(reason string) error {
 
 // checkComplete fails if the replica is known to lack transactions.
 func (p *Place) checkComplete() error {
-	for _, file := range []string{lostTransactionsFile, UnloggedTransactionsFile} {
+	for _, file := range []string{lostTransactionsFile, UnloggedTransactionsFile, filteredTransactionsFile} {
 		found, err := p.readGap(file)
 		if err != nil {
 			return err
@@ -99,6 +101,9 @@ type highWaterMark struct {
 func (in *Instance) trackPosition(ctx context.Context) error {
 	p, mark := in.lifecycle.place, &in.received
 	defer func() { in.lifecycle.Checks.setRefusal(p.checkComplete()) }()
+	if err := in.checkFilters(ctx); err != nil {
+		return err
+	}
 	position, err := in.lifecycle.flavor.CountReceived(ctx, in.Client)
 	if err != nil {
 		return fmt.Errorf("cannot read the replica's position: %w", err)
