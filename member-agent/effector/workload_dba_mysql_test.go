@@ -37,6 +37,9 @@ func semisyncDBADialect(d *dba) dbaDialect {
 		beginSnapshot:      "START TRANSACTION WITH CONSISTENT SNAPSHOT",
 		dump: func(ctx context.Context, name string, tables ...string) *exec.Cmd {
 			args := []string{"--single-transaction", dumpFlag, passwords["database"]}
+			if len(tables) > 0 { // A restore would drop the routines that the clients are calling.
+				args = append(args, "--skip-routines")
+			}
 			return command(ctx, name, dump, append(args, tables...)...)
 		},
 		restore: func(ctx context.Context, name string) *exec.Cmd {
