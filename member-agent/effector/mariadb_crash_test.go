@@ -341,3 +341,17 @@ func TestMariaDBFindsEveryKindOfDifferenceAfterACrash(t *testing.T) {
 		}
 	}
 }
+
+// The asynchronous replica has the restarted primary's first write, which waits for the standby and is in no snapshot yet.
+func TestMariaDBCrashCheckEndsOnAReplicaThatWasAheadOfThePrimarysSnapshot(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t, asynchronousReplica)
+	f.cutPower("north-2")
+	f.cutPower("north-1")
+	f.comeBack("north-1")
+	f.until(asynchronousReplica, "a round of its crash check ends", func(o *agentv1.DatasetObservation) bool {
+		return strings.Contains(crashRecoveryCheck(o).GetProblem(), "snapshot")
+	})
+	f.comeBack("north-2")
+	f.awaitChecked(asynchronousReplica)
+}

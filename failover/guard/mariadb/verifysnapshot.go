@@ -1,6 +1,7 @@
 package mariadb
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/internal/mysql/gtid"
 	"tripod.dev/tripod/internal/mysql/server"
 )
 
@@ -177,14 +179,22 @@ func (s *snapshot) stopAt(ctx context.Context, wanted binlogPosition) error {
 		return err
 	}
 	if reached, err := s.isAt(ctx, wanted); err != nil || !reached {
-		return errors.Join(errors.New("the replica has already applied transactions beyond the primary's snapshot"), err)
+		return cmp.Or(err, errBeyondSnapshot)
 	}
 	return nil
 }
 
-// isAt is true when the last transaction that the replica has committed is the position's.
+var errBeyondSnapshot = errors.New("the replica has already applied transactions beyond the primary's snapshot")
+
+// isAt is true when the last transaction that the replica has committed is the position's. It fails if the replica
+// has more transactions, such as a commit that still waits on the primary. The SQL thread would not stop at a position that it has passed.
 func (s *snapshot) isAt(ctx context.Context, wanted binlogPosition) (bool, error) {
 	row, err := s.Admin.Row(ctx, "SELECT @@gtid_slave_pos AS committed")
+	committed, committedErr := gtid.Parse(row["committed"])
+	target, targetErr := gtid.Parse(wanted.GTID)
+	if err = errors.Join(err, committedErr, targetErr); err == nil && committed.Count() > target.Count() {
+		err = errBeyondSnapshot
+	}
 	return sameGTIDs(row["committed"], wanted.GTID), err
 }
 
