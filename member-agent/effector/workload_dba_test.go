@@ -41,6 +41,8 @@ type dba struct {
 	cleanups []func()
 	// interruptedReplication is true if an activity of this round may have disconnected the standby.
 	interruptedReplication bool
+	// blockedApplier is true if an activity of this round holds locks on the standby.
+	blockedApplier bool
 	// restored has the rows of restoredTable after the last restore.
 	restored []string
 	// lossApproved is true from an approval until the next verification.
@@ -87,7 +89,7 @@ func (d *dba) begin(activities []string) {
 	if d.run.Ended() {
 		d.t.Fatal("the clients were disconnected before any activity or fault")
 	}
-	d.interruptedReplication = false
+	d.interruptedReplication, d.blockedApplier = false, false
 	for i, name := range activities {
 		start, known := dbaActivitiesByName[name]
 		if !known {
@@ -105,6 +107,11 @@ func (d *dba) end() {
 		cleanup()
 	}
 	d.cleanups = nil
+}
+
+// mayAbortSwitchover is true if the standby may not catch up. MySQL's standby must apply every transaction, and the others need only receive it.
+func (d *dba) mayAbortSwitchover() bool {
+	return d.interruptedReplication || d.blockedApplier && d.driver == "mysql"
 }
 
 // openSession runs statements in a new session, and repeats them after an error, because the server may be restarting.
@@ -150,6 +157,7 @@ func (d *dba) runSome(server string, alternatives []string, count int) {
 
 // startLongReaders blocks the replicas' appliers at the next DDL. On the primary it reads a table that no client alters.
 func (d *dba) startLongReaders() {
+	d.blockedApplier = true
 	d.hold(d.primary, d.beginSnapshot, "SELECT count(*) FROM c0_bulk")
 	for _, server := range []string{d.standby, asynchronousReplica} {
 		d.hold(server, d.beginSnapshot, "SELECT count(*) FROM c0_accounts", "SELECT count(*) FROM c1_bulk")
@@ -172,6 +180,7 @@ func (d *dba) startBatchJob() {
 
 func (d *dba) pauseStandby() {
 	standby := d.standby
+	d.blockedApplier = true
 	d.hold(standby, d.family.pauseApply)
 	d.cleanups = append(d.cleanups, func() {
 		if d.resumeApply != "" && !d.t.Failed() {

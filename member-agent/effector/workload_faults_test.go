@@ -175,7 +175,7 @@ func (r *workloadRig) promoteStandby() {
 func (r *workloadRig) switchOver() {
 	closed := r.order(r.primary, agentv1.Verb_VERB_CLOSE, r.decide(func() {})).GetObservation()
 	finalPosition := func(d *agentv1.Directive) { d.PositionBytes = closed.GetPositionBytes() }
-	if r.dba != nil && r.dba.interruptedReplication {
+	if r.dba != nil && r.dba.mayAbortSwitchover() {
 		if result := r.direct(r.standby, agentv1.Verb_VERB_CATCH_UP, 20*time.Second, finalPosition); result.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
 			r.t.Logf("rolling the switchover back, as the hub does: %s", result.GetMessage())
 			r.order(r.primary, agentv1.Verb_VERB_PROMOTE, r.decide(func() {}))

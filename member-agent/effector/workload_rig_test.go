@@ -266,7 +266,12 @@ func (r *workloadRig) poll(what string, try func() error) {
 		if time.Now().After(deadline) {
 			for name := range r.centers {
 				o := r.observed(name)
-				r.t.Logf("%s is %s at %s: %s %s", name, o.GetState(), o.GetPosition(), o.GetMessage(), o.GetWaits())
+				r.t.Logf("%s is %s at %s, and streams to %v: %s %s", name, o.GetState(), o.GetPosition(), o.GetStreaming(), o.GetMessage(), o.GetWaits())
+				for _, check := range o.GetChecks() {
+					if check.GetProblem() != "" {
+						r.t.Logf("%s fails the check %s: %s", name, check.GetName(), check.GetProblem())
+					}
+				}
 			}
 			r.t.Fatalf("not within %v: %s: %v", *workloadTimeout, what, err)
 		}
