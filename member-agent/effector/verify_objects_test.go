@@ -133,6 +133,7 @@ func TestMySQLVerificationFindsAccountsAndGeneratedValues(t *testing.T) {
 	defer r.db.Close()
 	defer replica.Close()
 	r.createAccounts()
+	r.createIndexedTable("INVISIBLE")
 	r.run(r.db, "SET DEFAULT ROLE reading TO clerk")
 	r.rotateClientPassword("north-2")
 	r.requireEqual()

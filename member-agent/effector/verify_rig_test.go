@@ -233,17 +233,23 @@ func (r *verifyRig) changeOnReplica(markers map[string]string, keepPageChecksums
 	r.run(r.db, "CHECKPOINT")
 	r.awaitReplay()
 	r.run(r.superuser("north-2", false), "CHECKPOINT")
+	r.whileReplicaIsStopped(func(data string) {
+		if !keepPageChecksums {
+			must(r.t, exec.Command(filepath.Join(programs(), "pg_checksums"), "--disable", "--no-sync", data).Run())
+		}
+		for file, marker := range files {
+			overwriteMarker(r.t, filepath.Join(data, file), marker)
+		}
+	})
+}
+
+// whileReplicaIsStopped shuts north-2 down cleanly, lets edit change its data directory, and restarts it.
+func (r *verifyRig) whileReplicaIsStopped(edit func(data string)) {
 	c := r.centers["north-2"]
 	must(r.t, syscall.Kill(below(c.guard.Process.Pid)[0], syscall.SIGTERM))
 	must(r.t, c.guard.Wait())
 	c.guard = nil
-	data := filepath.Join(c.dir, "volume", "data")
-	if !keepPageChecksums {
-		must(r.t, exec.Command(filepath.Join(programs(), "pg_checksums"), "--disable", "--no-sync", data).Run())
-	}
-	for file, marker := range files {
-		overwriteMarker(r.t, filepath.Join(data, file), marker)
-	}
+	edit(filepath.Join(c.dir, "volume", "data"))
 	r.waitState("north-2", "Unknown")
 	r.comeBack("north-2")
 	r.awaitStreaming()

@@ -51,7 +51,7 @@ func (s *snapshot) Read(ctx context.Context, r *agentv1.VerifyRequest) (*agentv1
 		switch failure.Code {
 		case "42P01", "42703", "3F000": // undefined table, column or schema
 			chunk, err = &agentv1.VerifyChunk{State: agentv1.ChunkState_CHUNK_STATE_SCHEMA_CHANGED}, nil
-		case "XX001", "58P01": // data corrupted, undefined file
+		case "XX001", "XX002", "58P01": // data corrupted, index corrupted, undefined file
 			chunk, err = &agentv1.VerifyChunk{State: agentv1.ChunkState_CHUNK_STATE_CORRUPT, Reason: failure.Message}, nil
 		}
 	}
@@ -86,9 +86,30 @@ func (s *snapshot) readChunk(ctx context.Context, r *agentv1.VerifyRequest) (*ag
 		return &agentv1.VerifyChunk{State: agentv1.ChunkState_CHUNK_STATE_SCHEMA_CHANGED}, err
 	}
 	size, blockSize := integer(current[2]), integer(current[3])
+	if len(r.GetCursor()) == 0 && size <= maxIndexCheckBytes {
+		if err := s.checkIndexes(ctx, table); err != nil {
+			return nil, err
+		}
+	}
 	chunk.Last = integer(string(chunk.GetNextCursor()))/slotsPerPage*blockSize >= size
 	chunk.SizeBytes = r.GetLimit() / slotsPerPage * blockSize
 	return chunk, nil
+}
+
+// maxIndexCheckBytes is the size of the largest table whose indexes are checked. amcheck reads a whole table in one statement.
+const maxIndexCheckBytes = 256 << 20
+
+// checkIndexes runs amcheck on the table's B-tree indexes. It uses the extension only in pg_catalog,
+// because the owner of another schema could replace the function that the superuser calls.
+func (s *snapshot) checkIndexes(ctx context.Context, table relation) error {
+	indexes, err := s.reader.query(ctx, `SELECT c.oid FROM pg_index JOIN pg_class c ON c.oid = indexrelid JOIN pg_am a ON a.oid = c.relam
+		WHERE indrelid = $1::oid AND indisvalid AND amname = 'btree' AND to_regprocedure('pg_catalog.bt_index_check(regclass, boolean)') IS NOT NULL`, table.oid)
+	for _, index := range indexes {
+		if _, err := s.reader.query(ctx, "SELECT pg_catalog.bt_index_check($1::oid::regclass, true)", index[0]); err != nil {
+			return err
+		}
+	}
+	return err
 }
 
 // checksum sums a 64-bit hash of each row's ctid and text. It calls type output functions directly,

@@ -132,15 +132,25 @@ func (v Scanner) Tables(ctx context.Context, database string) (tables []*agentv1
 	defer c.Close()
 	rows, err := c.Rows(ctx, `SELECT table_name AS name, data_length AS size, avg_row_length AS width FROM information_schema.TABLES
 		WHERE table_schema = ? AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')`, database)
-	if err != nil {
+	indexes, indexErr := c.Rows(ctx, `SELECT table_name AS name FROM information_schema.STATISTICS
+		WHERE table_schema = ? AND index_name <> 'PRIMARY' AND seq_in_index = 1`, database)
+	if err := errors.Join(err, indexErr); err != nil {
 		return nil, fmt.Errorf("cannot list the tables: %w", err)
+	}
+	lookupsPerRow := map[string]int64{}
+	for _, index := range indexes {
+		lookupsPerRow[index["name"]]++
 	}
 	for _, row := range rows {
 		width := row.Int("width")
 		if width == 0 {
 			width = assumedRowBytes
 		}
-		tables = append(tables, &agentv1.VerifyTable{Name: row["name"], SizeBytes: row.Int("size"), ChunkSize: min(max(1, chunkBytes/width), maxChunkRows)})
+		chunkRows := min(max(1, chunkBytes/width), maxChunkRows)
+		if lookups := lookupsPerRow[row["name"]]; lookups > 0 {
+			chunkRows = min(chunkRows, maxChunkLookups/lookups)
+		}
+		tables = append(tables, &agentv1.VerifyTable{Name: row["name"], SizeBytes: row.Int("size"), ChunkSize: chunkRows})
 	}
 	return tables, nil
 }

@@ -82,7 +82,10 @@ func (s *Reader) readChunk(ctx context.Context, r *agentv1.VerifyRequest) (*agen
 	}
 	query := table.selectAll()
 	if len(table.key) > 0 {
-		query, err = table.selectAfter(r.GetCursor(), r.GetLimit())
+		if damaged, err := s.checkIndexes(ctx, table, r); damaged != nil || err != nil {
+			return damaged, err
+		}
+		query, err = table.selectAfter(query, r.GetCursor(), r.GetLimit())
 	} else if len(r.GetCursor()) > 0 {
 		err = ErrSchemaChanged // the primary key was dropped
 	}

@@ -67,14 +67,20 @@ func (s *Reader) describe(ctx context.Context, name string, scope agentv1.Verify
 	parts, err := s.Query(ctx, "SELECT column_name, sub_part IS NULL AND collation = 'A' FROM information_schema.STATISTICS"+where+
 		" AND index_name = 'PRIMARY' ORDER BY seq_in_index", s.database, name)
 	for _, part := range parts {
-		i := slices.IndexFunc(t.columns, func(c column) bool { return c.name == part[0] })
-		if i < 0 || part[1] != "1" || !slices.Contains(slices.Concat(numericKeyTypes, binaryKeyTypes, textKeyTypes), t.columns[i].dataType) {
+		i := t.keyColumn(part[0])
+		if i < 0 || part[1] != "1" {
 			t.key = nil
 			break
 		}
 		t.key = append(t.key, i)
 	}
 	return t, err
+}
+
+// keyColumn returns a column's index in columns, or -1 if a condition on that column cannot seek in an index.
+func (t *tableDefinition) keyColumn(name string) int {
+	keyTypes := slices.Concat(numericKeyTypes, binaryKeyTypes, textKeyTypes)
+	return slices.IndexFunc(t.columns, func(c column) bool { return c.name == name && slices.Contains(keyTypes, c.dataType) })
 }
 
 func (t *tableDefinition) checksum() uint64 { return xxhash.Sum64String(fmt.Sprint(t.columns, t.key)) }
@@ -92,8 +98,8 @@ func (t *tableDefinition) selectAll() string {
 	return "SELECT " + strings.Join(values, ", ") + " FROM " + t.name
 }
 
-// selectAfter reads limit rows after the cursor, which is a JSON list of key values.
-func (t *tableDefinition) selectAfter(cursor []byte, limit int64) (string, error) {
+// selectAfter restricts a SELECT to limit rows after the cursor, which is a JSON list of key values.
+func (t *tableDefinition) selectAfter(query string, cursor []byte, limit int64) (string, error) {
 	var after [][]byte
 	if len(cursor) > 0 && (json.Unmarshal(cursor, &after) != nil || len(after) != len(t.key)) {
 		return "", ErrSchemaChanged
@@ -113,7 +119,7 @@ func (t *tableDefinition) selectAfter(cursor []byte, limit int64) (string, error
 		alternatives = append(alternatives, equal+name+" > "+value)
 		equal += name + " = " + value + " AND "
 	}
-	query := t.selectAll() + " FORCE INDEX (PRIMARY)"
+	query += " FORCE INDEX (PRIMARY)"
 	if after != nil {
 		query += " WHERE " + strings.Join(alternatives, " OR ")
 	}
