@@ -87,3 +87,16 @@ func TestProtectedIsFalseUntilAnAttestedPrimaryIsFenced(t *testing.T) {
 	w.beats(1)
 	w.wantHazard("")
 }
+
+func TestProtectedIsFalseWhileTheStorageFenceOmitsANode(t *testing.T) {
+	w := onMetroPair(t, nil)
+	w.alter("north-1", func(o *Observed) { o.NodeAddresses = []string{"10.1.0.1", "10.1.1.1", "fd00::1"} })
+	for _, step := range []struct {
+		cidrs  []string
+		reason string
+	}{{nil, ""}, {[]string{"10.1.0.0/24"}, "SafetyCheckFailed"}, {[]string{"10.1.0.0/24", "10.1.1.1/32"}, ""}} {
+		w.alter("north-2", func(o *Observed) { o.FenceCIDRs = step.cidrs })
+		w.beats(1)
+		w.wantHazard(step.reason)
+	}
+}

@@ -213,6 +213,7 @@ func fromWire(d *agentv1.DatasetObservation, age time.Duration) failover.Observe
 		ReplayMillis: d.ReplayMillis, SendMillis: d.GetSendMillis()}
 	o.Quorum, o.Stalled, o.SupportsQuorum = d.GetQuorum(), d.GetStalled(), d.GetSupportsQuorum()
 	o.Synchronized, o.FencedPeers, o.VolumeID = d.GetSynchronized(), d.GetFencedPeers(), d.GetVolumeId()
+	o.FenceCIDRs, o.NodeAddresses = d.GetFenceCidrs(), d.GetNodeAddresses()
 	o.Crashes, o.GuardSilent, o.HeldEpoch, o.GuardPledges = d.GetCrashes(), d.GetGuardSilent(), d.GetHeldEpoch(), d.GetGuardPledges()
 	o.WriteLatency = time.Duration(d.GetWriteMillis()) * time.Millisecond
 	if f := d.GetFault(); f != nil {

@@ -285,6 +285,9 @@ type Observation struct {
 	FencedPeers []string
 	// VolumeID identifies the volumes, or is empty. Clusters that share storage report the same value.
 	VolumeID string
+	// FenceCIDRs are the ranges that FencePeer would block, if they must cover the other cluster's NodeAddresses.
+	// A driver out of process cannot report these two.
+	FenceCIDRs, NodeAddresses []string
 }
 
 // Never is the time left of work that stands still.

@@ -18,7 +18,7 @@ func observed(k key, o driver.Observation) *agentv1.DatasetObservation {
 		Waits: o.Waits, Outdated: o.Outdated, KnownSyncSet: o.KnownSyncSet, CopyId: o.CopyID,
 		Crashes: o.Crashes, GuardSilent: o.GuardSilent, Quorum: o.Quorum, Stalled: o.Stalled, SupportsQuorum: o.SupportsQuorum,
 		Synchronized: o.Synchronized, FencedPeers: o.FencedPeers, VolumeId: o.VolumeID, GuardPledges: o.GuardPledges,
-		WriteMillis: o.WriteLatency.Milliseconds(),
+		WriteMillis: o.WriteLatency.Milliseconds(), FenceCidrs: o.FenceCIDRs, NodeAddresses: o.NodeAddresses,
 	}
 	for _, c := range o.Checks {
 		seen.Checks = append(seen.Checks, &agentv1.CopyCheck{Name: c.Name, Problem: c.Problem, Advisory: c.Advisory})

@@ -27,6 +27,7 @@ type sharedDriver struct {
 	turns     order.Turns
 	// handles maps the UID of a bound claim to its volume handle, which is immutable.
 	handles *lru.Cache
+	nodes   nodeAddressCache
 }
 
 var (

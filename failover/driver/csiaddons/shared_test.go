@@ -258,6 +258,23 @@ func TestClaimsOnDifferentVolumesHaveDifferentVolumeIDs(t *testing.T) {
 	})
 }
 
+func TestTheSharedVolumeDriverReportsItsNodesAndItsFenceRanges(t *testing.T) {
+	everystep.Once(t, func(t *testing.T, p *everystep.Play) {
+		s := newSharedStorage(t, p).formed()
+		s.Do(func() {
+			s.b.Put("nodes/worker", "status: {addresses: [{type: InternalIP, address: 10.2.0.1}, {type: Hostname, address: worker}]}")
+			s.b.Put(fencePath, "spec: {cidrs: [10.1.0.0/16]}")
+		})
+		if o := s.call(s.b, following(false), 1); !slices.Equal(o.NodeAddresses, []string{"10.2.0.1"}) || !slices.Equal(o.FenceCIDRs, []string{"10.1.0.0/16"}) {
+			t.Errorf("the standby reports the nodes %v and the ranges %v", o.NodeAddresses, o.FenceCIDRs)
+		}
+		s.Do(func() { s.b.Put(fencePath, "metadata: {annotations: {%s: separate}}", annotationStorageNetwork) })
+		if o := s.call(s.b, following(false), 1); len(o.FenceCIDRs) > 0 {
+			t.Errorf("the standby reports the ranges %v of a separate storage network", o.FenceCIDRs)
+		}
+	})
+}
+
 func TestTheSharedVolumeDriverConforms(t *testing.T) {
 	everystep.Once(t, func(t *testing.T, p *everystep.Play) {
 		s := newSharedStorage(t, p)

@@ -38,6 +38,9 @@ func (r *sharedReplica) observe(ctx context.Context) (driver.Observation, error)
 	o := driver.Observation{Role: driver.RoleNone, State: driver.StateStopped, Epoch: m.Epoch, HeldEpoch: m.HeldEpoch, GuardKnown: true, Copy: driver.CopyWhole}
 	unfenced, err := r.observeFence(ctx, &o)
 	if err == nil {
+		o.NodeAddresses, err = r.nodes.get(ctx, r.volumes.cluster.Core.Nodes())
+	}
+	if err == nil {
 		o.VolumeID, err = r.volumeID(ctx)
 	}
 	if m.Settled {
@@ -72,6 +75,7 @@ func (r *sharedReplica) observeFence(ctx context.Context, o *driver.Observation)
 	if fence == nil && !apierrors.IsNotFound(err) {
 		return false, err
 	}
+	o.FenceCIDRs = checkedCIDRs(fence)
 	check := driver.Check{Name: "NetworkFence"}
 	switch {
 	case fence == nil:

@@ -24,6 +24,7 @@ type sharedState struct {
 type sharedReplica struct {
 	volumes volumes
 	handles *lru.Cache
+	nodes   *nodeAddressCache
 	state   sharedState
 	stored  *configmapstate.Record
 }
@@ -33,7 +34,7 @@ func (d *sharedDriver) load(ctx context.Context, dataset driver.Dataset) (*share
 	if err := cmp.Or(err, checkSharedComplete(dataset.Parameters)); err != nil {
 		return nil, fmt.Errorf("dataset %s: %w: %w", dataset.Key(), err, driver.ErrRefused)
 	}
-	r := &sharedReplica{volumes: volumes{Dataset: dataset, claims: set, cluster: d.cluster}, handles: d.handles}
+	r := &sharedReplica{volumes: volumes{Dataset: dataset, claims: set, cluster: d.cluster}, handles: d.handles, nodes: &d.nodes}
 	name := fmt.Sprintf("tripod-volume-%.10x", sha256.Sum256([]byte(dataset.Key())))
 	at := configmapstate.Location{Namespace: d.namespace, Name: name, Key: "state", Description: map[string]string{"dataset": dataset.Key()}}
 	if r.stored, err = configmapstate.Load(ctx, d.cluster.Core.ConfigMaps(d.namespace), at, &r.state); err != nil {

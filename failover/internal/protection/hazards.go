@@ -2,6 +2,8 @@ package protection
 
 import (
 	"fmt"
+	"net/netip"
+	"slices"
 
 	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/failover/internal/snapshot"
@@ -26,6 +28,11 @@ func (p hazards) first() (reason, message string) {
 	if cluster := p.unfencedFormerPrimary(); cluster != "" {
 		return reasonFormerPrimaryNotFenced, fmt.Sprintf("the former primary in cluster %s will accept writes when it is powered on, until its agent "+
 			"has fenced it. Keep clients away from it. If the cluster is lost permanently, remove it from spec.members", cluster)
+	}
+	if cluster, address := p.unfenceableNode(); address != "" {
+		return snapshot.ReasonSafetyCheckFailed, fmt.Sprintf("the NetworkFence in cluster %s does not cover the node %s of cluster %s, which could keep "+
+			"writing after a failover. Add that address to its spec.cidrs. If the nodes reach the storage from other addresses, annotate it with "+
+			"tripod.dev/storage-network=separate", p.next.StoragePeer(cluster), address, cluster)
 	}
 	if message := p.failedCheck(); message != "" {
 		return snapshot.ReasonSafetyCheckFailed, message
@@ -57,6 +64,28 @@ func (p hazards) unfencedFormerPrimary() string {
 		return ""
 	}
 	return ms.Cluster
+}
+
+// unfenceableNode returns a node address of the primary's cluster that its storage peer's fence would not block. The address is "" if there is none.
+func (p hazards) unfenceableNode() (cluster, address string) {
+	cluster = p.next.Status.Primary
+	primary, _ := snapshot.FreshObservation(p.Snapshot, p.committed, cluster)
+	peer, _ := snapshot.FreshObservation(p.Snapshot, p.committed, p.next.StoragePeer(cluster))
+	var ranges []netip.Prefix
+	for _, cidr := range peer.FenceCIDRs {
+		if prefix, err := netip.ParsePrefix(cidr); err == nil {
+			ranges = append(ranges, prefix)
+		}
+	}
+	for _, address := range primary.NodeAddresses {
+		ip, _ := netip.ParseAddr(address)
+		// A dual-stack node reaches the storage in one address family, and the fence shows which.
+		sameFamily := slices.ContainsFunc(ranges, func(r netip.Prefix) bool { return r.Addr().BitLen() == ip.BitLen() })
+		if sameFamily && !slices.ContainsFunc(ranges, func(r netip.Prefix) bool { return r.Contains(ip) }) {
+			return cluster, address
+		}
+	}
+	return cluster, ""
 }
 
 // failedCheck describes the first failed safety check of this epoch, or is empty. Silence repairs nothing, so a report

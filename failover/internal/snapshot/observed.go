@@ -183,6 +183,8 @@ type Observed struct {
 	Synchronized bool
 	FencedPeers  []string
 	VolumeID     string
+	// FenceCIDRs are the ranges that this cluster's storage fence would block. They must cover the storage peer's NodeAddresses.
+	FenceCIDRs, NodeAddresses []string
 	// HeldEpoch is the last epoch in which the replica was the primary, if it has a guard.
 	HeldEpoch int64
 	// Age is the time since the agent made the observation, on the leader's clock.

@@ -2117,7 +2117,10 @@ type DatasetObservation struct {
 	// uid is RoleGrant.uid.
 	Uid string `protobuf:"bytes,60,opt,name=uid,proto3" json:"uid,omitempty"`
 	// write_millis is DatabaseHealth.write_millis.
-	WriteMillis   int64 `protobuf:"varint,61,opt,name=write_millis,json=writeMillis,proto3" json:"write_millis,omitempty"`
+	WriteMillis int64 `protobuf:"varint,61,opt,name=write_millis,json=writeMillis,proto3" json:"write_millis,omitempty"`
+	// fence_cidrs are the ranges that this cluster's storage fence would block. They must cover the storage peer's node_addresses.
+	FenceCidrs    []string `protobuf:"bytes,62,rep,name=fence_cidrs,json=fenceCidrs,proto3" json:"fence_cidrs,omitempty"`
+	NodeAddresses []string `protobuf:"bytes,63,rep,name=node_addresses,json=nodeAddresses,proto3" json:"node_addresses,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2451,6 +2454,20 @@ func (x *DatasetObservation) GetWriteMillis() int64 {
 		return x.WriteMillis
 	}
 	return 0
+}
+
+func (x *DatasetObservation) GetFenceCidrs() []string {
+	if x != nil {
+		return x.FenceCidrs
+	}
+	return nil
+}
+
+func (x *DatasetObservation) GetNodeAddresses() []string {
+	if x != nil {
+		return x.NodeAddresses
+	}
+	return nil
 }
 
 // CopyFault says why a database does not work.
@@ -4643,7 +4660,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05early\x18\x02 \x01(\x03R\x05early\x12\x1b\n" +
 	"\tlast_unix\x18\x03 \x01(\x03R\blastUnix\x12\x18\n" +
 	"\alowered\x18\x04 \x03(\tR\alowered\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xbf\r\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x87\x0e\n" +
 	"\x12DatasetObservation\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.tripod.agent.v1.RoleR\x04role\x12\x14\n" +
@@ -4693,7 +4710,10 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\tvolume_id\x18: \x01(\tR\bvolumeId\x12#\n" +
 	"\rguard_pledges\x18; \x01(\bR\fguardPledges\x12\x10\n" +
 	"\x03uid\x18< \x01(\tR\x03uid\x12!\n" +
-	"\fwrite_millis\x18= \x01(\x03R\vwriteMillis\x1a=\n" +
+	"\fwrite_millis\x18= \x01(\x03R\vwriteMillis\x12\x1f\n" +
+	"\vfence_cidrs\x18> \x03(\tR\n" +
+	"fenceCidrs\x12%\n" +
+	"\x0enode_addresses\x18? \x03(\tR\rnodeAddresses\x1a=\n" +
 	"\x0fSendMillisEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a?\n" +
