@@ -7,6 +7,7 @@ import (
 
 	"tripod.dev/tripod/internal/imports/psql"
 	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/pgroles"
 )
 
 // copyRoles runs at the cutover, so that it includes the changes that were made during the import.
@@ -19,7 +20,7 @@ func (c cutover) copyRoles(ctx context.Context) error {
 	if err := c.target.createRoles(ctx, info.Roles); err != nil {
 		return err
 	}
-	grants, err := psql.Column[string](ctx, c.source.db, sql("grants"))
+	grants, err := psql.Column[string](ctx, c.source.db, pgroles.Grants)
 	if err != nil {
 		return err
 	}
@@ -35,12 +36,12 @@ func (c cutover) copyRoles(ctx context.Context) error {
 
 // copySettings only warns about a rejected setting, which may be specific to the source's version or reserved by the guard.
 func (c cutover) copySettings(ctx context.Context) error {
-	settings, err := psql.Column[struct{ Statement, Value string }](ctx, c.source.db, sql("settings"))
+	settings, err := psql.Column[pgroles.Setting](ctx, c.source.db, pgroles.Settings)
 	if err != nil {
 		return err
 	}
 	for _, s := range settings {
-		if err := c.target.db.Exec(ctx, s.Statement+" = "+s.Value); sqlState(err) != "" {
+		if err := c.target.db.Exec(ctx, s.SQL()); sqlState(err) != "" {
 			c.printf("Warning: %s was skipped, because %v.", s.Statement, err)
 		} else if err != nil {
 			return err
