@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
@@ -116,8 +117,24 @@ func (e maintainer) observePod(ctx context.Context, s *replica, role *agentv1.Ro
 	if err != nil && !apierrors.IsNotFound(err) {
 		return pod, err
 	}
-	s.pod.Store(&podState{pod, statefulSet(role)})
+	s.pod.Store(&podState{pod, statefulSet(role), e.addressNode(ctx, role)})
 	return pod, nil
+}
+
+// nodeFinder is an optional part of Pods.
+type nodeFinder interface {
+	NodeWithAddress(ctx context.Context, host string) string
+}
+
+// addressNode returns the node whose address the other replicas use for this one, or is empty.
+func (e maintainer) addressNode(ctx context.Context, role *agentv1.RoleGrant) string {
+	finder, ok := e.cfg.Pods.(nodeFinder)
+	for _, peer := range role.GetPeers() {
+		if host, _, err := net.SplitHostPort(peer.GetAddress()); ok && err == nil && peer.GetCluster() == e.cfg.Cluster {
+			return finder.NodeWithAddress(ctx, host)
+		}
+	}
+	return ""
 }
 
 // restart executes RESTART. The caller holds the operation lock.
@@ -141,7 +158,8 @@ func (e maintainer) restart(ctx context.Context, drv driver.Driver, role *agentv
 
 type podState struct {
 	pods.State
-	set types.NamespacedName
+	set         types.NamespacedName
+	addressNode string
 }
 
 // addTo completes a driver's observation. p may be nil.
@@ -160,6 +178,10 @@ func (p *podState) addTo(o *driver.Observation) {
 			p.set.Namespace, p.set.Name)
 	}
 	o.Checks = append(slices.Clip(o.Checks), check)
+	if p.addressNode != "" && p.Node != "" && p.addressNode != p.Node {
+		o.Checks = append(o.Checks, driver.Check{Name: "Address", Advisory: true, Problem: fmt.Sprintf("the replica runs on node %s, but its address "+
+			"belongs to node %s, so the loss of either node cuts it off. Use a load balancer or a virtual IP in the Dataset's spec.members", p.Node, p.addressNode)})
+	}
 	if p.IsolatedNode != "" {
 		o.Checks = append(o.Checks, driver.Check{Name: traits.NodeCheck, Advisory: true,
 			Problem: fmt.Sprintf("the replica runs on node %s, which is isolated; see tripodctl isolations", p.IsolatedNode)})

@@ -31,15 +31,21 @@ type State struct {
 	Unordered bool
 	// IsolatedNode is the name of the pod's node if that node is isolated, or is empty.
 	IsolatedNode string
+	// Node is the name of the pod's node.
+	Node string
 }
 
 // Cluster reads from the cache of its API server. It is safe for concurrent use.
 type Cluster struct {
 	client kubernetes.Interface
+	// nodes holds the nodes' addresses, once they have been listed.
+	nodes *nodeAddresses
 }
 
 // New asks nothing yet.
-func New(client kubernetes.Interface) *Cluster { return &Cluster{client: client} }
+func New(client kubernetes.Interface) *Cluster {
+	return &Cluster{client: client, nodes: &nodeAddresses{}}
+}
 
 var cached = metav1.GetOptions{ResourceVersion: "0"}
 
@@ -55,7 +61,7 @@ func (c *Cluster) State(ctx context.Context, name types.NamespacedName) (State, 
 	if err != nil {
 		return State{}, err
 	}
-	s := State{UID: pod.UID, Down: down(pod), Unordered: set.Spec.UpdateStrategy.Type != appsv1.OnDeleteStatefulSetStrategyType}
+	s := State{UID: pod.UID, Node: pod.Spec.NodeName, Down: down(pod), Unordered: set.Spec.UpdateStrategy.Type != appsv1.OnDeleteStatefulSetStrategyType}
 	node, err := c.client.CoreV1().Nodes().Get(ctx, pod.Spec.NodeName, cached)
 	cordoned := err == nil && node.Spec.Unschedulable
 	if cordoned && node.Labels[record.LabelIsolated] != "" {
