@@ -1,5 +1,5 @@
 // Package cells is for applications that run in the cells of a KeySpace. It enters a key's slot, recognizes the
-// database's refusals, and forwards HTTP requests to the cell that owns their key.
+// database's refusals, forwards HTTP requests to the cell that owns their key, relays an outbox, and reads all cells for a report.
 //
 // The package is optional, because the database enforces ownership. It imports only the standard library, and works
 // with pgx and database/sql. docs/cell-routing.md describes the same protocol for other languages.
@@ -20,6 +20,8 @@ const (
 	CodeWrongCell = "TC421"
 	// CodeSlotClosed means that the slot is closed for a move, or is not ready in this cell yet.
 	CodeSlotClosed = "TC503"
+	// CodeReferenceTable means that only the reference cell accepts writes to the table. AsRefusal ignores it, because no retry helps.
+	CodeReferenceTable = "TC405"
 )
 
 // The pause between attempts doubles within these limits.

@@ -28,7 +28,7 @@ func TestRefusalsOfPostgreSQL(t *testing.T) {
 	sync := func(ranges ...slots.Range) {
 		server.Finish(cellcommand.Request{
 			Step: cellcommand.Sync, KeySpace: "accounts", Cell: "a", Scheme: slots.Scheme{Slots: 10}, Ranges: ranges,
-			Epoch: ranges[0].Epoch, Since: ranges[0].Epoch - 1, Tables: []cellcommand.Table{{Schema: "public", Name: "accounts", Key: "id"}},
+			Epoch: ranges[0].Epoch, Since: ranges[0].Epoch - 1, Layout: cellcommand.Layout{Tables: []cellcommand.Table{{Schema: "public", Name: "accounts", Key: "id"}}},
 		})
 	}
 	sync(slots.Range{Last: 4, Cell: "a", Epoch: 1}, slots.Range{First: 5, Last: 9, Cell: "b", Epoch: 1})

@@ -157,7 +157,7 @@ VERSION_TESTS = AcceptsNoConnections|BatchJob|BlockedReplay|PausedReplay|LowerLi
 test-postgresql: toolbox module ## Takeovers, a restore and a major upgrade under real guards; then the guards and their module with PostgreSQL 17 and 16; needs micromamba
 	newer=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && $(GO_TEST) ./member-agent/effector -count 1 -timeout 20m -v -run 'Take[no]|TakesOver|Archive|Upgrade' -newer $$newer && \
 		$(call test_with_postgresql,$$newer,./member-agent/effector -newer $$newer)
-	export TRIPOD_EXHAUSTIVE=1; v16=$$($(AS_ROOT) test/postgresql/programs-16.sh) && v17=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && for programs in $$v16 $$v17; do \
+	export TRIPOD_EXHAUSTIVE=1; v16=$$($(AS_ROOT) test/postgresql/conda.sh 16.14) && v17=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && for programs in $$v16 $$v17; do \
 		$(call test_with_postgresql,$$programs,./failover/guard/postgresql/module) && \
 		$(call test_with_postgresql,$$programs,./member-agent/effector -run '$(VERSION_TESTS)') || exit; done
 
@@ -189,6 +189,17 @@ test-stalled-transfers: toolbox module ## Stall a WAL replay, a base backup and 
 .PHONY: test-cells
 test-cells: toolbox module ## Move slots between real guards with standbys, through a switchover and failovers
 	$(GO_TEST) ./failover/guard/postgresql/internal/cell ./member-agent/effector -run '^TestCells' -count 1 -timeout 20m -v -cells
+
+.PHONY: test-cell-schemas
+test-cell-schemas: toolbox ## Split pgbench, TPC-C and Miniflux into cells, and move random schemas on PostgreSQL 15 and 18; SCHEMAS=500; needs micromamba
+	@$(MAKE) --no-print-directory deps PACKAGES='default-jdk-headless libpostgresql-jdbc-java'
+	GOBIN=$(CURDIR)/bin $(GO) install github.com/pingcap/go-tpc/cmd/go-tpc@v1.0.12
+	GOBIN=$(CURDIR)/bin $(GO) install miniflux.app/v2@v2.3.6
+	export TRIPOD_EXHAUSTIVE=1; v18=$$($(AS_ROOT) test/postgresql/conda.sh 18.6) && \
+		$(GO_TEST) ./failover/internal/cells/cellsim -count 1 -timeout 2h -v -run 'Schemas$$' -schemas $(or $(SCHEMAS),500) && \
+		POSTGRESQL_PROGRAMS=$$v18 $(GO_TEST) ./failover/internal/cells/cellsim -count 1 -timeout 2h -v -run 'Schemas$$' -schemas $(or $(SCHEMAS),500) && \
+		POSTGRESQL_PROGRAMS=$$v18 $(AS_ROOT) $(HOST_TEST) ./failover/internal/cells/cellsim -count 1 -timeout 1h -v \
+			-run 'Pgbench|TPCC|Miniflux|JDBC|ReportFilter' -applications $(CURDIR)/bin -wait 10m
 
 .PHONY: test-verify
 test-verify: toolbox module ## Replica verification on real databases: DDL, lag, a promotion, damaged pages, missing rows, an upgrade of the guard

@@ -11,6 +11,8 @@ spec:
   - {name: entries, key: account}
   - {name: inbox, key: account}
   - {name: outbox, key: account}
+  localTables:
+  - {name: rates}
   routing: {service: ledger-api, pathPrefix: /accounts/}
   cells:
   - {name: ledger-a, home: north-1}

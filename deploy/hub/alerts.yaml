@@ -443,6 +443,14 @@ groups:
       summary: KeySpace {{ $labels.namespace }}/{{ $labels.keyspace }} is not ready, so the requests of some users may fail.
       description: A cell is down or does not enforce the slot map, or the routing is invalid.
       runbook: tripodctl cells {{ $labels.namespace }}/{{ $labels.keyspace }}
+  - alert: TripodKeySpaceSchemaInvalid
+    expr: max by (namespace, keyspace) (tripod_keyspace_schema_findings) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: KeySpace {{ $labels.namespace }}/{{ $labels.keyspace }} has {{ $value }} findings. Its cells differ, break a schema rule or have misplaced rows.
+      description: Run tripodctl cells {{ $labels.namespace }}/{{ $labels.keyspace }} to see the findings and the SQL that removes them.
+      runbook: docs/cell-schemas.md#rules
   - alert: TripodCellsNotReconciled
     expr: max by (namespace, keyspace) (tripod_keyspace_unreconciled_cells) > 0
     for: 1m

@@ -535,6 +535,14 @@ tests:
     exp_samples: [{labels: '{namespace="bank",keyspace="accounts"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_keyspace_schema_findings{namespace="bank",keyspace="accounts"}', values: '0+0x9 2+0x20'}
+  promql_expr_test:
+  - {eval_time: 24m, expr: 'ALERTS{alertname="TripodKeySpaceSchemaInvalid", alertstate="firing"}', exp_samples: []}
+  - eval_time: 25m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodKeySpaceSchemaInvalid", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="bank",keyspace="accounts"}', value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'tripod_keyspace_ready{namespace="bank",keyspace="accounts"}', values: '1+0x9 0+0x10'}
   promql_expr_test:
   - {eval_time: 19m, expr: 'ALERTS{alertname="TripodKeySpaceNotReady", alertstate="firing"}', exp_samples: []}

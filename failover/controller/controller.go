@@ -160,7 +160,8 @@ func (c *Controller) Wake() {
 // Warm keeps the caches filled on every member, leader or not, until ctx ends.
 func (c *Controller) Warm(ctx context.Context) error {
 	for _, obj := range []client.Object{&v1alpha1.Cluster{}, &v1alpha1.Application{}, &v1alpha1.Dataset{}, &v1alpha1.GlobalService{},
-		&v1alpha1.RecoveryRun{}, &v1alpha1.RecoveryPlan{}, &v1alpha1.Approval{}, &v1alpha1.Placement{}, &v1alpha1.BackupPolicy{}, &v1alpha1.KeySpace{}} {
+		&v1alpha1.RecoveryRun{}, &v1alpha1.RecoveryPlan{}, &v1alpha1.Approval{}, &v1alpha1.Placement{}, &v1alpha1.BackupPolicy{}, &v1alpha1.KeySpace{},
+		&v1alpha1.ReleaseOrder{}} {
 		if err := c.watch(ctx, obj); err != nil {
 			return err
 		}
@@ -172,9 +173,10 @@ func (c *Controller) Warm(ctx context.Context) error {
 func (c *Controller) watch(ctx context.Context, obj client.Object) error {
 	for {
 		informer, err := c.cache.GetInformer(ctx, obj, cache.BlockUntilSynced(false))
-		// Only the assessment reads placements, and they change far more often than the rest, so they wait
+		// No failover waits for placements or release orders, and they change far more often than the rest, so they wait
 		// for the tick.
-		if _, placement := obj.(*v1alpha1.Placement); err == nil && !placement {
+		_, placement := obj.(*v1alpha1.Placement)
+		if _, order := obj.(*v1alpha1.ReleaseOrder); err == nil && !placement && !order {
 			wake := func(changed any) {
 				if approval, ok := changed.(*v1alpha1.Approval); !ok || !isForRelease(approval) {
 					c.Wake()

@@ -22,9 +22,9 @@ type keySpaceReporter struct {
 	announce  func(ctx context.Context, of string, name types.NamespacedName, kind, reason, message string)
 	published map[types.NamespacedName]*v1alpha1.KeySpace
 
-	ready, survives, closed, slots, unreconciled *prometheus.GaugeVec
-	moves                                        *prometheus.CounterVec
-	pauses                                       *prometheus.HistogramVec
+	ready, survives, closed, slots, unreconciled, findings *prometheus.GaugeVec
+	moves                                                  *prometheus.CounterVec
+	pauses                                                 *prometheus.HistogramVec
 }
 
 func newKeySpaceReporter() *keySpaceReporter {
@@ -39,6 +39,8 @@ func newKeySpaceReporter() *keySpaceReporter {
 			Help: "Slots that a cell owns, with the center of its primary. Reported by the leader."}, []string{"namespace", "keyspace", "cell", "center"}),
 		unreconciled: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_keyspace_unreconciled_cells",
 			Help: "Cells that may have lost writes in a failover, and that no operator has reconciled. Reported by the leader."}, []string{"namespace", "keyspace"}),
+		findings: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_keyspace_schema_findings",
+			Help: "Violations of the schema rules, differences between cells, and misplaced rows. Reported by the leader."}, []string{"namespace", "keyspace"}),
 		moves: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "tripod_slot_moves_total",
 			Help: "Moves of slots that ended with the result Moved or Returned."}, []string{"namespace", "keyspace", "result"}),
 		pauses: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "tripod_slot_move_pause_seconds",
@@ -47,7 +49,7 @@ func newKeySpaceReporter() *keySpaceReporter {
 }
 
 func (r *keySpaceReporter) collectors() []prometheus.Collector {
-	return []prometheus.Collector{r.ready, r.survives, r.closed, r.slots, r.unreconciled, r.moves, r.pauses}
+	return []prometheus.Collector{r.ready, r.survives, r.closed, r.slots, r.unreconciled, r.findings, r.moves, r.pauses}
 }
 
 // publish reports what has changed, and removes the gauges of KeySpaces that are not listed.
@@ -63,12 +65,13 @@ func (r *keySpaceReporter) publish(ctx context.Context, keySpaces []*v1alpha1.Ke
 			r.measure(was, k)
 			r.announceReady(ctx, was, k)
 			r.announceLosses(ctx, was, k)
+			r.announceFindings(ctx, was, k)
 			r.announceMove(ctx, name, was.Status.Move, k.Status.Move)
 		}
 		delete(previous, name)
 	}
 	for name := range previous {
-		for _, gauge := range []*prometheus.GaugeVec{r.ready, r.survives, r.closed, r.slots, r.unreconciled} {
+		for _, gauge := range []*prometheus.GaugeVec{r.ready, r.survives, r.closed, r.slots, r.unreconciled, r.findings} {
 			gauge.DeletePartialMatch(prometheus.Labels{"namespace": name.Namespace, "keyspace": name.Name})
 		}
 	}
@@ -79,6 +82,7 @@ func (r *keySpaceReporter) measure(was, k *v1alpha1.KeySpace) {
 		gauge.WithLabelValues(k.Namespace, k.Name).Set(map[bool]float64{true: 1}[meta.IsStatusConditionTrue(k.Status.Conditions, condition)])
 	}
 	r.unreconciled.WithLabelValues(k.Namespace, k.Name).Set(float64(len(k.Status.Losses)))
+	r.findings.WithLabelValues(k.Namespace, k.Name).Set(float64(len(k.Status.Findings)))
 	var closed slots.Set
 	if m := k.Status.Move; m != nil && m.ClosedAt != nil && m.OpenedAt == nil {
 		closed, _ = slots.Parse(m.Slots) // the engine closes only valid slots
@@ -111,6 +115,14 @@ func (r *keySpaceReporter) announceLosses(ctx context.Context, was, k *v1alpha1.
 		return
 	}
 	r.announceCondition(ctx, k, condition)
+}
+
+// announceFindings reports the first finding, and the end of the last one.
+func (r *keySpaceReporter) announceFindings(ctx context.Context, was, k *v1alpha1.KeySpace) {
+	condition := meta.FindStatusCondition(k.Status.Conditions, v1alpha1.ConditionSchemaValid)
+	if condition != nil && (len(was.Status.Findings) == 0) != (len(k.Status.Findings) == 0) {
+		r.announceCondition(ctx, k, condition)
+	}
 }
 
 func (r *keySpaceReporter) announceCondition(ctx context.Context, k *v1alpha1.KeySpace, condition *metav1.Condition) {

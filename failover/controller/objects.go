@@ -111,6 +111,15 @@ func (o *objects) refreshAll(ctx context.Context) error {
 	if err := o.direct.List(ctx, &keySpaces); err != nil {
 		return fmt.Errorf("cannot list key spaces: %w", err)
 	}
+	var orders v1alpha1.ReleaseOrderList
+	if err := o.direct.List(ctx, &orders); err != nil {
+		return fmt.Errorf("cannot list release orders: %w", err)
+	}
+	for i := range orders.Items {
+		if len(keySpaces.Items) > 0 && !orders.Items[i].Status.Finished() {
+			o.remember(&orders.Items[i], true)
+		}
+	}
 	for i := range keySpaces.Items {
 		o.remember(&keySpaces.Items[i], true)
 	}

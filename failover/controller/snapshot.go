@@ -48,6 +48,11 @@ func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	read(func() (e error) { s.Placements, e = list(ctx, c.objects, &ml, pointers(&ml.Items)); return })
 	read(func() (e error) { s.Policies, e = list(ctx, c.objects, &bl, pointers(&bl.Items)); return })
 	read(func() (e error) { s.KeySpaces, e = list(ctx, c.objects, &kl, pointers(&kl.Items)); return })
+	if len(s.KeySpaces) > 0 {
+		var ol v1alpha1.ReleaseOrderList
+		read(func() (e error) { s.Orders, e = list(ctx, c.objects, &ol, pointers(&ol.Items)); return })
+		byName(s.Orders)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the current state of the applications: %w", err)
 	}

@@ -39,7 +39,7 @@ func newGuardedCell(t *testing.T, name string, keySpace *cellcommand.Request) gu
 
 func (c guardedCell) directive(step cellcommand.Step) func(*agentv1.Directive) {
 	request := *c.keySpace
-	request.Cell, request.Step = c.name, step
+	request.Cell, request.Step, request.Protocol = c.name, step, cellcommand.Protocol
 	for name := range c.centers {
 		if name != c.primary {
 			request.Replicas = append(request.Replicas, name)
@@ -110,7 +110,8 @@ func TestCellsKeepOneOwnerAcrossChangesOfPrimary(t *testing.T) {
 		t.Skip("`make test-cells` runs it")
 	}
 	keySpace := &cellcommand.Request{KeySpace: "pay/ledger", Database: "ledger", Scheme: slots.Scheme{Slots: 10}, Epoch: 1, Comparison: 1,
-		Tables: []cellcommand.Table{{Schema: "public", Name: "transfer", Key: "id"}}, Slots: slots.Set{{Last: 9}}, Ranges: slots.Map{{Last: 9, Cell: "a", Epoch: 1}}}
+		Layout: cellcommand.Layout{Tables: []cellcommand.Table{{Schema: "public", Name: "transfer", Key: "id"}}, LocalTables: []cellcommand.Table{{Name: "*"}}},
+		Slots:  slots.Set{{Last: 9}}, Ranges: slots.Map{{Last: 9, Cell: "a", Epoch: 1}}}
 	a, b := newGuardedCell(t, "a", keySpace), newGuardedCell(t, "b", keySpace)
 	if r := a.direct("north-2", agentv1.Verb_VERB_CELL, time.Minute, a.directive(cellcommand.Read)); !strings.Contains(r.GetMessage(), "not running as the primary") {
 		t.Errorf("a standby answered %v", r)
@@ -191,4 +192,46 @@ func TestCellsKeepOneOwnerAcrossChangesOfPrimary(t *testing.T) {
 	<-l.done
 	a.mustHold("south-1", l.acked)
 	b.awaitTrue("south-1", "count(*) = 0 FROM transfer")
+}
+
+func (c guardedCell) execute(statements string) {
+	c.t.Helper()
+	c.query(c.primary, func(conn *pgx.Conn) error {
+		_, err := conn.Exec(c.t.Context(), statements)
+		return err
+	})
+}
+
+func TestCellsCopyTheSchemaAndTheReferenceTablesThroughFailovers(t *testing.T) {
+	if !*allCellTests {
+		t.Skip("`make test-cells` runs it")
+	}
+	k := &cellcommand.Request{KeySpace: "pay/ledger", Database: "ledger", Scheme: slots.Scheme{Slots: 10}, Epoch: 1, Comparison: 1, Slots: slots.Set{{Last: 9}},
+		Ranges: slots.Map{{Last: 9, Cell: "a", Epoch: 1}}, Layout: cellcommand.Layout{Tables: []cellcommand.Table{{Schema: "public", Name: "transfer", Key: "id"}},
+			ReferenceTables: []cellcommand.Table{{Schema: "public", Name: "rates"}}, LocalTables: []cellcommand.Table{{Name: "*"}}, ReferenceCell: "a"}}
+	a, b := newGuardedCell(t, "a", k), newGuardedCell(t, "b", k)
+	a.execute("CREATE TABLE rates (id int PRIMARY KEY); CREATE TYPE state AS ENUM ('open'); ALTER TABLE transfer ADD state state")
+	b.execute("DROP TABLE transfer, bulk")
+	k.Dump = a.until(cellcommand.Export, cellcommand.Done).Dump
+	b.until(cellcommand.Import, cellcommand.Done)
+	for i, failing := range []*guardedCell{nil, &a, &b} {
+		if failing != nil {
+			failing.powerOff("north-1")
+			failing.failOver("north-2")
+		}
+		ours := a.until(cellcommand.Maintain, cellcommand.Done)
+		k.SourceAddress, k.Password = a.centers[a.primary].address, ours.Password
+		if theirs := b.until(cellcommand.Maintain, cellcommand.Done); !reflect.DeepEqual(ours.Schema, theirs.Schema) || len(theirs.Findings) > 0 {
+			t.Fatalf("the reference cell has %q, and the new cell %q with the findings %q", ours.Schema, theirs.Schema, theirs.Findings)
+		}
+		a.execute(fmt.Sprintf("INSERT INTO rates VALUES (%d)", i))
+		b.awaitTrue(b.primary, fmt.Sprint("count(*) > ", i, " FROM rates"))
+	}
+
+	t.Log("The guard finds the apply worker's error in the server's log.")
+	a.copyTo(b)
+	a.execute("ALTER TYPE state ADD VALUE 'frozen'")
+	a.execute("INSERT INTO transfer VALUES (1, 'frozen')")
+	a.assign("b")
+	b.until(cellcommand.Seal, cellcommand.Refused, `"frozen"`)
 }

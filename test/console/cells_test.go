@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 	"tripod.dev/tripod/test/browser"
 	"tripod.dev/tripod/test/hubprocess"
 	"tripod.dev/tripod/test/manual"
@@ -30,6 +31,10 @@ func TestCellsInChromium(t *testing.T) {
 		for _, agent := range agents {
 			agent.StallSeal.Store(request == "stall the write pause")
 			agent.StallCopy.Store(request == "stall the copy")
+			if request == "violate a rule" {
+				agent.Finding.Store(&cellcommand.Finding{Rule: "KeyNull", SQL: `ALTER TABLE public."<b>entries" ALTER account SET NOT NULL;`,
+					Message: `key column account of table public."<b>entries" allows nulls, but a row without a key belongs to no cell`})
+			}
 		}
 		return "done"
 	})

@@ -55,6 +55,12 @@ func Manifests(t *testing.T, page, section string) []string {
 	return blocksOf(t, page, section, "yaml")
 }
 
+// Programs returns the blocks of a programming language in a section, which it selects as Commands does.
+func Programs(t *testing.T, page, section, language string) []string {
+	t.Helper()
+	return blocksOf(t, page, section, language)
+}
+
 func blocksOf(t *testing.T, page, section, language string) (texts []string) {
 	t.Helper()
 	content, err := os.ReadFile(filepath.Join(repositoryRoot(t), "docs", page+".md"))

@@ -47,6 +47,7 @@ func targets() []check {
 		target("test-autoscaling", 10, "placement"),
 		target("test-capacity", 10, "isolation"),
 		target("test-cells", 10, "cells"),
+		target("test-cell-schemas", 60, "cells"),
 		target("test-cells-cli", 3, "cells"),
 		target("test-ceph", 20, "volumes"),
 		target("test-charts", 30, "placement", "releases"),

@@ -122,6 +122,7 @@ reasons:
   BackupRetained: A backup is kept although it has expired.
   BackupTooOld: The application fails the preflight check BackupAge.
   BreakerOpen: The circuit breaker is open, so no failover starts automatically.
+  CheckRemoved: The databases of a KeySpace have no ownership check any more, so the KeySpace can be deleted.
   ClusterUnavailable: The ReleaseOrder waits for a cluster that is disconnected or under maintenance.
   CollectingChanges: The templates of a staged Placement have changed, and the hub has not stored them as a revision yet.
   CRDMissing: The cluster lacks a CRD that the traffic driver needs.
@@ -185,6 +186,7 @@ reasons:
   MaxReplicasRaised: The hub raised a cluster's upper bound of a divided HorizontalPodAutoscaler, for example because another cluster is lost.
   MigrationBlocked: The hub cannot start or read a migration's Job. The ReleaseOrder pauses, and the hub keeps trying.
   MigrationFailed: A migration's Job has failed. The ReleaseOrder pauses until a user repeats the migration or aborts the order.
+  MigrationInProgress: A ReleaseOrder is migrating the cells of the KeySpace, so the next move of slots waits.
   MovedAlready: The application has already left the site that the run evacuates.
   Moving: A run is moving the application.
   NameConflict: An object that was not created for the cell has a name that the KeySpace's template needs.
@@ -276,6 +278,8 @@ reasons:
   ReleaseRolledBack: A user has rolled the clusters back, so they do not run the current templates.
   ReleaseStepChanged: A step of a ReleaseOrder has entered another phase.
   ReleaseUnhealthy: An updated cluster missed its progress deadline. The ReleaseOrder rolls back, or pauses if it has passed a point of no return.
+  RemovalDenied: A database keeps its ownership check, because the keys have been divided among cells.
+  RemovingCheck: The hub is removing the ownership check from the databases of a KeySpace.
   Renewed: The cluster's lease is being renewed.
   ReplicaDiffers: A replica's table contents differ from the primary's, so it is not a failover target.
   ReplicaDiverged: A replica has writes that the primary lacks.
@@ -298,6 +302,9 @@ reasons:
   Rule: A header or cookie rule selects the destination.
   RunWaits: A run of the application waits for an operator.
   Scheduled: Clusters have been selected for the placement.
+  SchemaNotExamined: A cell's guard is too old to examine its schema.
+  SchemaRulesMet: The cells have the same schema, it meets the rules for moving rows, and no misplaced row was found.
+  SchemaRulesViolated: The KeySpace's status.findings lists a violated schema rule, a difference between cells, or misplaced rows.
   SecondPrimary: A standby's cluster runs a second primary that has not been fenced yet.
   SelectedTwice: Another application selects some of the same objects.
   ServiceIsBackend: The Service exposes the local replica to other clusters, so it cannot follow the primary.

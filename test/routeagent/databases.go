@@ -16,6 +16,8 @@ const rowsPerTable = 60_000
 type Databases struct {
 	// StallCopy holds a copy of rows into this cluster at one third, and StallSeal holds the write pause.
 	StallCopy, StallSeal atomic.Bool
+	// Finding, if it is set, is reported for the schema of every database.
+	Finding atomic.Pointer[cellcommand.Finding]
 
 	grant atomic.Pointer[agentv1.Grant]
 }
@@ -48,13 +50,15 @@ func (d *Databases) execute(directive *agentv1.Directive) *agentv1.DirectiveResu
 	if json.Unmarshal(directive.GetCell(), &request) != nil {
 		return result
 	}
-	response := cellcommand.Response{Outcome: cellcommand.Done, Epoch: request.Epoch, Position: "0/1"}
+	response := cellcommand.Response{Outcome: cellcommand.Done, Protocol: cellcommand.Protocol, Epoch: request.Epoch, Lane: request.Lane, Position: "0/1"}
 	for range request.Tables {
 		response.Tables = append(response.Tables, cellcommand.TableFacts{Rows: rowsPerTable, Digest: "equal"})
 	}
 	switch {
 	case request.Step == cellcommand.Read:
 		response.Epoch = 0
+	case request.Step == cellcommand.Maintain && d.Finding.Load() != nil:
+		response.Findings = []cellcommand.Finding{*d.Finding.Load()}
 	case request.Step == cellcommand.Subscribe && d.StallCopy.Load():
 		response.Outcome, response.Rows = cellcommand.Pending, int64(len(request.Tables))*rowsPerTable/3
 	case request.Step == cellcommand.Seal && d.StallSeal.Load():

@@ -133,6 +133,7 @@ var cells = board{"Cells", []number{
 	{"Cells", "count(" + slotsOfCell + ")", 0, unbounded},
 	{"KeySpaces not ready", zeros("min by (namespace, keyspace) (tripod_keyspace_ready)"), 0, 0},
 	{"KeySpaces that would not survive a center's loss", zeros("min by (namespace, keyspace) (tripod_keyspace_survives_center_loss)"), 0, 0},
+	{"Schema findings", "sum(max by (namespace, keyspace) (tripod_keyspace_schema_findings))", 0, 0},
 	{"Slots closed for a move", "sum(max by (namespace, keyspace) (tripod_keyspace_closed_slots))", 0, 0},
 }, []panel{
 	{title: "Share of slots by center", unit: share, legend: "{{namespace}}/{{keyspace}} in {{center}}",

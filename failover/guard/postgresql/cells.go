@@ -12,20 +12,28 @@ import (
 
 // cellRules precede a dataset's own rules in pg_hba.conf. The database "all" does not match physical replication.
 const cellRules = "local     all          " + cell.RowsUser + "  trust\n" +
-	"hostssl   all          " + cell.MoveUser + "  all  scram-sha-256\n" +
-	"host      all,replication " + cell.RowsUser + "," + cell.MoveUser + " all reject\n"
+	"hostssl   all          " + cell.MoveUser + "," + cell.ReferenceUser + "  all  scram-sha-256\n" +
+	"host      all,replication " + cell.RowsUser + "," + cell.MoveUser + "," + cell.ReferenceUser + " all reject\n"
 
 // cellService implements guard.Cell.
-type cellService struct{ *cell.Service }
+type cellService struct {
+	*cell.Service
+	log *cell.ServerLog
+}
 
 func newCellService(p *place) cellService {
-	return cellService{cell.New(cell.Config{
+	log := &cell.ServerLog{}
+	return cellService{log: log, Service: cell.New(cell.Config{
 		SocketDirectory: p.volume.Path("run"), Port: p.cfg.Port, Passfile: p.volume.Path("tripod", "move-passfile"),
 		WriteFile: func(path string, content []byte) error { return p.writeOwned(path, content, 0o600) },
 		FreeBytes: func() int64 {
 			_, free := diskSpace(p.data())
 			return free
 		},
+		RunTool: func(ctx context.Context, name string, args ...string) ([]byte, error) {
+			return p.tool(ctx, "", name, args...)
+		},
+		Log: log,
 	})}
 }
 

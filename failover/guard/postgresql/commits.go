@@ -127,6 +127,6 @@ func (e *Engine) log(recovery *recoveryLog) (*os.File, error) {
 	e.stopping.Store(false)
 	e.belowPrimary.Store(false)
 	e.fatal.Store(nil)
-	e.waiting.Go(func() { e.follow(reader, io.MultiWriter(recovery, os.Stderr)) })
+	e.waiting.Go(func() { e.follow(reader, io.MultiWriter(recovery, e.cells.log, os.Stderr)) })
 	return writer, nil
 }

@@ -27,6 +27,8 @@ type cell struct {
 	responded bool
 	// usable is true if that response reported no problem.
 	usable bool
+	// audit is the state of Maintain. It has no cell while the database cannot get that command.
+	audit call
 }
 
 func (x *reconciler) findCells() {
@@ -107,6 +109,14 @@ func (c *cell) standbys() (clusters []string) {
 		}
 	}
 	return clusters
+}
+
+// address returns the HOST:PORT of the cell's primary, or is empty.
+func (c *cell) address() string {
+	if primary := snapshot.Member(c.dataset, c.status.Primary); primary != nil {
+		return primary.Address
+	}
+	return ""
 }
 
 // whyCannotMove explains why the cell cannot take part in a move now, or is empty.

@@ -2,7 +2,6 @@ package cells
 
 import (
 	"fmt"
-	"math/big"
 	"slices"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -12,29 +11,29 @@ import (
 // spaceFactor is the free space that a target needs per byte of moving rows, because the copy also writes WAL.
 const spaceFactor = 2
 
-// incompatibilities compares the responses to Inspect, which both describe every table.
-func incompatibilities(tables []v1alpha1.KeyedTable, source, target call) (problems []string) {
+// incompatibilities compares the responses to Inspect.
+func incompatibilities(source, target call) (problems []string) {
 	for _, inspected := range []call{source, target} {
-		for _, problem := range inspected.Problems {
+		found := slices.Clone(inspected.Problems)
+		for _, finding := range inspected.Findings {
+			found = append(found, finding.String())
+		}
+		if inspected.Protocol < cellcommand.Protocol {
+			found = []string{"tripod-guard is too old to verify the moved rows. Update its image in the StatefulSet"}
+		}
+		for _, problem := range found {
 			problems = append(problems, fmt.Sprintf("in cell %s, %s", inspected.cell.name, problem))
 		}
 	}
 	if len(problems) > 0 {
 		return problems
 	}
-	if len(source.Tables) != len(tables) || len(target.Tables) != len(tables) {
-		return []string{"a database did not describe all of its sharded tables. This is a bug in Tripod, so please report it"}
+	for _, finding := range drift(source, target) {
+		problems = append(problems, finding.String())
 	}
 	var bytes int64
-	for i, table := range tables {
-		problems = slices.Concat(problems, missingDefinitions(table, i, source, target), missingDefinitions(table, i, target, source))
-		bytes += source.Tables[i].Bytes
-		for _, a := range source.Tables[i].Sequences {
-			if slices.ContainsFunc(target.Tables[i].Sequences, func(b cellcommand.Sequence) bool { return a.Column == b.Column && collide(a, b) }) {
-				problems = append(problems, fmt.Sprintf("sequence %s can generate the same values for column %s.%s in cells %s and %s; "+
-					"use ALTER SEQUENCE to give each cell its own range from MINVALUE to MAXVALUE", a.Name, table.Name, a.Column, source.cell.name, target.cell.name))
-			}
-		}
+	for _, table := range source.Tables {
+		bytes += table.Bytes
 	}
 	if needed := spaceFactor * bytes; target.FreeBytes > 0 && target.FreeBytes < needed {
 		problems = append(problems, fmt.Sprintf("cell %s has %d MiB of free space, but the rows and their WAL need about %d MiB; "+
@@ -43,22 +42,33 @@ func incompatibilities(tables []v1alpha1.KeyedTable, source, target call) (probl
 	return problems
 }
 
-// missingDefinitions lists the columns and constraints of table number i that one cell has and the other lacks.
-func missingDefinitions(table v1alpha1.KeyedTable, i int, has, lacks call) (problems []string) {
-	for _, line := range has.Tables[i].Definition {
-		if !slices.Contains(lacks.Tables[i].Definition, line) {
-			problems = append(problems, fmt.Sprintf("the schemas differ: table %s has %q in cell %s, but not in cell %s",
-				table.Name, line, has.cell.name, lacks.cell.name))
+// drift lists the first definitions that one of two cells has and the other lacks.
+func drift(a, b call) (findings []cellcommand.Finding) {
+	if a.SchemaDigest != "" && a.SchemaDigest == b.SchemaDigest {
+		return nil
+	}
+	for _, pair := range [][2]call{{a, b}, {b, a}} {
+		has, lacks := pair[0], pair[1]
+		for _, line := range has.Schema {
+			if _, found := slices.BinarySearch(lacks.Schema, line); !found && len(findings) < maxFindings {
+				findings = append(findings, cellcommand.Finding{Rule: cellcommand.RuleSchemaDrift,
+					Message: fmt.Sprintf("cell %s lacks this definition of cell %s: %s", lacks.cell.name, has.cell.name, line)})
+			}
 		}
 	}
-	return problems
+	return findings
 }
 
-// collide is true unless two sequences have disjoint ranges, or different remainders of a common step.
-func collide(a, b cellcommand.Sequence) bool {
-	if a.Max < b.Min || b.Max < a.Min {
-		return false
+// rowDifference compares the checksums of the moving rows in both cells. It is empty if they are equal.
+func rowDifference(tables []v1alpha1.KeyedTable, source, target call) string {
+	if len(source.Tables) != len(tables) || len(target.Tables) != len(tables) {
+		return "a database did not return the checksum of every table. Update tripod-guard in both cells"
 	}
-	step := max(1, new(big.Int).GCD(nil, nil, big.NewInt(a.Increment), big.NewInt(b.Increment)).Int64())
-	return (a.Next%step-b.Next%step)%step == 0
+	for i, table := range tables {
+		if want, got := source.Tables[i], target.Tables[i]; got != want {
+			return fmt.Sprintf("the copy of table %s in cell %s (%d rows, checksum %s) differs from cell %s (%d rows, checksum %s)",
+				table.Name, target.cell.name, got.Rows, got.Digest, source.cell.name, want.Rows, want.Digest)
+		}
+	}
+	return ""
 }

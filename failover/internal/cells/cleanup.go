@@ -3,6 +3,7 @@ package cells
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -32,6 +33,15 @@ func cancelCleanup(st *v1alpha1.KeySpaceStatus, name string, set slots.Set) {
 	st.Cleanups = slices.DeleteFunc(st.Cleanups, func(cleanup v1alpha1.SlotCleanup) bool { return cleanup.Slots == "" })
 }
 
+// rescanInterval is the pause after a cleanup has kept rows. Each try reads all keyed tables.
+const rescanInterval = 2 * time.Minute
+
+// isDue ends the retention early for a migration, which cannot change moved rows, and at a user's request.
+func (x *reconciler) isDue(cleanup v1alpha1.SlotCleanup) bool {
+	requested, _ := strconv.ParseInt(x.committed.Annotations[v1alpha1.AnnotationCleanUp], 10, 64) // Invalid text requests nothing.
+	return !x.Now.Before(cleanup.After.Time) || x.committed.Status.Migration != nil || cleanup.Epoch <= requested && requested <= x.committed.Status.Epoch
+}
+
 // cleanUp executes one due cleanup in each cell. It skips the cells of a move, because deletions add replication lag.
 func (x *reconciler) cleanUp() {
 	busy := map[string]bool{}
@@ -41,7 +51,7 @@ func (x *reconciler) cleanUp() {
 			continue // the hub no longer manages the slots of this database
 		}
 		c := x.cell(cleanup.Cell)
-		if !x.Now.Before(cleanup.After.Time) && !busy[c.name] && !c.inMove() && c.enforces(cleanup.Epoch) && c.servedElsewhere(parse(cleanup.Slots)) {
+		if x.isDue(cleanup) && !busy[c.name] && !c.inMove() && c.enforces(cleanup.Epoch) && c.servedElsewhere(parse(cleanup.Slots)) {
 			deleted := c.lookup(cellcommand.Delete, x.committed.Status.Epoch, cleanup.Epoch)
 			if deleted.done() {
 				continue
@@ -49,7 +59,7 @@ func (x *reconciler) cleanUp() {
 			busy[c.name], cleanup.Message = true, deleted.problem()
 			interval := batchInterval
 			if deleted.Outcome == cellcommand.Refused {
-				interval = idleInterval
+				interval = rescanInterval
 			}
 			deleted.send(cellcommand.Request{Slots: parse(cleanup.Slots)}, interval)
 		}

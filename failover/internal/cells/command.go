@@ -72,10 +72,8 @@ func (a call) send(request cellcommand.Request, interval time.Duration) {
 	if request.Scheme.Slots == 0 {
 		request.Scheme = keyspaces.Scheme(k)
 	}
-	for _, table := range k.Spec.Tables {
-		request.Tables = append(request.Tables, cellcommand.Table(table))
-	}
-	if a.step != cellcommand.Read && a.step != cellcommand.Fence && a.step != cellcommand.Inspect {
+	request.Protocol, request.Layout = cellcommand.Protocol, c.layout
+	if a.step.CarriesMap() {
 		if c.hasPrimaryOf(c.status.DatasetEpoch) {
 			request.Since = c.status.Epoch
 		}

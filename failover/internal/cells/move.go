@@ -41,6 +41,9 @@ func (x *reconciler) advanceMove() {
 		x.mover().advance()
 		return
 	}
+	if x.next.Status.Migration != nil {
+		return
+	}
 	for _, run := range x.Index().SlotRuns {
 		i := currentMove(&run.Status)
 		if i < 0 || x.KeySpaceOf(run) != x.committed {

@@ -43,7 +43,7 @@ func (x mover) check() {
 	if !x.allDone(source, target) {
 		return
 	}
-	if problems := incompatibilities(x.committed.Spec.Tables, source, target); len(problems) > 0 {
+	if problems := incompatibilities(source, target); len(problems) > 0 {
 		x.rollBack(reasonIncompatible, joinProblems(problems))
 		return
 	}
@@ -66,15 +66,15 @@ func (x mover) copyRows() {
 	if !x.allDone(published) {
 		return
 	}
-	request := cellcommand.Request{Step: cellcommand.Subscribe, Password: published.Password}
-	if primary := snapshot.Member(x.source.dataset, x.source.status.Primary); primary != nil {
-		request.SourceAddress = primary.Address
-	}
-	subscribed := x.target.execute(request, progressInterval)
+	subscribed := x.target.execute(x.subscription(published), progressInterval)
 	x.move.CopiedRows = max(x.move.CopiedRows, subscribed.Rows)
 	if x.allDone(subscribed) {
 		x.enter(v1alpha1.SlotsComparing)
 	}
+}
+
+func (x mover) subscription(published call) cellcommand.Request {
+	return cellcommand.Request{Step: cellcommand.Subscribe, SourceAddress: x.source.address(), Password: published.Password, Floors: x.floors}
 }
 
 func (x mover) compare() {
@@ -90,41 +90,57 @@ func (x mover) compare() {
 			return
 		}
 	}
-	if !x.allDone(calls...) {
-		return
+	if x.allDone(calls...) && x.verify(calls[0], calls[1]) {
+		x.enter(v1alpha1.SlotsFollowing)
 	}
-	source, target, tables := calls[0].Tables, calls[1].Tables, x.committed.Spec.Tables
-	if len(source) != len(tables) || len(target) != len(tables) {
-		x.rollBack(reasonRowsDiffer, "a database did not return the checksum of every table. This is a bug in Tripod, so please report it")
-		return
+}
+
+// verify records equal checksums, and rolls the move back if they differ.
+func (x mover) verify(source, target call) bool {
+	tables := x.committed.Spec.Tables
+	if difference := rowDifference(tables, source, target); difference != "" {
+		x.rollBack(reasonRowsDiffer, difference)
+		return false
 	}
 	var digests []byte
 	for i, table := range tables {
-		if source[i].Digest != target[i].Digest || source[i].Rows != target[i].Rows {
-			x.rollBack(reasonRowsDiffer, fmt.Sprintf("the copy of table %s in cell %s (%d rows, checksum %s) differs from cell %s (%d rows, checksum %s)",
-				table.Name, m.To, target[i].Rows, target[i].Digest, m.From, source[i].Rows, source[i].Digest))
-			return
-		}
-		digests = fmt.Appendln(digests, table.Schema, table.Name, source[i].Rows, source[i].Digest)
+		digests = fmt.Appendln(digests, table.Schema, table.Name, source.Tables[i].Rows, source.Tables[i].Digest)
 	}
-	x.enter(v1alpha1.SlotsFollowing)
-	m.Rows, m.CopiedRows, m.Digest = countRows(calls[0]), countRows(calls[1]), fmt.Sprintf("sha256:%x", sha256.Sum256(digests))
+	x.move.Rows, x.move.CopiedRows, x.move.Digest = countRows(source), countRows(target), fmt.Sprintf("sha256:%x", sha256.Sum256(digests))
+	return true
+}
+
+// pollReplication keeps asking both cells whether replication works.
+func (x mover) pollReplication() (published, subscribed call) {
+	published = x.source.lookup(cellcommand.Publish, x.committed.Status.Epoch, 1)
+	published.send(cellcommand.Request{}, progressInterval)
+	subscribed = x.target.lookup(cellcommand.Subscribe, x.committed.Status.Epoch, 1)
+	// The first turn has only the response from the copy.
+	for _, known := range []call{published, x.source.lookup(cellcommand.Publish, x.committed.Status.Epoch, 0)} {
+		if known.done() {
+			subscribed.send(x.subscription(known), progressInterval)
+			break
+		}
+	}
+	return published, subscribed
 }
 
 // follow closes the slots when the run is approved, the target can serve requests, and the pause is likely to be short.
 // A gateway that does not confirm its route delays the move only until a timeout.
 func (x mover) follow() {
 	m := x.move
-	if needsApproval(&x.run.Status) {
-		m.Reason, m.Message = snapshot.ReasonApproval, ""
+	published, subscribed := x.pollReplication()
+	working := x.allDone(published, subscribed)
+	switch {
+	case m.Phase != v1alpha1.SlotsFollowing:
 		return
-	}
-	if m.Reason == snapshot.ReasonApproval {
+	case needsApproval(&x.run.Status):
+		m.Reason = snapshot.ReasonApproval
+		return
+	case x.committed.Status.Move.Reason == snapshot.ReasonApproval:
 		x.enter(v1alpha1.SlotsFollowing) // The wait for the approval does not count against the gateways' timeout.
 	}
-	published := x.source.lookup(cellcommand.Publish, x.committed.Status.Epoch, 1)
-	published.send(cellcommand.Request{}, progressInterval)
-	if !x.allDone(published) {
+	if !working {
 		return
 	}
 	m.LagBytes = published.LagBytes
@@ -144,7 +160,7 @@ func (x mover) follow() {
 		m.Reason, m.Message = snapshot.ReasonRouteUnproven, unproven
 	case lagging != "":
 		m.Reason, m.Message = reasonReplicationLag, lagging
-	case published.age <= x.Config.Fresh:
+	case max(published.age, subscribed.age) <= x.Config.Fresh:
 		x.assign(x.slots, m.From, m.To)
 		x.enter(v1alpha1.SlotsClosing)
 		m.ClosedAt = m.Since
@@ -152,13 +168,13 @@ func (x mover) follow() {
 }
 
 // closeSlots gives the slots to the target once no replica of the source can accept them, and every replica of the target
-// has their rows. A change of either Dataset's members discards the responses, so the proof covers the current ones.
+// has the same rows. A change of either Dataset's members discards the responses, so the proof covers the current ones.
 func (x mover) closeSlots() {
 	m := x.move
 	closed := x.source.execute(cellcommand.Request{Step: cellcommand.Close, Replicas: x.source.standbys()}, urgentInterval)
 	sealed := x.target.execute(cellcommand.Request{Step: cellcommand.Seal, Replicas: x.target.standbys()}, urgentInterval)
 	switch limit := x.run.Spec.PauseLimit(); {
-	case x.allDone(closed, sealed):
+	case x.allDone(closed, sealed) && x.verify(closed, sealed):
 		x.assign(x.slots, m.To, "")
 		x.scheduleCleanup(m.From, x.slots, retention(x.committed))
 		x.enter(v1alpha1.SlotsOpening)

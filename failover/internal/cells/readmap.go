@@ -89,7 +89,7 @@ func (c *cell) readInto(stored *storedMap, request cellcommand.Request) {
 		c.status.Message = cmp.Or(read.problem(), messageUnread)
 	case len(read.Ranges) > 0 && (read.Scheme.Hashed != request.Scheme.Hashed || read.Scheme.Slots != request.Scheme.Slots):
 		c.status.Message = fmt.Sprintf("its database was sharded differently, by an earlier KeySpace with %d key slots. "+
-			"Re-create the KeySpace with the previous spec.slots and spec.keyType", read.Scheme.Slots)
+			"Use the previous spec.slots and spec.keyType, or run tripodctl cells remove %s first", read.Scheme.Slots, snapshot.Key(c.committed))
 	default:
 		c.status.Message, c.responded, c.usable = cmp.Or(read.problem(), messageUnconfirmed), true, read.problem() == ""
 		stored.epoch, stored.ranges = max(stored.epoch, read.Epoch), stored.ranges.Merge(read.Ranges)

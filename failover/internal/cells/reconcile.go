@@ -14,6 +14,7 @@ import (
 	"tripod.dev/tripod/failover/internal/traffic"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 	"tripod.dev/tripod/internal/cells/slots/keyspaces"
 )
 
@@ -27,6 +28,7 @@ const (
 	reasonIncompatible   = "IncompatibleCells"
 	reasonRowsDiffer     = "RowsDiffer"
 	reasonReplicationLag = "ReplicationLag"
+	reasonMigrating      = "MigrationInProgress"
 )
 
 // reconciler is one turn of one KeySpace. Commands are built from committed alone, and decisions are written to next.
@@ -36,8 +38,11 @@ type reconciler struct {
 	committed, next *v1alpha1.KeySpace
 	// slotMap is the committed map.
 	slotMap  slots.Map
+	layout   cellcommand.Layout
 	cells    []*cell
 	commands []snapshot.Command
+	// floors holds the highest value of each managed sequence that a cell has reported.
+	floors map[string]int64
 	// refusedAt is the highest epoch of a database that has refused a command as stale.
 	refusedAt int64
 }
@@ -47,12 +52,17 @@ type reconciler struct {
 func Reconcile(s *snapshot.Snapshot, det detection.Detection, k *v1alpha1.KeySpace) (*v1alpha1.KeySpace, []snapshot.Command) {
 	next := *k
 	next.Status = *k.Status.DeepCopy()
-	x := &reconciler{Snapshot: s, detection: det, committed: k, next: &next, slotMap: keyspaces.Map(k)}
+	x := &reconciler{Snapshot: s, detection: det, committed: k, next: &next, slotMap: keyspaces.Map(k), layout: keyspaces.Layout(k)}
 	x.findCells()
-	if mustReadMap(s, k) {
+	switch {
+	case isBeingRemoved(k):
+		x.removeCheck()
+	case mustReadMap(s, k):
 		x.readMap()
-	} else {
+	default:
 		x.syncCells()
+		x.maintainCells()
+		x.reserveForMigration()
 		x.cleanUp()
 		if k.Status.Move != nil || !x.appendPins() {
 			x.advanceMove()
@@ -61,6 +71,7 @@ func Reconcile(s *snapshot.Snapshot, det detection.Detection, k *v1alpha1.KeySpa
 			x.newEpoch() // databases must refuse late commands that list the previous tables
 		}
 		x.reportReadiness()
+		x.reportFindings()
 	}
 	if x.refusedAt > k.Status.Epoch {
 		next.Status = *k.Status.DeepCopy()
@@ -150,8 +161,13 @@ func (x *reconciler) cellProblems() string {
 }
 
 func (x *reconciler) setReady(reason, message string) {
-	meta.SetStatusCondition(&x.next.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionReady, Reason: reason, Message: message,
-		Status: snapshot.ConditionStatus(reason == reasonCellsReady, reason), ObservedGeneration: x.committed.Generation, LastTransitionTime: metav1.NewTime(x.Now)})
+	x.setCondition(metav1.Condition{Type: v1alpha1.ConditionReady, Reason: reason, Message: message,
+		Status: snapshot.ConditionStatus(reason == reasonCellsReady, reason)})
+}
+
+func (x *reconciler) setCondition(c metav1.Condition) {
+	c.ObservedGeneration, c.LastTransitionTime = x.committed.Generation, metav1.NewTime(x.Now)
+	meta.SetStatusCondition(&x.next.Status.Conditions, c)
 }
 
 // parse reads slots that were validated before. Invalid text is the empty set.

@@ -40,7 +40,7 @@ func NextRun(c *runstate.Case) *runstate.Step {
 			run.Spec.Application.Namespace, run.Spec.Slots.KeySpace))
 		return x.Step
 	}
-	switch m, stop, reading := k.Status.Move, abortRequest(c), mustReadMap(c.Snapshot, k); {
+	switch m, stop, reading := k.Status.Move, abortRequest(c), mustReadMap(c.Snapshot, k) || isBeingRemoved(k); {
 	case !reading && m != nil && m.Run == run.Name && m.RunUID == run.UID && int(m.Index) == currentMove(&run.Status):
 		x.record(m)
 	case stop != nil:
@@ -52,6 +52,8 @@ func NextRun(c *runstate.Case) *runstate.Step {
 		x.Wait(reasonReadingSlotMap, fmt.Sprintf("the run waits until every cell (shard) has reported its keys. See tripodctl cells %s", snapshot.Key(k)))
 	case len(run.Status.SlotMoves) == 0:
 		x.start(k)
+	case k.Status.Migration != nil && m == nil && x.InPhase(v1alpha1.RunMoving):
+		x.Wait(reasonMigrating, fmt.Sprintf("the next move waits until ReleaseOrder %s has migrated every cell (shard)", k.Status.Migration.Order))
 	}
 	return x.Step
 }

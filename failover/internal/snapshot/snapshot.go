@@ -44,6 +44,8 @@ type Snapshot struct {
 	Placements   []*v1alpha1.Placement
 	Policies     []*v1alpha1.BackupPolicy
 	KeySpaces    []*v1alpha1.KeySpace
+	// Orders are the ReleaseOrders, whose migrations exclude moves of slots. They are read only if there is a KeySpace.
+	Orders []*v1alpha1.ReleaseOrder
 	// Kubernetes holds each cluster's last reported status.
 	Kubernetes map[string]*v1alpha1.KubernetesStatus
 	// Capacity holds the capacity verdicts by an Application's NAMESPACE/NAME and by cluster. No decision may depend on them.

@@ -172,19 +172,70 @@ spec:
                 x-kubernetes-list-type: map
               database:
                 description: Database is the PostgreSQL database that contains the
-                  tables in every cell. It is immutable.
+                  tables in every cell. It is immutable once slots are assigned.
                 maxLength: 63
                 minLength: 1
                 type: string
               keyType:
                 default: Numeric
                 description: |-
-                  KeyType is Numeric or Hashed, and is immutable. The slot of a numeric key is its absolute value modulo slots. The
-                  slot of a hashed key is the first four bytes of the SHA-256 of its text, as a big-endian number, modulo slots.
+                  KeyType is Numeric or Hashed. The slot of a numeric key is its absolute value modulo slots. The slot of a hashed key is
+                  the first four bytes of the SHA-256 of its text, as a big-endian number, modulo slots. It is immutable once slots are assigned.
                 enum:
                 - Numeric
                 - Hashed
                 type: string
+              localTables:
+                description: |-
+                  LocalTables lists the tables and sequences whose contents stay in their cell. Slots move only if every table of the
+                  database is in one of the three lists.
+                items:
+                  description: LocalTable is a table or sequence whose contents stay
+                    in their cell.
+                  properties:
+                    initialRows:
+                      description: |-
+                        InitialRows is Copied if a new cell gets the rows together with the schema, as a migration tool's history table must.
+                        The default is None.
+                      enum:
+                      - None
+                      - Copied
+                      type: string
+                    name:
+                      description: Name is the table's name as PostgreSQL stores it,
+                        without quotes. An asterisk stands for all unlisted tables
+                        of the schema.
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    schema:
+                      default: public
+                      description: Schema is the table's schema.
+                      maxLength: 63
+                      type: string
+                  required:
+                  - name
+                  type: object
+                maxItems: 256
+                type: array
+                x-kubernetes-list-type: atomic
+              managedIDs:
+                description: |-
+                  ManagedIDs makes the sequences of different cells return different values. Slots move only if it is set, or if all
+                  sequences are local.
+                properties:
+                  maxCells:
+                    default: 31
+                    description: |-
+                      MaxCells is the highest number of cells, and is immutable. The increment of every sequence is multiplied by it. It is a
+                      prime number, so that the generated keys are spread over all slots.
+                    enum:
+                    - 7
+                    - 31
+                    - 127
+                    format: int32
+                    type: integer
+                type: object
               pinnedKeys:
                 description: |-
                   PinnedKeys lists keys, such as those of test users, that have a slot of their own. Their slots are numbered from
@@ -207,6 +258,36 @@ spec:
                   - key
                   type: object
                 maxItems: 100
+                type: array
+                x-kubernetes-list-type: atomic
+              referenceCell:
+                description: |-
+                  ReferenceCell is the cell whose reference tables are copied to all others. A new cell with an empty database also gets
+                  its schema, roles and settings.
+                maxLength: 40
+                type: string
+              referenceTables:
+                description: ReferenceTables lists the tables that have the same rows
+                  in every cell. Only referenceCell accepts writes to them.
+                items:
+                  description: ReferenceTable is a table that has the same rows in
+                    every cell.
+                  properties:
+                    name:
+                      description: Name is the table's name as PostgreSQL stores it,
+                        without quotes.
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    schema:
+                      default: public
+                      description: Schema is the table's schema.
+                      maxLength: 63
+                      type: string
+                  required:
+                  - name
+                  type: object
+                maxItems: 256
                 type: array
                 x-kubernetes-list-type: atomic
               retainMovedRowsSeconds:
@@ -251,15 +332,15 @@ spec:
               slots:
                 default: 1000
                 description: |-
-                  Slots is the number of slots, and is immutable. Gateways can compute the slot of a numeric key only if this number
-                  divides 10000.
+                  Slots is the number of slots, and is immutable once they are assigned. Gateways can compute the slot of a numeric key
+                  only if this number divides 10000.
                 format: int32
                 maximum: 10000
                 minimum: 1
                 type: integer
               tables:
                 description: Tables lists the tables whose rows belong to a key, and
-                  move with its slot. Other tables stay in their cell.
+                  move with its slot.
                 items:
                   description: KeyedTable is a table that is partitioned by the key.
                   properties:
@@ -341,6 +422,12 @@ spec:
                         database has confirmed.
                       format: int64
                       type: integer
+                    idLane:
+                      description: IDLane is the cell's number for spec.managedIDs,
+                        starting at 1. It selects the values that the cell's sequences
+                        return.
+                      format: int32
+                      type: integer
                     lossEpoch:
                       description: LossEpoch is the Dataset's epoch after the last
                         change of primary that the hub has checked for lost writes.
@@ -407,7 +494,7 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               conditions:
-                description: Conditions are Ready, TemplateApplied, SurvivesCenterLoss
+                description: Conditions are Ready, SchemaValid, TemplateApplied, SurvivesCenterLoss
                   and LossReconciled.
                 items:
                   description: Condition contains details for one aspect of the current
@@ -473,6 +560,39 @@ spec:
                   with an older epoch than it has seen.
                 format: int64
                 type: integer
+              findings:
+                description: Findings lists the first violations of the schema rules,
+                  differences between cells, and misplaced rows.
+                items:
+                  description: SchemaFinding is an obstacle to moving slots, or a
+                    risk to the data of a cell.
+                  properties:
+                    cell:
+                      description: Cell is the first cell that has reported the finding.
+                      maxLength: 40
+                      type: string
+                    message:
+                      description: Message names the database object and the problem.
+                      maxLength: 1024
+                      type: string
+                    rule:
+                      description: Rule names the violated rule, which docs/cell-schemas.md
+                        explains.
+                      maxLength: 63
+                      type: string
+                    sql:
+                      description: SQL removes the obstacle, if statements can do
+                        that. Review it, and run it in every cell.
+                      maxLength: 2048
+                      type: string
+                  required:
+                  - cell
+                  - message
+                  - rule
+                  type: object
+                maxItems: 100
+                type: array
+                x-kubernetes-list-type: atomic
               incarnation:
                 description: |-
                   Incarnation identifies the hub that last read the slot map from all databases. A restored hub has another
@@ -558,6 +678,35 @@ spec:
                 x-kubernetes-list-map-keys:
                 - cell
                 x-kubernetes-list-type: map
+              migration:
+                description: Migration is set while a ReleaseOrder migrates the schema
+                  of the cells. No move starts meanwhile.
+                properties:
+                  epoch:
+                    description: |-
+                      Epoch is the KeySpace's epoch at which the cells stop copying reference tables. It is absent until no move is in
+                      progress, and all moved rows are deleted.
+                    format: int64
+                    type: integer
+                  message:
+                    description: Message says what the migration is waiting for.
+                    type: string
+                  order:
+                    description: Order is the ReleaseOrder, as NAMESPACE/NAME.
+                    type: string
+                  orderUID:
+                    description: OrderUID distinguishes that order from later orders
+                      of the same name.
+                    type: string
+                  step:
+                    description: Step is the order's current step. Its Job may start
+                      when Message is empty.
+                    type: string
+                required:
+                - order
+                - orderUID
+                - step
+                type: object
               move:
                 description: Move is the move in progress. A KeySpace has one at a
                   time.

@@ -47,6 +47,11 @@ const (
 	// AnnotationReconciled lists the entries of a KeySpace's status.losses that an operator has reconciled, separated by
 	// commas. Each has the form CELL@UNTIL. The hub removes those entries.
 	AnnotationReconciled = "tripod.dev/reconciled"
+	// AnnotationCleanUp holds an epoch of a KeySpace. The entries of status.cleanups up to that epoch are due at once.
+	AnnotationCleanUp = "tripod.dev/clean-up-through"
+	// AnnotationRemove makes the hub remove the ownership check from the databases of a KeySpace in which one cell has always
+	// owned all slots. Its value is the KeySpace's UID, so that a copy of the manifest removes nothing.
+	AnnotationRemove = "tripod.dev/remove"
 )
 
 // Conditions of a KeySpace, in addition to Ready.
@@ -58,6 +63,8 @@ const (
 	// ConditionLossReconciled is False from a failover that may have lost writes of a cell until an operator has reconciled
 	// the data. It is absent before the first such failover.
 	ConditionLossReconciled = "LossReconciled"
+	// ConditionSchemaValid is False while status.findings has entries.
+	ConditionSchemaValid = "SchemaValid"
 )
 
 // Cell returns an entry of spec.cells, or nil.
@@ -80,25 +87,41 @@ const (
 
 // KeySpaceSpec declares the key, the partitioned tables and the cells.
 type KeySpaceSpec struct {
-	// KeyType is Numeric or Hashed, and is immutable. The slot of a numeric key is its absolute value modulo slots. The
-	// slot of a hashed key is the first four bytes of the SHA-256 of its text, as a big-endian number, modulo slots.
+	// KeyType is Numeric or Hashed. The slot of a numeric key is its absolute value modulo slots. The slot of a hashed key is
+	// the first four bytes of the SHA-256 of its text, as a big-endian number, modulo slots. It is immutable once slots are assigned.
 	// +kubebuilder:default=Numeric
 	KeyType KeyType `json:"keyType,omitempty"`
-	// Slots is the number of slots, and is immutable. Gateways can compute the slot of a numeric key only if this number
-	// divides 10000.
+	// Slots is the number of slots, and is immutable once they are assigned. Gateways can compute the slot of a numeric key
+	// only if this number divides 10000.
 	// +kubebuilder:default=1000
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=10000
 	Slots int32 `json:"slots,omitempty"`
-	// Database is the PostgreSQL database that contains the tables in every cell. It is immutable.
+	// Database is the PostgreSQL database that contains the tables in every cell. It is immutable once slots are assigned.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Database string `json:"database"`
-	// Tables lists the tables whose rows belong to a key, and move with its slot. Other tables stay in their cell.
+	// Tables lists the tables whose rows belong to a key, and move with its slot.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=256
 	// +listType=atomic
 	Tables []KeyedTable `json:"tables"`
+	// ReferenceTables lists the tables that have the same rows in every cell. Only referenceCell accepts writes to them.
+	// +kubebuilder:validation:MaxItems=256
+	// +listType=atomic
+	ReferenceTables []ReferenceTable `json:"referenceTables,omitempty"`
+	// LocalTables lists the tables and sequences whose contents stay in their cell. Slots move only if every table of the
+	// database is in one of the three lists.
+	// +kubebuilder:validation:MaxItems=256
+	// +listType=atomic
+	LocalTables []LocalTable `json:"localTables,omitempty"`
+	// ReferenceCell is the cell whose reference tables are copied to all others. A new cell with an empty database also gets
+	// its schema, roles and settings.
+	// +kubebuilder:validation:MaxLength=40
+	ReferenceCell string `json:"referenceCell,omitempty"`
+	// ManagedIDs makes the sequences of different cells return different values. Slots move only if it is set, or if all
+	// sequences are local.
+	ManagedIDs *ManagedIDs `json:"managedIDs,omitempty"`
 	// PinnedKeys lists keys, such as those of test users, that have a slot of their own. Their slots are numbered from
 	// spec.slots upward, so entries can only be appended. Rebalancing does not move them.
 	// +kubebuilder:validation:MaxItems=100
@@ -306,7 +329,13 @@ type KeySpaceStatus struct {
 	// +listType=map
 	// +listMapKey=cell
 	Losses []CellLoss `json:"losses,omitempty"`
-	// Conditions are Ready, TemplateApplied, SurvivesCenterLoss and LossReconciled.
+	// Findings lists the first violations of the schema rules, differences between cells, and misplaced rows.
+	// +kubebuilder:validation:MaxItems=100
+	// +listType=atomic
+	Findings []SchemaFinding `json:"findings,omitempty"`
+	// Migration is set while a ReleaseOrder migrates the schema of the cells. No move starts meanwhile.
+	Migration *KeySpaceMigration `json:"migration,omitempty"`
+	// Conditions are Ready, SchemaValid, TemplateApplied, SurvivesCenterLoss and LossReconciled.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
@@ -344,6 +373,8 @@ type CellStatus struct {
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// LossEpoch is the Dataset's epoch after the last change of primary that the hub has checked for lost writes.
 	LossEpoch int64 `json:"lossEpoch,omitempty"`
+	// IDLane is the cell's number for spec.managedIDs, starting at 1. It selects the values that the cell's sequences return.
+	IDLane int32 `json:"idLane,omitempty"`
 	// Message says why the cell is not ready, and how to fix it. It is empty for a ready cell.
 	Message string `json:"message,omitempty"`
 }

@@ -31,6 +31,8 @@ spec:
 	valid   = "<nil>"
 )
 
+var managed = strings.Replace(serving, "routing:", "managedIDs: {maxCells: 7}\n  routing:", 1)
+
 func parse[T any](t *testing.T, text string) *T {
 	t.Helper()
 	object := new(T)
@@ -54,6 +56,14 @@ func TestValidateKeySpace(t *testing.T) {
 		{created, ", header: User", "", "exactly one"},
 		{created, "key: id}", "key: id}, {name: users, key: other}", "spec.tables[1]: Duplicate"},
 		{created, "-db", "-renamed", valid},
+		{created, "Numeric", "Hashed", valid},
+		{created, "routing:", "localTables: [{name: users}]\n  routing:", "spec.localTables[0]: Duplicate"},
+		{created, "routing:", "localTables: [{name: '*', initialRows: Copied}]\n  routing:", "spec.localTables[0].name"},
+		{created, "routing:", "referenceTables: [{name: rates}]\n  routing:", "spec.referenceCell: Required"},
+		{created, "routing:", "referenceCell: x\n  routing:", "spec.referenceCell: Invalid"},
+		{created, "routing:", "managedIDs: {maxCells: 2}\n  routing:", "spec.cells: Forbidden"},
+		{serving, "routing:", "referenceTables: [{name: rates}]\n  referenceCell: c\n  managedIDs: {}\n  routing:", valid},
+		{managed, "maxCells: 7", "maxCells: 31", "spec.managedIDs: Forbidden"},
 		{serving, "-db", "-renamed", "Dataset a-db holds data"},
 		{serving, "kind: Application", "kind: Other", "spec.template"},
 		{serving, "Numeric", "Hashed", "spec.keyType"},

@@ -14,6 +14,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cells/celltemplate/render"
 	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 	"tripod.dev/tripod/internal/cells/slots/keyspaces"
 )
 
@@ -33,7 +34,7 @@ type Namespace struct {
 
 // ValidateKeySpace validates a KeySpace that has passed its schema. before is nil for a new one.
 func (n Namespace) ValidateKeySpace(before, k *v1alpha1.KeySpace) field.ErrorList {
-	errs := slices.Concat(validateTables(k), validatePins(k), n.validateRouting(before, k), n.validateCells(k))
+	errs := slices.Concat(validateTables(k), validateSharedData(k), validatePins(k), n.validateRouting(before, k), n.validateCells(k))
 	if len(k.Name) > validation.LabelValueMaxLength {
 		errs = append(errs, field.TooLong(field.NewPath("metadata", "name"), k.Name, validation.LabelValueMaxLength))
 	}
@@ -51,16 +52,38 @@ func (n Namespace) ValidateKeySpace(before, k *v1alpha1.KeySpace) field.ErrorLis
 }
 
 func validateTables(k *v1alpha1.KeySpace) (errs field.ErrorList) {
-	for i, table := range k.Spec.Tables {
-		if slices.ContainsFunc(k.Spec.Tables[:i], sameTable(table)) {
-			errs = append(errs, field.Duplicate(specPath.Child("tables").Index(i), table.Schema+"."+table.Name))
+	layout, listed := keyspaces.Layout(k), map[[2]string]bool{}
+	for _, list := range []struct {
+		field  string
+		tables []cellcommand.Table
+	}{{"tables", layout.Tables}, {"referenceTables", layout.ReferenceTables}, {"localTables", layout.LocalTables}} {
+		for i, table := range list.tables {
+			path, name := specPath.Child(list.field).Index(i), [2]string{table.Schema, table.Name}
+			if listed[name] {
+				errs = append(errs, field.Duplicate(path, table.Schema+"."+table.Name))
+			} else if table.Name == "*" && (list.field != "localTables" || slices.Contains(layout.SeededTables, table)) {
+				errs = append(errs, field.Invalid(path.Child("name"), table.Name, "an asterisk is allowed only for local tables without initialRows. Name each table"))
+			}
+			listed[name] = true
 		}
 	}
 	return errs
 }
 
-func sameTable(a v1alpha1.KeyedTable) func(v1alpha1.KeyedTable) bool {
-	return func(b v1alpha1.KeyedTable) bool { return a.Schema == b.Schema && a.Name == b.Name }
+// validateSharedData checks the reference cell and the managed IDs against the cells.
+func validateSharedData(k *v1alpha1.KeySpace) (errs field.ErrorList) {
+	layout, path := keyspaces.Layout(k), specPath.Child("referenceCell")
+	switch {
+	case layout.ReferenceCell == "" && len(layout.ReferenceTables)+len(layout.SeededTables) > 0:
+		errs = append(errs, field.Required(path, "name the cell (shard) from which the reference tables and initial rows are copied"))
+	case layout.ReferenceCell != "" && !mayOwnSlots(k.Cell(layout.ReferenceCell)):
+		errs = append(errs, field.Invalid(path, layout.ReferenceCell, "name a cell of spec.cells whose role is not Global"))
+	}
+	cells := len(slices.DeleteFunc(slices.Clone(k.Spec.Cells), func(c v1alpha1.Cell) bool { return !mayOwnSlots(&c) }))
+	if layout.Lanes > 0 && cells > int(layout.Lanes) {
+		errs = append(errs, field.Forbidden(cellsPath, fmt.Sprintf("spec.managedIDs.maxCells allows only %d cells (shards) that are not Global", layout.Lanes)))
+	}
+	return errs
 }
 
 func validatePins(k *v1alpha1.KeySpace) (errs field.ErrorList) {

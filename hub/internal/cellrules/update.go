@@ -20,11 +20,21 @@ func (n Namespace) validateUpdate(before, after *v1alpha1.KeySpace) (errs field.
 		}
 	}
 	immutable := func(path *field.Path, old, next any) {
-		keep(path, old, next, fmt.Sprintf("this field is immutable, because it determines where the existing rows are. Set it back to %v", old))
+		why := fmt.Sprintf("this field is immutable, because it determines where the existing rows are. Set it back to %v", old)
+		if keyspaces.WhyNotRemovable(before) == "" {
+			why += fmt.Sprintf(", or run tripodctl cells remove %s/%s and create the KeySpace again", before.Namespace, before.Name)
+		}
+		keep(path, old, next, why)
 	}
-	immutable(specPath.Child("keyType"), was.KeyType, is.KeyType)
-	immutable(specPath.Child("slots"), was.Slots, is.Slots)
-	immutable(specPath.Child("database"), was.Database, is.Database)
+	if before.Status.Epoch > 0 || len(before.Status.Ranges) > 0 {
+		immutable(specPath.Child("keyType"), was.KeyType, is.KeyType)
+		immutable(specPath.Child("slots"), was.Slots, is.Slots)
+		immutable(specPath.Child("database"), was.Database, is.Database)
+		if was.ManagedIDs != nil {
+			keep(specPath.Child("managedIDs"), was.ManagedIDs, is.ManagedIDs,
+				fmt.Sprintf("this field is immutable, because the sequences already follow it. Set it back to {maxCells: %d}", was.ManagedIDs.MaxCells))
+		}
+	}
 	for i, pin := range was.PinnedKeys {
 		if i >= len(is.PinnedKeys) || is.PinnedKeys[i].Key != pin.Key {
 			errs = append(errs, field.Forbidden(pinsPath.Index(i),
@@ -34,6 +44,9 @@ func (n Namespace) validateUpdate(before, after *v1alpha1.KeySpace) (errs field.
 	}
 	if why := n.WhyBusy(before); why != "" {
 		keep(specPath.Child("tables"), was.Tables, is.Tables, why)
+		keep(specPath.Child("referenceTables"), was.ReferenceTables, is.ReferenceTables, why)
+		keep(specPath.Child("localTables"), was.LocalTables, is.LocalTables, why)
+		keep(specPath.Child("managedIDs"), was.ManagedIDs, is.ManagedIDs, why)
 		keep(specPath.Child("approvals"), was.Approvals, is.Approvals, why)
 	}
 	return errs

@@ -83,3 +83,10 @@ func (m Map) Merge(other Map) (merged Map) {
 func (r Range) continues(before Range) bool {
 	return r.First == before.Last+1 && r.Cell == before.Cell && r.Epoch == before.Epoch && r.MovingTo == before.MovingTo
 }
+
+// NeverDivided reports whether one cell has owned all slots since the first epoch. Pinning a key does not change that.
+func (m Map) NeverDivided(scheme Scheme, firstEpoch int64) bool {
+	return !slices.ContainsFunc(m, func(r Range) bool {
+		return r.Cell != m[0].Cell || r.MovingTo != "" || r.Epoch != firstEpoch && r.First < scheme.Slots
+	})
+}

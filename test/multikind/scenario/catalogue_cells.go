@@ -9,5 +9,9 @@ func cellScenarios() []Scenario {
 		{ID: "S108", Disaster: "An operator splits one database into three cells under load, adds a global cell, and drains a cell",
 			Passes: "The guide's commands work as written. No request fails, and no transfer is lost, duplicated or misplaced.",
 			Proofs: []Proof{sometimes("TestS108ADatabaseIsSplitIntoCells")}},
+		{ID: "S190", Disaster: "A release order migrates three cells after a move; the second cell's migration fails, and an operator requests another move",
+			Passes: "The first Job waits until the moved rows are deleted. The order resumes with the second cell, and the move waits until the last " +
+				"cell is migrated. No transfer is lost, duplicated or misplaced.",
+			Proofs: []Proof{sometimes("TestS190AMigrationReachesEveryCell")}},
 	}
 }

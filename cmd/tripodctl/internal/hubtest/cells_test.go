@@ -39,6 +39,7 @@ func (f trafficFleet) testCells(t *testing.T) {
 		run("the manual, with each command twice", testCellManual)
 		run("a team's move needs an approval", f.testApprovedMove)
 		run("an operator clears the loss of a failover", testReconciled)
+		run("only an undivided KeySpace is removed", f.testRemove)
 	}
 }
 
@@ -174,4 +175,16 @@ func testReconciled(t *testing.T) {
 	expect(t, reconciled+asUser(t, "vera"), 1, "vera")
 	expect(t, reconciled, 0, row)
 	expect(t, reconciled, 0, "no possible loss")
+}
+
+func (f trafficFleet) testRemove(t *testing.T) {
+	expect(t, "cells remove bank/accounts --yes", 1, "docs/cell-applications.md")
+	must(t, f.create(t, `{apiVersion: v1, kind: Namespace, metadata: {name: single}}`))
+	must(t, f.create(t, manual.Substitute(t, manual.Manifests(t, "cells", "Define a KeySpace")[0], "192.0.2.", "127.0.0.", "namespace: bank", "namespace: single",
+		"30501", "30601", "north-1, weight: 2", "north-1, initialSlots: 0-999")))
+	awaitOutput(t, "cells single/accounts", `ready +True`)
+	expect(t, "cells remove single/accounts", 0, "--yes")
+	expect(t, "cells remove single/accounts --yes", 0, "2/2")
+	expect(t, "cells single/accounts", 1, "single/accounts")
+	must(t, f.api.Get(t.Context(), client.ObjectKey{Namespace: "single", Name: "ledger-a-db"}, &v1alpha1.Dataset{}))
 }

@@ -38,6 +38,7 @@ type Server struct {
 	port    int
 	user    *syscall.Credential
 	service *cell.Service
+	log     *cell.ServerLog
 	process *exec.Cmd
 }
 
@@ -49,7 +50,19 @@ func Binary(name string) string {
 // Start runs a server until the test ends. The settings are lines of postgresql.conf.
 func Start(t testing.TB, settings ...string) *Server {
 	t.Helper()
-	s := &Server{t: t}
+	s := newServer(t, settings)
+	s.initialize("initdb", "--username=postgres", "--no-sync", "--encoding=UTF8", "--locale=C")
+	s.must(s.writeFile(s.Path("data/pg_hba.conf"),
+		[]byte("local all,replication all trust\nhost all +app 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")))
+	s.writeCertificate(s.Path("data/tls.pem"))
+	s.Run(GuardConfig)
+	s.exec(s.SuperuserDSN()+" dbname=postgres", "CREATE ROLE tripod_monitor", "CREATE ROLE app LOGIN", "CREATE DATABASE app OWNER app")
+	return s
+}
+
+// newServer prepares everything but the data directory.
+func newServer(t testing.TB, settings []string) *Server {
+	s := &Server{t: t, log: &cell.ServerLog{}}
 	ports, err := freeport.Find(1)
 	s.must(err)
 	s.port = ports[0]
@@ -64,23 +77,43 @@ func Start(t testing.TB, settings ...string) *Server {
 		s.user = &syscall.Credential{Uid: uint32(uid), Gid: uint32(uid)}
 		s.must(os.Chown(s.dir, uid, uid))
 	}
-	if out, err := s.command("initdb", "--username=postgres", "--no-sync", "--encoding=UTF8", "--locale=C").CombinedOutput(); err != nil {
-		t.Fatalf("initdb: %v: %s", err, out)
-	}
-	s.must(s.writeFile(s.Path("data/pg_hba.conf"),
-		[]byte("local all all trust\nhost all +app 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")))
-	s.writeCertificate(s.Path("data/tls.pem"))
 	s.must(os.Mkdir(s.Path("tripod"), 0o711))
 	s.must(s.writeFile(s.Path(GuardConfig), []byte(strings.Join(append([]string{
-		"fsync = off", "wal_level = logical", "wal_retrieve_retry_interval = 50ms", "max_prepared_transactions = 4",
+		"fsync = off", "wal_level = logical", "wal_retrieve_retry_interval = 50ms", "max_prepared_transactions = 4", "log_line_prefix = '%m [%p] %a '",
 		"ssl = on", "ssl_cert_file = 'tls.pem'", "ssl_key_file = 'tls.pem'",
 	}, settings...), "\n"))))
-	s.Run(GuardConfig)
 	s.service = cell.New(cell.Config{SocketDirectory: s.dir, Port: s.port, Passfile: s.Path("passfile"),
-		WriteFile: s.writeFile, FreeBytes: func() int64 { return 1 << 40 }})
+		WriteFile: s.writeFile, FreeBytes: func() int64 { return 1 << 40 }, RunTool: runTool, Log: s.log})
 	t.Cleanup(s.service.Close)
-	s.exec(s.SuperuserDSN()+" dbname=postgres", "CREATE ROLE tripod_monitor", "CREATE ROLE app LOGIN", "CREATE DATABASE app OWNER app")
 	return s
+}
+
+func (s *Server) initialize(binary string, args ...string) {
+	if out, err := s.command(binary, args...).CombinedOutput(); err != nil {
+		s.t.Fatalf("%s: %v: %s", binary, err, out)
+	}
+}
+
+// AddStandby gives the server a synchronous standby. failOver kills the server, and returns the promoted standby.
+func (s *Server) AddStandby() (failOver func() *Server) {
+	standby := newServer(s.t, []string{"cluster_name = standby"})
+	standby.initialize("pg_basebackup", "--host", s.dir, "--port", strconv.Itoa(s.port), "--username=postgres",
+		"--checkpoint=fast", "--no-sync", "--write-recovery-conf")
+	standby.Run(GuardConfig)
+	s.exec(s.SuperuserDSN(), "ALTER SYSTEM SET synchronous_standby_names = standby", "SELECT pg_reload_conf()")
+	return func() *Server {
+		s.must(s.process.Process.Signal(syscall.SIGQUIT))
+		s.must(s.process.Wait())
+		s.service.Close()
+		standby.exec(standby.SuperuserDSN(), "SELECT pg_promote()")
+		return standby
+	}
+}
+
+// Reset replaces the database with an empty one.
+func (s *Server) Reset() {
+	s.service.Close()
+	s.exec(s.SuperuserDSN()+" dbname=postgres", "DROP DATABASE app WITH (FORCE)", "CREATE DATABASE app OWNER app")
 }
 
 // Path returns the path of a file on the server's volume. The data directory is "data".
@@ -95,9 +128,9 @@ func (s *Server) Stop() {
 
 // Run starts the stopped server with a configuration file on its volume.
 func (s *Server) Run(config string) {
-	var log strings.Builder
+	log := &serverLog{lines: s.log}
 	server := s.command("postgres", "-h", "127.0.0.1", "-p", strconv.Itoa(s.port), "-k", s.dir, "--config-file="+s.Path(config))
-	server.Stderr, s.process = &log, server
+	server.Stderr, s.process = log, server
 	s.must(server.Start())
 	s.t.Cleanup(func() {
 		if server.ProcessState != nil {
@@ -105,7 +138,7 @@ func (s *Server) Run(config string) {
 		}
 		s.must(server.Process.Signal(syscall.SIGQUIT))
 		if err := server.Wait(); s.t.Failed() {
-			s.t.Logf("end of the log of %s (exit: %v):\n%s", s.Address(), err, log.String()[max(0, log.Len()-3000):])
+			s.t.Logf("end of the log of %s (exit: %v):\n%s", s.Address(), err, log.end)
 		}
 	})
 	retry := time.NewTicker(10 * time.Millisecond)
@@ -178,13 +211,18 @@ func (s *Server) exec(dsn string, statements ...string) {
 // RestartGuard discards everything that a guard keeps in memory.
 func (s *Server) RestartGuard() { s.service.Close() }
 
-// Do sends a command once. The request's database may be empty.
-func (s *Server) Do(request cellcommand.Request) cellcommand.Response {
-	s.t.Helper()
+// Try sends a command once. The request's database may be empty.
+func (s *Server) Try(request cellcommand.Request) (cellcommand.Response, error) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), timeout)
 	defer cancel()
 	request.Database = cmp.Or(request.Database, Database)
-	response, err := s.service.Do(ctx, request)
+	return s.service.Do(ctx, request)
+}
+
+// Do is Try, and fails the test after an error.
+func (s *Server) Do(request cellcommand.Request) cellcommand.Response {
+	s.t.Helper()
+	response, err := s.Try(request)
 	if err != nil {
 		s.t.Fatalf("%s in cell %s: %v", request.Step, request.Cell, err)
 	}

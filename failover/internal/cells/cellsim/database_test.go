@@ -1,6 +1,7 @@
 package cellsim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -73,6 +74,7 @@ type database struct {
 	overtaken              []func()
 	transactions           []transaction
 	replication            replication
+	lane                   int32
 }
 
 func (d *database) head() *contents { return &d.wal[len(d.wal)-1].contents }
@@ -119,12 +121,16 @@ func (d *database) writing() (set keySet) {
 
 func (d *database) execute(q *cellcommand.Request) cellcommand.Response {
 	if d.server != nil {
-		return d.server.Do(*q)
+		response, err := d.server.Try(*q)
+		if err != nil {
+			response.Outcome, response.Problems = "", []string{err.Error()}
+		}
+		return response
 	}
-	r := cellcommand.Response{Outcome: cellcommand.Done}
+	r := cellcommand.Response{Outcome: cellcommand.Done, Protocol: cellcommand.Protocol}
 	switch now := *d.head(); {
 	case q.Step == cellcommand.Inspect:
-		r.Tables = []cellcommand.TableFacts{{Definition: []string{"column id bigint not null"}}}
+		r.Tables, r.Schema = []cellcommand.TableFacts{{}}, []string{"public.accounts: column id bigint not null"}
 	case q.Step != cellcommand.Read && q.Epoch < now.epoch:
 		r.Outcome = cellcommand.Stale
 	case q.Step == cellcommand.Read || q.Step == cellcommand.Fence:
@@ -139,6 +145,9 @@ func (d *database) execute(q *cellcommand.Request) cellcommand.Response {
 		r.Outcome, r.Problems = cellcommand.Refused, []string{"the database has other pinned keys"}
 	case !d.sync(q):
 		r.Outcome = cellcommand.Pending
+	case q.Step == cellcommand.Maintain:
+		d.lane = cmp.Or(q.Lane, d.lane)
+		r.Lane = d.lane
 	case q.Step == cellcommand.Sync:
 		if d.assignedKeys(d.head()) != d.head().open {
 			r.Problems = []string{"some slots stay closed, because their rows are incomplete"}

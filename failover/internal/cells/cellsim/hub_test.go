@@ -61,7 +61,7 @@ func (l *leader) snapshot() *snapshot.Snapshot {
 	w := l.w
 	s := &snapshot.Snapshot{Config: detection.DefaultConfig(time.Second, 5*time.Second), Now: w.clock(), Uptime: w.uptime(), Incarnation: w.incarnation,
 		Applications: w.applications, Datasets: l.datasets, KeySpaces: []*v1alpha1.KeySpace{l.cache.keySpace}, Approvals: l.cache.approvals,
-		Services: w.services, Observed: w.observed, Results: l.results}
+		Services: w.services, Orders: w.orders, Observed: w.observed, Results: l.results}
 	if l.cache.run != nil {
 		s.Runs = []*v1alpha1.RecoveryRun{l.cache.run}
 	}

@@ -70,16 +70,6 @@ func respond(step cellcommand.Step, prefix string, change func(*cellcommand.Resp
 	}
 }
 
-func withSequences(source, target cellcommand.Sequence) func(*world) {
-	return func(w *world) {
-		w.intercept = func(q *cellcommand.Request, r *cellcommand.Response) {
-			if q.Step == cellcommand.Inspect {
-				r.Tables[0].Sequences = []cellcommand.Sequence{map[string]cellcommand.Sequence{"c0": source, "c1": target}[q.Cell]}
-			}
-		}
-	}
-}
-
 func TestFirstAssignment(t *testing.T) {
 	w := newWorld(1, 3, 12)
 	w.keySpace.Spec.Cells[0].Weight, w.keySpace.Spec.Cells[2].Role = 2, v1alpha1.CellDraining
@@ -123,11 +113,10 @@ func TestMovesThatCannotWorkNeverBlockWrites(t *testing.T) {
 		"the replica of cell c1 in cluster south-1 is not streaming": func(w *world) {
 			delete(w.observed, snapshot.Copy{Dataset: snapshot.Key(w.databases[1].dataset), Cluster: "south-1"})
 		},
-		`table accounts has "column note text" in cell c1, but not in cell c0`: respond(cellcommand.Inspect, "c1", func(r *cellcommand.Response) {
-			r.Tables[0].Definition = append(r.Tables[0].Definition, "column note text")
-		}),
+		"SchemaDrift":                     respond(cellcommand.Inspect, "c1", func(r *cellcommand.Response) { r.Schema = append(r.Schema, "public.accounts: note") }),
 		"cell c1 has 1 MiB of free space": respond(cellcommand.Inspect, "", func(r *cellcommand.Response) { r.FreeBytes, r.Tables[0].Bytes = 1<<20, 1<<20 }),
-		"can generate the same values":    withSequences(cellcommand.Sequence{Next: 1, Increment: 4, Max: 99}, cellcommand.Sequence{Next: 3, Increment: 6, Max: 99}),
+		"ManagedIDs":                      respond(cellcommand.Inspect, "c0", func(r *cellcommand.Response) { r.Findings = []cellcommand.Finding{{Rule: "ManagedIDs"}} }),
+		"tripod-guard":                    respond(cellcommand.Inspect, "c1", func(r *cellcommand.Response) { r.Protocol = 0 }),
 		"the copy of table accounts":      respond(cellcommand.Digest, "c1", func(r *cellcommand.Response) { r.Tables[0].Digest = "other" }),
 		"cell c1 refused to continue":     respond(cellcommand.Hold, "c1", func(r *cellcommand.Response) { r.Outcome = cellcommand.Refused }),
 	} {
@@ -145,8 +134,6 @@ func TestMovesThatCannotWorkNeverBlockWrites(t *testing.T) {
 
 func TestMovesThatComplete(t *testing.T) {
 	for name, prepare := range map[string]func(*world){
-		"interleaved sequences":      withSequences(cellcommand.Sequence{Next: 11, Increment: 10, Max: 99}, cellcommand.Sequence{Next: 2, Increment: 10, Max: 99}),
-		"disjoint sequences":         withSequences(cellcommand.Sequence{Increment: 1, Max: 9}, cellcommand.Sequence{Increment: 1, Min: 10, Max: 99}),
 		"a third cell is down":       func(w *world) { w.databases[2].fail(math.MaxInt32) },
 		"a failover during the copy": func(w *world) { w.awaitPhase(t, v1alpha1.SlotsComparing); w.databases[0].fail(100) },
 		"an abort after Opening":     func(w *world) { w.awaitPhase(t, v1alpha1.SlotsOpening); w.abort() },
@@ -168,6 +155,7 @@ func TestACloseIsRolledBack(t *testing.T) {
 		"aborted by ana":                 (*world).abort,
 		"longer than the limit of 4s":    func(w *world) { w.databases[1].stalledUntil[2] = w.now + 100 },
 		"the primary of cell c0 changed": func(w *world) { w.databases[0].fail(4) },
+		"checksum other":                 respond(cellcommand.Seal, "c1", func(r *cellcommand.Response) { r.Tables[0].Digest = "other" }),
 		"the hub was restored":           func(w *world) { w.restore(w.store) },
 		"the KeySpace was re-created":    (*world).recreateKeySpace,
 	} {

@@ -40,6 +40,7 @@ type world struct {
 	backups      []store
 	applications []*v1alpha1.Application
 	services     []*v1alpha1.GlobalService
+	orders       []*v1alpha1.ReleaseOrder
 	observed     map[snapshot.Copy]snapshot.Observed
 	databases    []*database
 	// routers holds the map of each router. The first router is frozen.

@@ -43,8 +43,12 @@ await play(async () => {
   await user.inspect("cells-report");
   await user.go("cells/bank/accounts");
   await user.button("中文").click();
+  await ask("violate a rule"); // The hub examines the schemas again after the move.
   await user.confirm("排空单元", "发起任务");
   await user.sees("任务完成");
+  await user.go("cells/bank/accounts");
+  await user.sees('ALTER TABLE public."<b>entries"');
+  await user.inspect("cells-findings");
   await user.link("总览").click();
   await user.sees("bank/accounts 的 0%");
 });

@@ -114,7 +114,7 @@ func (e *evaluation) progress() {
 		e.status.CurrentStep = step.Name
 	}
 	hold := cmp.Or(e.outage(step), userPause(e.order), withoutRollback(e.order, cmp.Or(checks.failure(), overdue)), migrationPause(e.order, step),
-		checks.missingData(), e.freeze(step), waiting, unready, checks.unconfirmedFailure())
+		checks.missingData(), e.freeze(step), waiting, unready, checks.unconfirmedFailure(), keySpaceWait(e.apps, step))
 	switch {
 	case hold != nil:
 		e.show(hold)

@@ -41,6 +41,8 @@ type Application struct {
 	Cell string
 	// Active lists the active clusters of the Placement's Application. It is needed only while MigrationIsNext.
 	Active []string
+	// KeySpace is that of the application's cell, or nil. It is needed only while MigrationIsNext, and must not come from a cache.
+	KeySpace *v1alpha1.KeySpace
 }
 
 // Cluster is the observed state of an application in one cluster.

@@ -48,6 +48,24 @@ func migrationOutage(a *application, step *v1alpha1.ReleaseStep) *cause {
 	return nil
 }
 
+// keySpaceWait holds the migration of a cell until its KeySpace has excluded moves for this step.
+func keySpaceWait(apps applications, step *v1alpha1.ReleaseStep) *cause {
+	if !isMigration(step) || step.Phase != v1alpha1.ReleasePending || apps.named(step.Application).KeySpace == nil {
+		return nil
+	}
+	a, why := apps.named(step.Application), "the hub is reserving it"
+	switch m := a.KeySpace.Status.Migration; {
+	case m == nil:
+	case m.OrderUID != a.order.UID:
+		why = "ReleaseOrder " + m.Order + " is migrating its cells"
+	case m.Step == step.Name && m.Message == "":
+		return nil
+	default:
+		why = cmp.Or(m.Message, why)
+	}
+	return working("migration %s of application %s waits for KeySpace %s/%s: %s", step.Migration, a.spec.Name, a.KeySpace.Namespace, a.KeySpace.Name, why)
+}
+
 func startMigration(a *application, step *v1alpha1.ReleaseStep) {
 	step.Clusters, step.ReadyAt = []string{migrationCluster(a, step).Name}, nil
 	step.Attempt++

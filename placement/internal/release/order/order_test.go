@@ -222,3 +222,20 @@ func TestOnlyFrequentUnhealthyPeriodsFailAPausedOrder(t *testing.T) {
 		expect(t, w.status().Reason, want)
 	}
 }
+
+func TestTheMigrationOfACellWaitsUntilItsKeySpaceNamesTheStep(t *testing.T) {
+	w, k := newWorld("applications: [{name: ledger, revision: 2, migrations: [{name: schema}]}]"), &v1alpha1.KeySpace{}
+	w.distort = func(_ *v1alpha1.ReleaseOrder, in *Input) { in.Applications[0].KeySpace = k }
+	const step = "remaining/ledger/migration/schema"
+	w.reach(t, step)
+	uid := w.orders[0].latest().UID
+	for _, reservation := range []*v1alpha1.KeySpaceMigration{
+		nil, {OrderUID: "other", Step: step}, {OrderUID: uid, Step: "earlier"}, {OrderUID: uid, Step: step, Message: "moving"},
+	} {
+		k.Status.Migration = reservation
+		w.step()
+		expect(t, w.status().Steps[0].Attempt, "0")
+	}
+	k.Status.Migration.Message = ""
+	w.reach(t, "Succeeded")
+}

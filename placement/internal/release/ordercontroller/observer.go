@@ -56,6 +56,9 @@ func (b *observer) observe(ctx context.Context, o *v1alpha1.ReleaseOrder) (_ []o
 			if app.Active, err = b.activeClusters(ctx, app.Placement); err != nil {
 				return nil, err
 			}
+			if app.KeySpace, err = b.keySpaceOf(ctx, o, spec); err != nil {
+				return nil, err
+			}
 		}
 	}
 	for i := 0; planning && i < len(apps); i++ {

@@ -88,6 +88,24 @@ func (b *observer) cellOf(ctx context.Context, p *v1alpha1.Placement) (string, e
 	return "", nil
 }
 
+// keySpaceOf returns the KeySpace of an application's cell, or nil.
+func (b *observer) keySpaceOf(ctx context.Context, o *v1alpha1.ReleaseOrder, app v1alpha1.ReleaseApplication) (*v1alpha1.KeySpace, error) {
+	if !slices.ContainsFunc(o.Status.Applications, func(a v1alpha1.ReleaseApplicationStatus) bool { return a.Name == app.Name && a.Cell != "" }) {
+		return nil, nil
+	}
+	var spaces v1alpha1.KeySpaceList
+	namespace := releaseorder.PlacementOf(o, app).Namespace
+	if err := b.config.Client.List(ctx, &spaces, client.InNamespace(namespace)); err != nil {
+		return nil, fmt.Errorf("cannot list the KeySpaces in namespace %s: %w", namespace, err)
+	}
+	for i := range spaces.Items {
+		if releaseorder.IsCellOf(o, app.Name, &spaces.Items[i]) {
+			return &spaces.Items[i], nil
+		}
+	}
+	return nil, nil
+}
+
 func (b *observer) activeClusters(ctx context.Context, p *v1alpha1.Placement) ([]string, error) {
 	apps, err := b.applicationsOf(ctx, p)
 	if len(apps) == 0 {

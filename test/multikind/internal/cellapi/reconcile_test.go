@@ -85,7 +85,7 @@ func (b *bank) assign(ranges ...slots.Range) {
 	}
 	for name, c := range b.cells {
 		c.Finish(cellcommand.Request{Step: cellcommand.Sync, KeySpace: "accounts", Cell: name, Scheme: slots.Scheme{Slots: 1000},
-			Ranges: ranges, Epoch: ranges[0].Epoch, Since: ranges[0].Epoch - 1, Tables: tables})
+			Ranges: ranges, Epoch: ranges[0].Epoch, Since: ranges[0].Epoch - 1, Layout: cellcommand.Layout{Tables: tables}})
 	}
 }
 

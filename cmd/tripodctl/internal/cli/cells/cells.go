@@ -35,8 +35,9 @@ With NAMESPACE/KEYSPACE, the command shows problems first, and then the share of
 center, the move in progress, and the moved rows that the hub has yet to delete. Shares count
 slots, not rows or requests. -o wide adds the checks that have passed.
 
-Exit code 2 means that a KeySpace is not ready, that a check has failed, or that a failover may
-have lost writes and nobody has run "tripodctl cells reconciled" since.`,
+Exit code 2 means that a KeySpace is not ready, that a check has failed, that the schema has
+findings, or that a failover may have lost writes and nobody has run
+"tripodctl cells reconciled" since.`,
 		Example: `  tripodctl cells
   tripodctl cells bank/accounts --watch
   tripodctl cells bank/accounts -o jsonpath='{.status.cells[*].slots}'`,
@@ -65,7 +66,7 @@ have lost writes and nobody has run "tripodctl cells reconciled" since.`,
 		return conn.Watch(ctx, &v1alpha1.KeySpaceList{}, client.InNamespace(watched))
 	}, "table", "wide", "json")
 	c.AddCommand(newLocateCommand(conn), newMoveCommand(conn), newAddCommand(conn), newDrainCommand(conn), newRebalanceCommand(conn), newPinCommand(conn),
-		newReconciledCommand(conn))
+		newReconciledCommand(conn), newAssessCommand(), newCleanUpCommand(conn), newRemoveCommand(conn))
 	return c
 }
 

@@ -94,12 +94,16 @@ func printDetails(w io.Writer, k *v1alpha1.KeySpace, wide bool) error {
 	fmt.Fprintf(w, "%s/%s: %d slots (buckets) of %s keys; their assignment to shards is at version %d\n",
 		k.Namespace, k.Name, k.Spec.Slots, strings.ToLower(string(k.Spec.KeyType)), k.Status.Epoch)
 	printLines(w, "problem", problems(k)...)
+	if m := k.Status.Migration; m != nil {
+		printLines(w, "migration", strings.TrimSuffix("ReleaseOrder "+m.Order+" is migrating the cells, so no move starts; "+m.Message, "; "))
+	}
 	printLines(w, "warning", checks(k, v1alpha1.PreflightWarning)...)
 	if wide {
 		printLines(w, "passed", checks(k, v1alpha1.PreflightPassed)...)
 	}
 	printLines(w, "ready", output.Condition(k.Status.Conditions, v1alpha1.ConditionReady))
-	return cmp.Or(printLosses(w, k.Status.Losses), printCells(w, k), printCenters(w, k), printPinnedKeys(w, k), printMove(w, k.Status.Move), printCleanups(w, k))
+	return cmp.Or(printLosses(w, k.Status.Losses), printFindings(w, k.Status.Findings),
+		printCells(w, k), printCenters(w, k), printPinnedKeys(w, k), printMove(w, k.Status.Move), printCleanups(w, k))
 }
 
 func printLines(w io.Writer, label string, lines ...string) {
@@ -179,4 +183,15 @@ func printLosses(w io.Writer, losses []v1alpha1.CellLoss) error {
 		rows = append(rows, []string{l.Cell, since, l.Until.UTC().Format(time.RFC3339), string(l.FenceProof), strings.Join(l.Runs, ","), l.Slots})
 	}
 	return printSection(w, rows, "POSSIBLE-LOSS-IN", "SINCE", "UNTIL", "FENCE", "RUNS", "SLOTS")
+}
+
+func printFindings(w io.Writer, findings []v1alpha1.SchemaFinding) error {
+	var rows [][]string
+	for _, f := range findings {
+		rows = append(rows, []string{f.Cell, f.Rule, f.Message})
+		for statement := range strings.Lines(f.SQL) {
+			rows = append(rows, []string{" ", " ", "  " + statement})
+		}
+	}
+	return printSection(w, rows, "FINDING-IN", "RULE", "PROBLEM, AND SQL TO REVIEW")
 }

@@ -1,20 +1,17 @@
 package cell
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 
 	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 const (
-	beginSnapshot      = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; "
+	beginSnapshot      = "BEGIN ISOLATION LEVEL REPEATABLE READ; "
 	markerPollInterval = 25 * time.Millisecond
 )
 
@@ -61,6 +58,9 @@ func (c comparer) hold(ctx context.Context) error {
 	if err := c.checkUnused(ctx); err != nil {
 		return err
 	}
+	if err := c.track(ctx, all); err != nil {
+		return err
+	}
 	c.start(all, snapshotAtMarker)
 	return nil
 }
@@ -77,10 +77,8 @@ func snapshotAtMarker(ctx context.Context, rows conn) error {
 		if arrived {
 			return rows.exec(ctx, beginSnapshot+"SELECT pg_advisory_unlock_all()")
 		}
-		select {
-		case <-time.After(markerPollInterval):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := rest(ctx, markerPollInterval); err != nil {
+			return err
 		}
 	}
 }
@@ -92,7 +90,7 @@ func (c comparer) digest(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		waiting = s.waiting()
+		waiting = cmp.Or(target(c).checkStream(s), waiting)
 	} else if err := c.markSource(ctx); err != nil {
 		return err
 	}
@@ -126,6 +124,9 @@ func (c comparer) markSource(ctx context.Context) error {
 		return err
 	}
 	err = c.db.transaction(ctx, func() error {
+		if err := c.track(ctx, all); err != nil {
+			return err
+		}
 		if err := c.db.exec(ctx, "SELECT pg_advisory_xact_lock($1, 0)", moveLock); err != nil {
 			return err
 		}
@@ -149,42 +150,35 @@ func (c comparer) start(all tables, awaitSnapshot func(context.Context, conn) er
 		if err := awaitSnapshot(ctx, rows); err != nil {
 			return nil, err
 		}
-		facts := make([]cellcommand.TableFacts, len(all))
-		for i, t := range all {
-			var err error
-			if facts[i], err = checksum(ctx, rows, t, t.filter(scheme, moving)); err != nil {
-				return nil, fmt.Errorf("cannot read table %s: %w", t.Name, err)
-			}
+		if err := resetChecksums(ctx, rows, all, scheme, moving); err != nil {
+			return nil, err
 		}
-		return facts, nil
+		facts, err := totals(ctx, rows, all, moving)
+		if err != nil {
+			return nil, err
+		}
+		return facts, rows.exec(ctx, "COMMIT")
 	})
 }
 
-// checksum depends neither on the order of rows nor on that of columns. It reads the table in batches, and rests for as long as
-// each batch took, so that it uses at most half of one processor.
-func checksum(ctx context.Context, rows conn, t table, filter string) (facts cellcommand.TableFacts, err error) {
-	// The lock keeps VACUUM FULL from moving rows to other pages.
-	if err := rows.exec(ctx, "LOCK "+t.Name+" IN ACCESS SHARE MODE"); err != nil {
-		return facts, err
+// track makes the triggers record the changes of the moving rows.
+func (c comparer) track(ctx context.Context, all tables) error {
+	return c.db.exec(ctx, render("tracking.sql", recordingCode(all, c.state.Scheme, c.Move.Slots)))
+}
+
+// foldChanges brings the checksums up to date, unless a comparison is replacing them.
+func (c comparer) foldChanges(ctx context.Context) error {
+	if c.comparison != nil && !c.comparison.finished() {
+		return nil
 	}
-	pages, err := value[int64](ctx, rows, "SELECT max(pg_relation_size(r)) / current_setting('block_size')::integer FROM unnest($1::oid[]) r", t.OIDs)
+	return c.db.exec(ctx, "SELECT tripod_cell.fold_changes()")
+}
+
+// totals returns the current checksum of each table's moving rows.
+func (c comparer) totals(ctx context.Context) ([]cellcommand.TableFacts, error) {
+	all, err := c.describeTables(ctx)
 	if err != nil {
-		return facts, err
+		return nil, err
 	}
-	sum := "0"
-	for first := int64(0); first < pages; first += pagesPerBatch {
-		began := time.Now()
-		query := fmt.Sprintf(`SELECT %d + count(*), (%s + coalesce(sum(hashtextextended(ROW(%s)::text COLLATE "C", 0)), 0))::text %s AND %s`,
-			facts.Rows, sum, strings.Join(t.Columns, ", "), pageRange(t.Name, first, pagesPerBatch), filter)
-		if err := rows.QueryRow(ctx, query, pgx.QueryExecModeExec).Scan(&facts.Rows, &sum); err != nil {
-			return facts, err
-		}
-		select {
-		case <-time.After(time.Since(began)):
-		case <-ctx.Done():
-			return facts, ctx.Err()
-		}
-	}
-	facts.Digest, err = value[string](ctx, rows, "SELECT encode(sha256(numeric_send($1::text::numeric)), 'hex')", sum)
-	return facts, err
+	return totals(ctx, c.db, all, c.Move.Slots)
 }

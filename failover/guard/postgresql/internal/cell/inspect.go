@@ -3,7 +3,6 @@ package cell
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"tripod.dev/tripod/internal/cells/slots"
 	"tripod.dev/tripod/internal/cells/slots/cellcommand"
@@ -17,14 +16,24 @@ type inspector struct{ *command }
 
 func (c inspector) read(ctx context.Context) error {
 	c.response.Scheme, c.response.Ranges = c.state.Scheme, c.state.Ranges
-	scheme := c.Scheme
-	foreign := slots.Set{{Last: scheme.Slots + int32(len(scheme.Pinned)) - 1}}.Without(c.Slots)
-	if c.state.Epoch > 0 || len(foreign) == 0 {
+	if c.state.Epoch > 0 {
 		return nil
 	}
+	all, err := c.describeTables(ctx)
+	if err != nil {
+		return err
+	}
+	invalid, err := c.scanKeys(ctx, all)
+	for _, finding := range invalid {
+		c.report("%s", finding)
+	}
+	scheme := c.Scheme
+	foreign := slots.Set{{Last: scheme.Slots + int32(len(scheme.Pinned)) - 1}}.Without(c.Slots)
+	if err != nil || len(invalid) > 0 || len(foreign) == 0 {
+		return err
+	}
 	if key := fmt.Sprint(scheme, foreign, c.Tables); !c.scan.is(key) {
-		all, err := c.openRows(ctx)
-		if err != nil {
+		if _, err := c.openRows(ctx); err != nil {
 			return err
 		}
 		c.scan.stop()
@@ -54,19 +63,22 @@ func (c inspector) fence(ctx context.Context) error {
 
 func findForeignRows(ctx context.Context, rows conn, all tables, scheme slots.Scheme, foreign slots.Set) (problems []string, err error) {
 	for _, t := range all.usable() {
-		found, err := value[bool](ctx, rows, "SELECT EXISTS (SELECT FROM "+t.Name+" WHERE "+t.filter(scheme, foreign)+")")
+		found, err := value[bool](ctx, rows, "SELECT EXISTS (SELECT FROM "+t.Table+" WHERE "+t.filter(scheme, foreign)+")")
 		if err != nil {
-			return nil, fmt.Errorf("cannot read table %s: %w", t.Name, err)
+			return nil, fmt.Errorf("cannot read table %s: %w", t.Table, err)
 		}
 		if found {
 			problems = append(problems, fmt.Sprintf("table %s has rows that would become unreachable, because the KeySpace assigns their keys to other cells. "+
-				"Delete the rows, or assign their key ranges to this cell in initialSlots", t.Name))
+				"Delete the rows, or assign their key ranges to this cell in initialSlots", t.Table))
 		}
 	}
 	return problems, nil
 }
 
 func (c inspector) inspect(ctx context.Context) error {
+	if c.Protocol < cellcommand.Protocol {
+		return refused("the hub is older than tripod-guard, and would not verify the moved rows. Upgrade the hub")
+	}
 	all, err := c.openRows(ctx)
 	if err != nil {
 		return err
@@ -76,68 +88,41 @@ func (c inspector) inspect(ctx context.Context) error {
 		if t.Problem != "" {
 			continue
 		}
-		if c.response.Tables[i], err = c.facts(ctx, t); err != nil {
-			return fmt.Errorf("cannot inspect table %s: %w", t.Name, err)
+		if c.response.Tables[i], err = c.estimate(ctx, t); err != nil {
+			return fmt.Errorf("cannot inspect table %s: %w", t.Table, err)
 		}
 	}
-	c.response.Problems, err = c.problems(ctx, all, len(c.state.Ranges.OwnedBy(c.Cell).Intersect(c.Slots)) > 0)
+	if c.response.Problems, err = c.problems(ctx, all, len(c.state.Ranges.OwnedBy(c.Cell).Intersect(c.Slots)) > 0); err != nil {
+		return err
+	}
+	unfinishedWork, err := maintainer(c).audit(ctx)
+	if err == nil && len(c.response.Problems)+len(c.response.Findings) == 0 && len(unfinishedWork) > 0 {
+		return unfinished{cellcommand.Pending, unfinishedWork}
+	}
 	return err
 }
 
-// problems returns what prevents the database from being the source or the target of a move.
+// problems returns what prevents the database from being the source or the target of a move, apart from the schema rules.
 func (c inspector) problems(ctx context.Context, all tables, isSource bool) ([]string, error) {
 	problems, err := column[string](ctx, c.db, render("server_problems.sql", nil), isSource)
-	if err != nil {
-		return nil, err
-	}
-	var keys []string
-	for _, t := range all {
-		if t.Problem != "" {
-			problems = append(problems, "table "+t.Name+" "+t.Problem)
-			continue
-		}
+	for _, t := range all.usable() {
 		if len(t.Repairs) > 0 {
-			problems = append(problems, "the triggers that keep rows of other cells out of table "+t.Name+" are missing or disabled. "+
+			problems = append(problems, "the triggers that keep rows of other cells out of table "+t.Table+" are missing or disabled. "+
 				"Tripod restores them in about 30 s, so retry then")
 		}
-		keys = append(keys, slices.Repeat([]string{t.Key}, len(t.OIDs))...)
 	}
-	more, err := column[string](ctx, c.db, render("table_problems.sql", nil), all.usable().oids(), keys)
-	return append(problems, more...), err
+	return problems, err
 }
 
-func (c inspector) facts(ctx context.Context, t table) (facts cellcommand.TableFacts, err error) {
-	if facts.Definition, err = column[string](ctx, c.db, render("definition.sql", nil), t.OIDs[0]); err != nil {
-		return facts, err
-	}
-	if facts.Sequences, err = records[cellcommand.Sequence](ctx, c.db, render("sequences.sql", nil), t.OIDs[0]); err != nil {
-		return facts, err
-	}
-	for i, s := range facts.Sequences {
-		if facts.Sequences[i].Next, err = c.nextValue(ctx, s); err != nil {
-			return facts, err
-		}
-	}
+func (c inspector) estimate(ctx context.Context, t table) (facts cellcommand.TableFacts, err error) {
 	var heap, total, matching, sampled float64
 	if err := c.db.QueryRow(ctx, "SELECT sum(pg_relation_size(r))::float8, sum(pg_total_relation_size(r))::float8 FROM unnest($1::oid[]) r", t.OIDs).
 		Scan(&heap, &total); err != nil {
 		return facts, err
 	}
 	fraction := min(1, sampleBytes/float64(len(c.Tables))/max(1, heap))
-	err = c.rows.QueryRow(ctx, "SELECT count(*) FILTER (WHERE "+t.filter(c.Scheme, c.Slots)+"), count(*) FROM "+t.Name+" TABLESAMPLE SYSTEM ($1)",
+	err = c.rows.QueryRow(ctx, "SELECT count(*) FILTER (WHERE "+t.filter(c.Scheme, c.Slots)+"), count(*) FROM "+t.Table+" TABLESAMPLE SYSTEM ($1)",
 		100*fraction).Scan(&matching, &sampled)
 	facts.Rows, facts.Bytes = int64(matching/fraction), int64(total*matching/max(1, sampled))
 	return facts, err
-}
-
-// nextValue queries the sequence itself, because no view shows a value that RESTART has set and that nobody has used yet.
-func (c inspector) nextValue(ctx context.Context, s cellcommand.Sequence) (int64, error) {
-	oid, err := value[uint32](ctx, c.db, "SELECT seqrelid FROM pg_sequence WHERE seqrelid = to_regclass($1)", s.Name)
-	if err != nil {
-		return 0, err
-	}
-	if err := c.db.execGenerated(ctx, render("grants.sql", nil), RowsUser, []uint32{oid}, []string{"SELECT"}); err != nil {
-		return 0, err
-	}
-	return value[int64](ctx, c.rows, "SELECT last_value + is_called::integer * $1::bigint FROM "+s.Name, s.Increment)
 }

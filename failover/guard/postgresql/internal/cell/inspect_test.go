@@ -17,19 +17,20 @@ func inspectProblems(r *rig) {
 	r.client("a").run("ALTER TABLE users DISABLE TRIGGER USER")
 	r.beginMove(0, 4, "a", "b")
 	got := r.finish("a", cellcommand.Inspect)
-	r.mentions(got, "public.absent does not exist", "no column typo", "type numeric", "public.carts is unlogged", "buyer of table public.orders allows nulls",
-		"replica identity of table public.orders", "users_email_key", "users_parent_fkey", "notes_author_fkey", "public.users are missing or disabled")
-	if len(got.Problems) != 10 {
-		r.Errorf("got the problems %q, want 10", got.Problems)
+	r.mentions(got, "public.users are missing or disabled")
+	var rules []cellcommand.Rule
+	for _, finding := range got.Findings {
+		rules = append(rules, finding.Rule)
 	}
-	if diff := cmp.Diff(cellcommand.TableFacts{
-		Definition: []string{"column buyer bigint", "column id integer not null", "constraint PRIMARY KEY (id)"},
-		Sequences:  []cellcommand.Sequence{{Name: "public.orders_id_seq", Column: "id", Next: 3, Increment: 16, Min: 1, Max: 1<<31 - 1}},
-	}, got.Tables[0]); diff != "" {
-		r.Error(diff)
+	if diff := cmp.Diff([]cellcommand.Rule{"KeyType", "MissingTable", "MissingKey", "KeyNull", "Unlogged", "ForeignKey", "UniqueIndex", "ReplicaIdentity",
+		"ManagedIDs"}, rules); diff != "" {
+		r.Errorf("%s\n%q", diff, got.Findings)
 	}
+	older := r.request("a", cellcommand.Inspect)
+	older.Protocol = 0
+	r.expect(older, cellcommand.Refused)
 	// A publication would make every UPDATE of this table fail.
-	r.expect(r.request("a", cellcommand.Publish), cellcommand.Refused, "replica identity")
+	r.expect(r.request("a", cellcommand.Publish), cellcommand.Refused, "ReplicaIdentity")
 	r.client("a").run("UPDATE orders SET buyer = 1")
 }
 
@@ -78,13 +79,13 @@ func recreatedTables(r *rig) {
 	} {
 		b.run("DROP TABLE accounts; "+ddl).fails("TC421", "INSERT INTO accounts (id) VALUES (1)")
 	}
-	b.returns(4, "SELECT count(*) FROM pg_trigger WHERE tgrelid = 'part'::regclass")
+	b.returns(5, "SELECT count(*) FROM pg_trigger WHERE tgrelid = 'part'::regclass")
 	b.run("CREATE TEMPORARY TABLE accounts (id bigint); INSERT INTO accounts VALUES (1)")
 }
 
 func upgradeTriggers(r *rig) {
 	r.createLedger()
-	const outdated = "SELECT count(*) FROM pg_trigger WHERE pg_get_triggerdef(oid) LIKE '%tripod_cell.enter%'"
+	const outdated = "SELECT count(*) FROM pg_trigger WHERE pg_get_triggerdef(oid) LIKE '%tripod_cell.enter(%'"
 	b := r.superuser("b").run(`UPDATE tripod_cell.state SET document = document - 'tables' || '{"schema": "older"}';
 		DROP DOMAIN tripod_cell.bigint_key CASCADE; DROP FUNCTION tripod_cell.identity, tripod_cell.protect_tables CASCADE;
 		CREATE TRIGGER tripod_cell_insert AFTER INSERT ON entries FOR EACH ROW

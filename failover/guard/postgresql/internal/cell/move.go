@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"tripod.dev/tripod/internal/cells/schemarules"
+	"tripod.dev/tripod/internal/cells/slots"
 	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
@@ -27,6 +29,7 @@ type moveProgress struct {
 	beforeMarker waitList
 	// insertedBefore is the tables' count of inserted rows at the first Subscribe.
 	insertedBefore *int64
+	applyErrors    applyErrors
 }
 
 func (p *moveProgress) forgetMove() {
@@ -45,7 +48,14 @@ func (c *command) beginReplication(ctx context.Context, create func(tables) erro
 		return err
 	}
 	next := c.state
-	next.Copied = c.state.copiedAfter(c.Move.Slots, all)
+	next.Copied = c.state.copiedWithout(c.Move.Slots)
+	for _, t := range all {
+		for _, heap := range t.OIDs {
+			if c.Move.To == c.Cell {
+				next.Copied = withSlots(next.Copied, t.heapID(heap), c.Move.Slots)
+			}
+		}
+	}
 	next.Replication = &replication{Move: *c.Move, Tables: c.Tables, Pins: len(next.Scheme.Pinned)}
 	if next.Replication.Timeline, err = value[string](ctx, c.db, currentTimeline); err != nil {
 		return err
@@ -53,7 +63,7 @@ func (c *command) beginReplication(ctx context.Context, create func(tables) erro
 	return c.save(ctx, next, func() error {
 		for _, t := range all.usable() {
 			// This mode waits for DDL that is under way, and blocks neither reads nor writes.
-			if err := c.db.exec(ctx, "LOCK "+t.Name+" IN SHARE UPDATE EXCLUSIVE MODE"); err != nil {
+			if err := c.db.exec(ctx, "LOCK "+t.Table+" IN SHARE UPDATE EXCLUSIVE MODE"); err != nil {
 				return err
 			}
 		}
@@ -61,16 +71,33 @@ func (c *command) beginReplication(ctx context.Context, create func(tables) erro
 		if err != nil {
 			return err
 		}
-		if problems, err := (inspector{c}).problems(ctx, locked, c.Move.From == c.Cell); err != nil {
+		if !slices.Equal(locked.oids(), all.oids()) {
+			return errWorking
+		}
+		if err := c.checkMovable(ctx, locked); err != nil {
 			return err
-		} else if len(problems) > 0 {
-			return unfinished{cellcommand.Refused, problems}
 		}
 		if err := c.db.exec(ctx, render("freeze.sql", locked.oids())); err != nil {
 			return err
 		}
 		return create(locked)
 	})
+}
+
+// checkMovable repeats the checks of Inspect, because the schema may have changed since.
+func (c *command) checkMovable(ctx context.Context, all tables) error {
+	problems, err := inspector{c}.problems(ctx, all, c.Move.From == c.Cell)
+	if err != nil {
+		return err
+	}
+	findings, err := schemarules.Check(ctx, c.db.Conn, c.Layout, c.Scheme.Hashed)
+	for _, finding := range findings {
+		problems = append(problems, finding.String())
+	}
+	if len(problems) > 0 {
+		return unfinished{cellcommand.Refused, problems}
+	}
+	return err
 }
 
 // checkReplication refuses to continue a move whose stream of changes may have a gap.
@@ -109,9 +136,15 @@ func (s *session) dropReplication(ctx context.Context) error {
 	if err := os.Remove(s.cfg.Passfile); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	var received slots.Set
+	if move := s.state.Replication.Move; move.To == s.state.Cell {
+		received = move.Slots
+	}
 	next := s.state
 	next.Replication = nil
-	return s.save(ctx, next, func() error { return s.db.exec(ctx, render("cleanup.sql", name)) })
+	return s.save(ctx, next, func() error {
+		return s.db.exec(ctx, render("cleanup.sql", map[string]any{"Name": name, "Received": received}))
+	})
 }
 
 func (c *command) hasMarker(ctx context.Context, id int64) (bool, error) {
@@ -119,7 +152,7 @@ func (c *command) hasMarker(ctx context.Context, id int64) (bool, error) {
 }
 
 func (s *session) writeMarker(ctx context.Context, id int64) error {
-	return s.db.exec(ctx, "INSERT INTO tripod_cell.markers VALUES ($1, $2) ON CONFLICT DO NOTHING", s.state.Replication.Move.ID, id)
+	return s.db.exec(ctx, "INSERT INTO tripod_cell.markers VALUES ($1, $2, tripod_cell.sequence_values()) ON CONFLICT DO NOTHING", s.state.Replication.Move.ID, id)
 }
 
 func (cfg Config) storePassword(password string) error {

@@ -35,6 +35,10 @@ var cases = map[string]func(*rig){
 	"a write to an unrestricted slot calls no function":          fastCheck,
 	"a restored dump waits for the hub":                          restoredDump,
 	"a restored data directory waits for the hub":                restoredDataDirectory,
+	"the cutover compares the changes after the comparison":      cutoverComparison,
+	"a cleanup follows added and renamed columns":                cleanupAfterMigration,
+	"a cleanup keeps a row that changes between its passes":      cleanupOfChangedRows,
+	"an older guard's record of a finished cleanup expires":      staleCopyRecord,
 	"the target authenticates the source":                        unauthenticatedSource,
 }
 
@@ -76,8 +80,8 @@ func moveUnderLoad(r *rig) {
 	for _, cells := range [][2]string{{"a", "b"}, {"b", "a"}} {
 		r.beginMove(0, 4, cells[0], cells[1])
 		for _, cell := range cells {
-			if problems := r.finish(cell, cellcommand.Inspect).Problems; len(problems) > 0 {
-				r.Fatal(problems)
+			if got := r.finish(cell, cellcommand.Inspect); len(got.Problems)+len(got.Findings) > 0 {
+				r.Fatal(got.Problems, got.Findings)
 			}
 		}
 		r.copyRows()
@@ -87,7 +91,9 @@ func moveUnderLoad(r *rig) {
 			}
 		}
 		began := time.Now()
-		r.seal()
+		if diff := r.seal(); diff != "" {
+			r.Fatal(diff)
+		}
 		r.openIn(cells[1])
 		r.Logf("writes paused for %v", time.Since(began))
 		r.endMove()
@@ -116,6 +122,7 @@ func lateCommands(r *rig) {
 	r.client("b").run("CREATE TABLE unrelated (id integer)").fails("55006", "TRUNCATE entries", "DROP TABLE entries")
 	r.client("a").fails("TC503", "UPDATE accounts SET id = 101 WHERE id = 9")
 
+	r.compare()
 	early := r.client("b").run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT")
 	r.seal()
 	// The source has replaced its check to publish and to close. The target has had no reason to replace its check.
@@ -158,7 +165,7 @@ func damagedCopy(r *rig) {
 	r.expect(r.request("b", cellcommand.Hold), cellcommand.Refused, "no longer has the database snapshot")
 	r.superuser("b").run("UPDATE pg_subscription_rel SET srsubstate = 'f'") // A crash just after the copy leaves this state.
 	r.expect(r.request("b", cellcommand.Hold), cellcommand.Refused, "no longer complete")
-	r.awaitRefusedCopy("lost its replication slot")
+	r.awaitRefusal("b", cellcommand.Subscribe, "lost its replication slot")
 	r.superuser("b").run("UPDATE pg_subscription_rel SET srsubstate = 'r'")
 	r.superuser("a").run("ALTER ROLE tripod_move NOLOGIN").
 		run("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_replication").run("SELECT pg_drop_replication_slot('tripod_move_2')")
@@ -198,13 +205,13 @@ func failingCopy(r *rig) {
 	r.client("b").run("ALTER TABLE accounts ADD CHECK (id < 0)")
 	r.beginMove(0, 4, "a", "b")
 	r.publish()
-	r.awaitRefusedCopy("copying the tables failed")
+	r.awaitRefusal("b", cellcommand.Subscribe, "accounts_id_check")
 }
 
-func (r *rig) awaitRefusedCopy(phrase string) {
+func (r *rig) awaitRefusal(cell string, step cellcommand.Step, phrase string) {
 	var response cellcommand.Response
 	for began := time.Now(); response.Outcome != cellcommand.Refused && time.Since(began) < time.Minute; {
-		response = r.servers["b"].In(r.T).Do(r.request("b", cellcommand.Subscribe))
+		response = r.servers[cell].In(r.T).Do(r.request(cell, step))
 	}
 	r.mentions(response, phrase)
 }
@@ -260,13 +267,11 @@ func unusualTables(r *rig) {
 func keepUncopiedRows(r *rig) {
 	r.create("CREATE TABLE accounts (id bigint PRIMARY KEY); CREATE TABLE forgotten (id bigint PRIMARY KEY)", "accounts/id")
 	r.client("a").run("INSERT INTO accounts VALUES (1), (11), (2); INSERT INTO forgotten VALUES (1), (2)")
+	r.LocalTables = []cellcommand.Table{{Name: "forgotten"}}
 	for _, slot := range []int32{1, 2} {
-		r.beginMove(slot, slot, "a", "b")
-		r.copyRows()
-		r.seal()
-		r.openIn("b")
-		r.endMove()
+		r.move(slot, slot)
 		r.list("accounts/id", "forgotten/id")
+		r.LocalTables = nil
 	}
 	r.finish("a", cellcommand.Delete)
 	r.Scheme.Pinned, r.Slots = []string{"11"}, slots.Set{{First: 10, Last: 10}}
@@ -275,8 +280,7 @@ func keepUncopiedRows(r *rig) {
 	r.client("a").returns("[1]", "SELECT array_agg(id) FROM accounts")
 
 	r.Slots = slots.Set{{First: 1, Last: 1}}
-	response := r.servers["a"].In(r.T).Do(r.request("a", cellcommand.Delete))
-	r.mentions(response, "public.forgotten", "may exist nowhere else")
+	r.awaitRefusal("a", cellcommand.Delete, "public.forgotten")
 	r.client("a").returns("[1]", "SELECT array_agg(id) FROM forgotten")
 	r.superuser("a").run("SET session_replication_role = replica; DELETE FROM forgotten")
 	r.finish("a", cellcommand.Delete)
@@ -292,4 +296,66 @@ func unauthenticatedSource(r *rig) {
 	r.superuser("a").run("REVOKE app FROM tripod_move")
 	r.finish("b", cellcommand.Subscribe)
 	r.superuser("b").returns(true, "SELECT subconninfo LIKE '%channel_binding=require%' FROM pg_subscription")
+}
+
+// PostgreSQL skips a change whose row it cannot find, and reports no error.
+func cutoverComparison(r *rig) {
+	r.createLedger()
+	for _, damage := range []string{"", "DELETE FROM accounts WHERE id = 1", "UPDATE accounts SET balance = 7 WHERE id = 2"} {
+		r.beginMove(0, 4, "a", "b")
+		r.copyRows()
+		a := r.client("a").run("SET timezone = 'Asia/Shanghai'; BEGIN; UPDATE accounts SET balance = 5 WHERE id = 9")
+		if diff := r.compare(); diff != "" {
+			r.Fatal(diff)
+		}
+		r.superuser("b").run("SET session_replication_role = replica; " + damage)
+		a.run(`UPDATE accounts SET balance = balance + 1 WHERE id = 1; INSERT INTO entries VALUES (3), (4); UPDATE entries SET account = 59 WHERE account = 3;
+			SAVEPOINT s; DELETE FROM entries; ROLLBACK TO s; COMMIT`)
+		r.publish()
+		a.run("DELETE FROM entries WHERE account = 4")
+		if diff := r.seal(); (diff == "") != (damage == "") {
+			r.Errorf("after %q in the target, the digests have the difference %q", damage, diff)
+		}
+		r.openIn("a")
+		r.endMove()
+	}
+	r.finish("b", cellcommand.Delete)
+	r.client("b").returns(0, "SELECT count(*) FROM accounts")
+}
+
+func cleanupAfterMigration(r *rig) {
+	r.createLedger()
+	r.move(0, 1)
+	a := r.client("a").run("ALTER TABLE accounts ADD opened timestamptz DEFAULT clock_timestamp(); ALTER TABLE accounts RENAME balance TO amount")
+	r.client("b").run("ALTER TABLE accounts ADD opened timestamptz; ALTER TABLE accounts RENAME balance TO amount")
+	r.move(2, 3)
+	r.Slots = slots.Set{{Last: 3}}
+	r.finish("a", cellcommand.Delete)
+	a.returns(60, "SELECT count(*) FROM accounts")
+	r.superuser("a").returns(0, "SELECT count(*) FROM tripod_cell.checksums")
+}
+
+func cleanupOfChangedRows(r *rig) {
+	r.createLedger()
+	r.move(0, 1)
+	writer := r.superuser("a").run("BEGIN; SET LOCAL session_replication_role = replica; UPDATE accounts SET balance = 1 WHERE id = 10")
+	r.expect(r.request("a", cellcommand.Delete), cellcommand.Pending)
+	writer.run("COMMIT")
+	r.awaitRefusal("a", cellcommand.Delete, "public.accounts")
+	r.client("a").returns("[0]", "SELECT array_agg(DISTINCT id % 10) FROM accounts WHERE NOT tripod.owns(id)")
+}
+
+func staleCopyRecord(r *rig) {
+	r.createLedger()
+	r.move(0, 1)
+	r.finish("a", cellcommand.Delete)
+	a := r.superuser("a").run(`UPDATE tripod_cell.state SET document = document || '{"copied": {"public.accounts.id": [{"first": 0, "last": 1}]}}'`)
+	for began, recorded := time.Now(), true; recorded && time.Since(began) < time.Minute; {
+		r.finish("a", cellcommand.Maintain)
+		if err := a.QueryRow(r.Context(), "SELECT document ? 'copied' FROM tripod_cell.state").Scan(&recorded); err != nil {
+			r.Fatal(err)
+		}
+	}
+	a.run("SET session_replication_role = replica; INSERT INTO accounts VALUES (1)")
+	r.awaitRefusal("a", cellcommand.Delete, string(cellcommand.RuleMisplacedRows))
 }

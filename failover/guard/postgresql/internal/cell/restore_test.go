@@ -55,11 +55,7 @@ func restoredDataDirectory(r *rig) {
 	server.Stop()
 	r.execute("cp", "-a", data, backup)
 	server.Run(celltest.GuardConfig)
-	r.beginMove(0, 4, "a", "b")
-	r.copyRows()
-	r.seal()
-	r.openIn("b")
-	r.endMove()
+	r.move(0, 4)
 
 	r.Log("A restart needs no confirmation.")
 	server.Stop()

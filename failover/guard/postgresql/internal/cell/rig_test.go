@@ -87,7 +87,7 @@ func (r *rig) assign(set slots.Set, cell, movingTo string) {
 
 func (r *rig) request(cell string, step cellcommand.Step) cellcommand.Request {
 	request := r.Request
-	request.Cell, request.Step = cell, step
+	request.Cell, request.Step, request.Protocol = cell, step, cellcommand.Protocol
 	return request
 }
 
@@ -143,11 +143,23 @@ func (r *rig) compare() string {
 
 func (r *rig) closeSlots() { r.assign(r.Move.Slots, r.Move.From, r.Move.To) }
 
-func (r *rig) seal() {
+// seal returns the difference between the digests at the cutover.
+func (r *rig) seal() string {
 	r.Helper()
 	r.closeSlots()
-	r.finish(r.Move.From, cellcommand.Close)
-	r.finish(r.Move.To, cellcommand.Seal)
+	return cmp.Diff(r.finish(r.Move.From, cellcommand.Close).Tables, r.finish(r.Move.To, cellcommand.Seal).Tables)
+}
+
+// move runs a whole move from cell a to cell b.
+func (r *rig) move(first, last int32) {
+	r.Helper()
+	r.beginMove(first, last, "a", "b")
+	r.copyRows()
+	if diff := r.compare() + r.seal(); diff != "" {
+		r.Fatal(diff)
+	}
+	r.openIn("b")
+	r.endMove()
 }
 
 func (r *rig) openIn(cell string) {
@@ -166,7 +178,7 @@ func (r *rig) endMove() {
 	for cell := range r.servers {
 		r.finish(cell, cellcommand.Sync)
 		r.superuser(cell).returns("[]", `SELECT ARRAY(SELECT slot_name FROM pg_replication_slots UNION SELECT subname FROM pg_subscription
-			UNION SELECT pubname FROM pg_publication UNION SELECT roname FROM pg_replication_origin
+			UNION SELECT pubname FROM pg_publication UNION SELECT roname FROM pg_replication_origin WHERE roname <> 'tripod_cleanup'
 			UNION SELECT evtname FROM pg_event_trigger WHERE evtname <> 'tripod_cell_protect_tables'
 			UNION SELECT rolname FROM pg_roles WHERE rolname = 'tripod_move')`)
 	}

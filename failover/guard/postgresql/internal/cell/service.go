@@ -21,6 +21,8 @@ const (
 	RowsUser = "tripod_cell"
 	// MoveUser exists on the source during a move. The target connects as this role, with a password.
 	MoveUser = "tripod_move"
+	// ReferenceUser exists on the reference cell. The other cells connect as this role, with a password, to read the reference tables.
+	ReferenceUser = "tripod_reference"
 )
 
 const (
@@ -39,6 +41,10 @@ type Config struct {
 	// WriteFile durably writes a file that only the server's user can read.
 	WriteFile func(path string, content []byte) error
 	FreeBytes func() int64
+	// RunTool runs one of PostgreSQL's client binaries, and returns its output.
+	RunTool func(ctx context.Context, name string, args ...string) ([]byte, error)
+	// Log must receive the lines of the server log.
+	Log *ServerLog
 }
 
 // Service executes commands. Its methods may be called concurrently.
@@ -130,16 +136,20 @@ type command struct {
 	awaitingMarker error
 	// rows is the connection of RowsUser, if the command has needed one.
 	rows conn
+	// hasOrigin is set once that connection's changes have the replication origin of a cleanup.
+	hasOrigin bool
 }
 
 func (c *command) attempt(ctx context.Context) error {
-	c.response.Problems = nil
+	c.response.Problems, c.response.Findings = nil, nil
 	step := map[cellcommand.Step]func(context.Context) error{
 		cellcommand.Read: inspector{c}.read, cellcommand.Fence: inspector{c}.fence, cellcommand.Inspect: inspector{c}.inspect,
 		cellcommand.Sync: c.sync, cellcommand.Delete: c.delete,
 		cellcommand.Publish: source{c}.publish, cellcommand.Close: source{c}.close,
 		cellcommand.Subscribe: target{c}.subscribe, cellcommand.Seal: target{c}.seal,
 		cellcommand.Hold: comparer{c}.hold, cellcommand.Digest: comparer{c}.digest,
+		cellcommand.Maintain: maintainer{c}.maintain, cellcommand.Remove: c.remove,
+		cellcommand.Export: schemaCopier{c}.export, cellcommand.Import: schemaCopier{c}.load,
 	}[c.Step]
 	if step == nil {
 		return refused("tripod-guard in the database pod is too old for the hub's KeySpace command %q. Update its image in the StatefulSet", c.Step)
@@ -157,7 +167,7 @@ func (c *command) attempt(ctx context.Context) error {
 		return refused("database %s is already cell %s of KeySpace %s, so it cannot also be cell %s of KeySpace %s. Give each cell (shard) its own database",
 			c.Database, s.Cell, s.KeySpace, c.Cell, c.KeySpace)
 	}
-	if c.Step != cellcommand.Read && c.Step != cellcommand.Fence && c.Step != cellcommand.Inspect {
+	if c.Step.CarriesMap() {
 		if err := c.applyMap(ctx); err != nil {
 			return err
 		}
@@ -167,7 +177,7 @@ func (c *command) attempt(ctx context.Context) error {
 
 // conclude turns the result of an attempt into the response, or returns it if it is a failure.
 func (c *command) conclude(err error) error {
-	c.response.Outcome, c.response.Epoch = cellcommand.Done, c.state.Epoch
+	c.response.Outcome, c.response.Epoch, c.response.Protocol = cellcommand.Done, c.state.Epoch, cellcommand.Protocol
 	if isBusy(err) {
 		err = pending("Tripod is waiting for a lock that another database session holds. Look for long transactions in pg_stat_activity")
 	}

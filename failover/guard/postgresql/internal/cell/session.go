@@ -6,20 +6,35 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 const superuser = "postgres"
 
-// commonSettings override those of the database's owner, and make every cell print a value in the same way.
+// outputSettings make every session of every cell print a value in the same way.
+var outputSettings = map[string]string{
+	"timezone": "UTC", "datestyle": "ISO", "intervalstyle": "postgres", "extra_float_digits": "3", "bytea_output": "hex", "lc_monetary": "C",
+	"search_path": "pg_catalog",
+}
+
+// outputClauses returns outputSettings for the definition of a function.
+func outputClauses() (clauses string) {
+	for _, name := range slices.Sorted(maps.Keys(outputSettings)) {
+		clauses += " SET " + name + " = " + literal(outputSettings[name])
+	}
+	return clauses
+}
+
+// commonSettings override those of the database's owner.
 var commonSettings = map[string]string{
 	"application_name": "tripod-cell", "role": "none", "synchronous_commit": "on", "row_security": "off", "jit": "off",
-	"timezone": "UTC", "intervalstyle": "postgres", "extra_float_digits": "3", "bytea_output": "hex", "lc_monetary": "C",
 	"quote_all_identifiers": "off", "max_parallel_workers_per_gather": "0", "enable_tidscan": "on",
 	"lock_timeout": "300ms", "client_connection_check_interval": "200ms",
 }
@@ -36,14 +51,20 @@ var superuserSettings = map[string]string{
 	"log_transaction_sample_rate": "0", "pgaudit.log": "none", "pg_stat_statements.track": "none",
 }
 
+func sessionSettings() map[string]string {
+	settings := parameters.Session()
+	maps.Copy(settings, outputSettings)
+	maps.Copy(settings, commonSettings)
+	return settings
+}
+
 func (cfg Config) connect(ctx context.Context, user, database string) (conn, error) {
 	config, err := pgx.ParseConfig("host=/ user=" + user + " sslmode=disable target_session_attrs=any")
 	if err != nil {
 		return conn{}, err
 	}
 	config.Host, config.Port, config.Database = cfg.SocketDirectory, uint16(cfg.Port), database
-	config.RuntimeParams = parameters.Session()
-	maps.Copy(config.RuntimeParams, commonSettings)
+	config.RuntimeParams = sessionSettings()
 	if user == superuser {
 		maps.Copy(config.RuntimeParams, superuserSettings)
 	}
@@ -61,8 +82,8 @@ type session struct {
 
 	// earlier are the transactions that may have entered a leaving slot without taking the move lock.
 	earlier waitList
-	// deleted is the next page to scan for each Delete of this epoch.
-	deleted map[deletion]int64
+	// cleanup is the progress of Delete in this epoch.
+	cleanup *cleanup
 	// tablesMayBeRemoved is set by a new epoch. Within an epoch, a shorter list of tables may be a late command.
 	tablesMayBeRemoved bool
 	// position is the WAL position for which Close or Seal waits in this epoch.
@@ -71,11 +92,22 @@ type session struct {
 	recordedEpoch int64
 	// scan looks for rows of other cells before the first Sync.
 	scan *task[[]string]
+	// keyScan looks for invalid keys in tables that have no triggers yet. validKeys has the tables that have passed it.
+	keyScan   *task[[]cellcommand.Finding]
+	validKeys map[string]bool
+	// schemaCopy is the work of Export or Import.
+	schemaCopy *task[[]byte]
+	misplaced  misplacedRows
+	references references
 	moveProgress
 }
 
 func (s *session) reset() {
 	s.scan.stop()
+	s.keyScan.stop()
+	s.schemaCopy.stop()
+	s.misplaced.scan.stop()
+	s.references.stop()
 	s.forgetMove()
 	s.db.close()
 	*s = session{cfg: s.cfg}
@@ -102,7 +134,7 @@ func (s *session) load(ctx context.Context, database string) (err error) {
 	if err := s.readState(ctx); err != nil {
 		return err
 	}
-	s.database, s.deleted = database, map[deletion]int64{}
+	s.database, s.validKeys = database, map[string]bool{}
 	return nil
 }
 
@@ -171,10 +203,11 @@ func (s *session) replaceCheck(ctx context.Context, next state) error {
 	data := struct {
 		state
 		Unrestricted          slots.Set
-		Keys                  []keyExpressions
+		Keys, ReportKeys      []keyExpressions
 		Transaction, Identity string
 		Monitor               uint32
-	}{state: next, Unrestricted: next.unrestricted(), Keys: expressionsForAllTypes(next.Scheme, "VALUE")}
+	}{state: next, Unrestricted: next.unrestricted(), Keys: expressionsForAllTypes(next.Scheme, "VALUE"),
+		ReportKeys: expressionsForAllTypes(next.Scheme, "key")}
 	err := s.db.QueryRow(ctx, "SELECT pg_current_xact_id()::text, tripod_cell.identity(), coalesce(to_regrole('tripod_monitor')::oid, 0)").
 		Scan(&data.Transaction, &data.Identity, &data.Monitor)
 	if err != nil {
@@ -189,8 +222,10 @@ func (s *session) adopt(next state) {
 		s.earlier = waitList{}
 	}
 	if next.Epoch != s.state.Epoch {
-		clear(s.deleted)
-		s.position = ""
+		s.cleanup, s.position = nil, ""
+	}
+	if !reflect.DeepEqual(next.Layout, s.state.Layout) {
+		s.references.stop()
 	}
 	s.state = next
 }

@@ -46,6 +46,9 @@ func (c source) publish(ctx context.Context) error {
 	if c.response.LagBytes, err = c.lag(ctx); err != nil {
 		return err
 	}
+	if err := comparer(c).foldChanges(ctx); err != nil {
+		return err
+	}
 	c.response.Password, err = c.cfg.storedPassword()
 	return err
 }
@@ -54,7 +57,11 @@ func (c source) publish(ctx context.Context) error {
 func (c source) createPublication(ctx context.Context, all tables) error {
 	published := []string{"tripod_cell.markers"}
 	for _, t := range all {
-		published = append(published, t.Name+" WHERE "+t.filter(c.state.Scheme, c.Move.Slots))
+		if t.IsDomain { // The target filters these rows.
+			published = append(published, t.Table)
+		} else {
+			published = append(published, t.Table+" WHERE "+t.filter(c.state.Scheme, c.Move.Slots))
+		}
 	}
 	return c.db.exec(ctx, "CREATE PUBLICATION "+objectName(c.Move)+" FOR TABLE "+strings.Join(published, ", ")+
 		" WITH (publish = 'insert, update, delete', publish_via_partition_root = true)")
@@ -139,11 +146,17 @@ func (c source) close(ctx context.Context) error {
 			if err := c.awaitClosed(ctx); err != nil {
 				return err
 			}
+			if err := comparer(c).foldChanges(ctx); err != nil {
+				return err
+			}
 			return c.writeMarker(ctx, marker)
 		})
 		if err != nil {
 			return err
 		}
+	}
+	if c.response.Tables, err = comparer(c).totals(ctx); err != nil {
+		return err
 	}
 	c.polling = true
 	return c.awaitReplicas(ctx)

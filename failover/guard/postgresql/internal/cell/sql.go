@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"tripod.dev/tripod/internal/cells/schemarules"
 	"tripod.dev/tripod/internal/cells/slots"
 )
 
@@ -25,8 +26,11 @@ const (
 //go:embed sql/*.sql
 var files embed.FS
 
-var templates = template.Must(template.New("").
-	Funcs(template.FuncMap{"literal": literal, "array": array, "multirange": multirange, "remainders": remainders}).ParseFS(files, "sql/*.sql"))
+var templates = template.Must(template.New("").Funcs(template.FuncMap{
+	"literal": literal, "array": array, "multirange": multirange, "remainders": remainders, "outputSettings": outputClauses,
+	"keySQL": func() string { return schemarules.KeySQL }, "keyColumns": func() string { return schemarules.KeyColumns },
+	"relationsSQL": func() string { return schemarules.RelationsSQL },
+}).ParseFS(files, "sql/*.sql"))
 
 // render returns the statements of an embedded file. A mistake in a template becomes a statement that fails with its
 // description, because a panic of the guard would stop the database.
@@ -68,8 +72,8 @@ func remainders(set slots.Set) string {
 
 // keyExpressions implement slots.Scheme in SQL. They use only immutable built-in functions, as a row filter requires.
 type keyExpressions struct {
-	// Type is bigint, text or uuid. Text is the key as it is pinned or hashed. Number is the key or its hash. Slot ignores pins.
-	Type, Text, Number, Slot string
+	// Type is bigint, text or uuid. Text is the key as it is pinned or hashed. Number is the key or its hash. Slot ignores pins, unlike PinnedSlot.
+	Type, Text, Number, Slot, PinnedSlot string
 }
 
 func expressionsForAllTypes(scheme slots.Scheme, key string) []keyExpressions {
@@ -92,7 +96,16 @@ func expressionsFor(scheme slots.Scheme, keyType, key string) keyExpressions {
 		number = "int8in(textout(" + text + "))"
 		text = "textin(int8out(" + number + "))"
 	}
-	return keyExpressions{Type: keyType, Text: text, Number: number, Slot: fmt.Sprintf("abs(%s %% %d)::integer", number, scheme.Slots)}
+	slot := fmt.Sprintf("abs(%s %% %d)::integer", number, scheme.Slots)
+	e := keyExpressions{Type: keyType, Text: text, Number: number, Slot: slot, PinnedSlot: slot}
+	if len(scheme.Pinned) > 0 {
+		position := array(scheme.Pinned) + ", " + text
+		if !scheme.Hashed {
+			position = literal("{"+strings.Join(scheme.Pinned, ",")+"}") + "::bigint[], " + number + "::bigint"
+		}
+		e.PinnedSlot = fmt.Sprintf("coalesce(array_position(%s) + %d, %s)", position, scheme.Slots-1, slot)
+	}
+	return e
 }
 
 // conn adds shorthands to a connection.
@@ -110,6 +123,15 @@ func (c conn) execGenerated(ctx context.Context, query string, args ...any) erro
 		return err
 	}
 	return c.exec(ctx, strings.Join(statements, ";"))
+}
+
+// execEach gives each statement that a query returns its own transaction, so that it never blocks one table while it waits for another.
+func (c conn) execEach(ctx context.Context, query string, args ...any) error {
+	statements, err := column[string](ctx, c, query, args...)
+	for ; err == nil && len(statements) > 0; statements = statements[1:] {
+		err = c.exec(ctx, statements[0])
+	}
+	return err
 }
 
 func (c conn) transaction(ctx context.Context, body func() error) error {

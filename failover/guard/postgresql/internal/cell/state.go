@@ -23,10 +23,12 @@ type state struct {
 	Leaving slots.Set `json:"leaving,omitempty"`
 	// Replication is set while the database has the objects of a move.
 	Replication *replication `json:"replication,omitempty"`
-	// Copied holds, by table.id, the slots whose latest move to or from this cell included that table.
+	// Copied holds the slots whose rows may be deleted without a checksum, because this cell has received them in an unfinished
+	// move. Its keys come from table.heapID. An older guard has used table.id, also for the slots that it gave away.
 	Copied map[string]slots.Set `json:"copied,omitempty"`
-	// Tables are the tables that the event trigger protects.
-	Tables []cellcommand.Table `json:"tables,omitempty"`
+	// Layout and Lane tell the event trigger which tables and sequences it sets up.
+	cellcommand.Layout
+	Lane int32 `json:"lane,omitempty"`
 	// ReleasedEpoch is the epoch of the latest close after which another cell took the slots. Every replica has that close,
 	// so only a restored backup can have an older map.
 	ReleasedEpoch int64 `json:"releasedEpoch,omitempty"`
@@ -49,6 +51,8 @@ type replication struct {
 // objectName names the publication, the replication slot and the subscription of a move.
 func objectName(move *cellcommand.Move) string { return fmt.Sprintf("tripod_move_%d", uint64(move.ID)) }
 
+const changeScheme = "Re-create the KeySpace with the original value, or run tripodctl cells remove first"
+
 // admit returns an error unless a request's ranges may be merged.
 func (s state) admit(r cellcommand.Request) error {
 	pins := min(len(s.Scheme.Pinned), len(r.Scheme.Pinned))
@@ -60,10 +64,9 @@ func (s state) admit(r cellcommand.Request) error {
 	case r.Epoch < cellcommand.FirstEpoch:
 		return invalidCommand("lacks the version number of the key slot assignment")
 	case s.Epoch > 0 && s.Scheme.Slots != r.Scheme.Slots:
-		return refused("the KeySpace's spec.slots is %d, but the database was set up with %d slots. Re-create the KeySpace with the original value",
-			r.Scheme.Slots, s.Scheme.Slots)
+		return refused("the KeySpace's spec.slots is %d, but the database was set up with %d slots. "+changeScheme, r.Scheme.Slots, s.Scheme.Slots)
 	case s.Epoch > 0 && s.Scheme.Hashed != r.Scheme.Hashed:
-		return refused("the database was set up with a different spec.keyType. Re-create the KeySpace with the original value")
+		return refused("the database was set up with a different spec.keyType. " + changeScheme)
 	case !slices.Equal(s.Scheme.Pinned[:pins], r.Scheme.Pinned[:pins]):
 		return refused("the KeySpace's spec.pinnedKeys must begin with %q, because the database has already pinned those keys in that order", s.Scheme.Pinned)
 	}
@@ -78,7 +81,7 @@ func (s state) merge(r cellcommand.Request) state {
 		next.Scheme = r.Scheme
 	}
 	owned := next.Ranges.OwnedBy(r.Cell)
-	next.Tables, next.ReleasedEpoch, next.Restored = r.Tables, s.releasedEpochAfter(owned), false
+	next.Layout, next.ReleasedEpoch, next.Restored = r.Layout, s.releasedEpochAfter(owned), false
 	initial := next.slotsWhere(func(e slots.Range) bool { return e.Cell == r.Cell && e.Epoch == cellcommand.FirstEpoch })
 	complete := union(s.Complete, initial)
 	next.Copied = maps.Clone(s.Copied)
@@ -95,6 +98,7 @@ func (s state) merge(r cellcommand.Request) state {
 	// A seal is valid only for the close at which it was made. The source may have accepted writes before a later one.
 	sealed := next.slotsWhere(func(e slots.Range) bool { return e.MovingTo == r.Cell && slices.Contains(s.Ranges, e) })
 	next.Complete = complete.Intersect(union(owned, sealed))
+	next.Copied = next.copiedWithout(owned.Intersect(next.Complete))
 	next.Leaving = next.closed()
 	next.Open = owned.Intersect(next.Complete).Without(next.Leaving)
 	if r.Move != nil && r.Move.From == r.Cell {
@@ -118,16 +122,56 @@ func withPin(set slots.Set, former, pinned int32) slots.Set {
 	return union(set, slots.Set{{First: pinned, Last: pinned}})
 }
 
-// copiedAfter returns Copied as it is once a move of these tables has begun.
-func (s state) copiedAfter(moving slots.Set, all tables) map[string]slots.Set {
-	copied := map[string]slots.Set{}
-	for id, set := range s.Copied {
-		copied[id] = set.Without(moving)
-	}
-	for _, t := range all {
-		copied[t.id()] = union(copied[t.id()], moving)
+// copiedWithout returns Copied without some slots. It is nil if nothing remains.
+func (s state) copiedWithout(set slots.Set) (copied map[string]slots.Set) {
+	for id, was := range s.Copied {
+		copied = withSlots(copied, id, was.Without(set))
 	}
 	return copied
+}
+
+func withSlots(copied map[string]slots.Set, id string, set slots.Set) map[string]slots.Set {
+	if len(set) == 0 {
+		return copied
+	}
+	if copied == nil {
+		copied = map[string]slots.Set{}
+	}
+	copied[id] = union(copied[id], set)
+	return copied
+}
+
+// unproven returns the slots whose rows in a table or partition may be deleted without a checksum.
+func (s state) unproven(t table, heap uint32) slots.Set {
+	return union(s.Copied[t.id()], s.Copied[t.heapID(heap)])
+}
+
+// obsolete returns the slots whose rows the cell does not need.
+func (s state) obsolete() slots.Set {
+	set := s.slotsWhere(func(r slots.Range) bool { return r.Cell != s.Cell && r.MovingTo != s.Cell })
+	if s.Replication != nil {
+		return set.Without(s.Replication.Move.Slots)
+	}
+	return set
+}
+
+// ordinarySlot returns the slot that a pinned key had before it was pinned. Every other slot is its own ordinary slot.
+func (s state) ordinarySlot(slot int32) int32 {
+	if pin := int(slot - s.Scheme.Slots); pin >= 0 && pin < len(s.Scheme.Pinned) {
+		slot, _ = s.Scheme.Unpinned().Slot(s.Scheme.Pinned[pin]) // The hub admits only valid keys.
+	}
+	return slot
+}
+
+// withRelated adds the slots that were one slot with a member of the set before keys were pinned.
+func (s state) withRelated(set slots.Set) slots.Set {
+	for range 2 {
+		for i := range s.Scheme.Pinned {
+			pinned := s.Scheme.Slots + int32(i)
+			set = withPin(withPin(set, pinned, s.ordinarySlot(pinned)), s.ordinarySlot(pinned), pinned)
+		}
+	}
+	return set
 }
 
 func (s state) slotsWhere(matches func(slots.Range) bool) slots.Set {

@@ -89,16 +89,23 @@ func (c *command) protectTables(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	invalid, err := c.scanKeys(ctx, all)
+	if err != nil {
+		return err
+	}
+	for _, finding := range invalid {
+		c.report("%s", finding)
+	}
 	for _, t := range all {
 		if t.Problem != "" {
-			c.report("table %s %s", t.Name, t.Problem)
-		} else if len(t.Repairs) > 0 {
+			c.report("table %s %s", t.Table, t.Problem)
+		} else if len(t.Repairs) > 0 && (len(invalid) == 0 || t.HasTriggers || !t.NeedsScan) {
 			if err := c.db.exec(ctx, strings.Join(t.Repairs, ";")); isBusy(err) {
 				c.report("table %s may accept rows of other cells (shards). Tripod cannot install its triggers because a transaction has locked the table. "+
-					"Look for long transactions in pg_stat_activity", t.Name)
+					"Look for long transactions in pg_stat_activity", t.Table)
 				return nil
 			} else if err != nil {
-				return fmt.Errorf("cannot install the triggers that keep rows of other cells out of table %s: %w", t.Name, err)
+				return fmt.Errorf("cannot install the triggers that keep rows of other cells out of table %s: %w", t.Table, err)
 			}
 		}
 	}
@@ -106,9 +113,27 @@ func (c *command) protectTables(ctx context.Context) error {
 	if !c.tablesMayBeRemoved || len(c.response.Problems) > 0 || c.state.Replication != nil {
 		return nil
 	}
-	err = c.db.execGenerated(ctx, render("unprotect.sql", nil), all.oids())
+	err = c.db.execEach(ctx, render("unprotect.sql", nil), all.oids(), c.Layout)
 	if c.tablesMayBeRemoved = err != nil; isBusy(err) {
 		return nil
 	}
 	return err
+}
+
+// remove keeps the functions that applications call.
+func (c *command) remove(ctx context.Context) error {
+	if c.state.Epoch == 0 {
+		return nil
+	}
+	if c.state.Replication != nil || !c.state.Ranges.NeverDivided(c.state.Scheme, cellcommand.FirstEpoch) {
+		return refused("the ownership check cannot be removed, because the keys have been divided among cells")
+	}
+	if err := c.db.execEach(ctx, render("unprotect.sql", nil), nil, cellcommand.Layout{}); err != nil {
+		return err
+	}
+	if err := c.db.exec(ctx, render("remove.sql", []string{"bigint", "text", "uuid"})); err != nil {
+		return err
+	}
+	c.reset()
+	return nil
 }

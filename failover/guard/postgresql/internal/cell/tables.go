@@ -6,32 +6,35 @@ import (
 	"fmt"
 	"slices"
 
+	"tripod.dev/tripod/internal/cells/schemarules"
 	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 // table is a row of table.sql. PostgreSQL has quoted all of its names.
 type table struct {
-	Name, Key, KeyType string
+	schemarules.Key
 	// OIDs lists the table and then its partitions.
 	OIDs []uint32
 	// Columns are sorted by name.
-	Columns []string
+	Columns     []string
+	HasTriggers bool
 	// Repairs are the statements that replace missing, disabled and outdated triggers.
 	Repairs []string
-	// Problem continues a sentence that begins with the table's name. It is empty if the table can be protected.
-	Problem string
 }
 
-// id includes the key column, because another key puts the same rows into other slots.
-func (t table) id() string { return t.Name + "." + t.Key }
+// id and heapID include the key column, because another key puts the same rows into other slots.
+func (t table) id() string                { return t.Table + "." + t.Column }
+func (t table) heapID(heap uint32) string { return fmt.Sprint(heap, ".", t.Column) }
+
+// slot returns the expression for the slot of a row.
+func (t table) slot(scheme slots.Scheme) string {
+	return expressionsFor(scheme, t.Type, t.Value).PinnedSlot
+}
 
 // filter returns the condition that selects the rows of some slots.
 func (t table) filter(scheme slots.Scheme, set slots.Set) string {
-	key := expressionsFor(scheme, t.KeyType, t.Key)
-	if len(scheme.Pinned) > 0 {
-		key.Slot = fmt.Sprintf("coalesce(array_position(%s, %s) + %d, %s)", array(scheme.Pinned), key.Text, scheme.Slots-1, key.Slot)
-	}
-	return "(" + key.Slot + " <@ " + multirange(set) + ")"
+	return "(" + t.slot(scheme) + " <@ " + multirange(set) + ")"
 }
 
 type tables []table
@@ -60,12 +63,17 @@ func (c *command) describeTables(ctx context.Context) (all tables, err error) {
 }
 
 // grantRows creates RowsUser and gives it access to the tables. Its deletions fire no triggers and do not cascade.
-func (c *command) grantRows(ctx context.Context, all tables) error {
+func (c *command) grantRows(ctx context.Context, oids []uint32) error {
 	const create = "CREATE ROLE " + RowsUser + " LOGIN BYPASSRLS; ALTER ROLE " + RowsUser + " SET session_replication_role = replica"
 	if err := c.db.execGenerated(ctx, "SELECT $1::text WHERE to_regrole($2) IS NULL", create, RowsUser); err != nil {
 		return err
 	}
-	return c.db.execGenerated(ctx, render("grants.sql", nil), RowsUser, all.usable().oids(), []string{"SELECT", "INSERT", "UPDATE", "DELETE"})
+	own, err := column[uint32](ctx, c.db, `SELECT oid FROM pg_class
+		WHERE relnamespace = to_regnamespace('tripod_cell') AND relname IN ('checksums', 'changes', 'reference_copies')`)
+	if err != nil {
+		return err
+	}
+	return c.db.execGenerated(ctx, render("grants.sql", nil), RowsUser, append(own, oids...), []string{"SELECT", "INSERT", "UPDATE", "DELETE"})
 }
 
 // openRows describes the tables and connects c.rows.
@@ -74,7 +82,7 @@ func (c *command) openRows(ctx context.Context) (tables, error) {
 	if err != nil || c.rows.Conn != nil {
 		return all, err
 	}
-	if err := c.grantRows(ctx, all); err != nil {
+	if err := c.grantRows(ctx, all.usable().oids()); err != nil {
 		return nil, err
 	}
 	c.rows, err = c.cfg.connect(ctx, RowsUser, c.Database)
@@ -86,4 +94,39 @@ func (c *command) takeRows() conn {
 	rows := c.rows
 	c.rows = conn{}
 	return rows
+}
+
+// scanKeys reports invalid keys in the tables that have no triggers yet. The triggers would refuse every change of such a row.
+func (c *command) scanKeys(ctx context.Context, all tables) ([]cellcommand.Finding, error) {
+	hashed := c.Scheme.Hashed
+	id := func(t table) string { return fmt.Sprint(t.heapID(t.OIDs[0]), hashed) }
+	due := slices.DeleteFunc(all.usable(), func(t table) bool { return !t.NeedsScan || t.HasTriggers || c.validKeys[id(t)] })
+	if len(due) == 0 {
+		return nil, nil
+	}
+	if key := fmt.Sprint(due, hashed); !c.keyScan.is(key) {
+		if _, err := c.openRows(ctx); err != nil {
+			return nil, err
+		}
+		c.keyScan.stop()
+		rows := c.takeRows()
+		c.keyScan = startTask(key, rows, func(ctx context.Context) (findings []cellcommand.Finding, _ error) {
+			for _, t := range due {
+				found, err := t.CheckValues(ctx, rows.Conn, hashed)
+				if findings = append(findings, found...); err != nil {
+					return nil, fmt.Errorf("cannot read table %s: %w", t.Table, err)
+				}
+			}
+			return findings, nil
+		})
+	}
+	scan := c.keyScan
+	if !scan.finished() {
+		return nil, pending("Tripod is checking that every row has a valid key")
+	}
+	c.keyScan = nil
+	for _, t := range due {
+		c.validKeys[id(t)] = scan.err == nil && len(scan.value) == 0
+	}
+	return scan.value, scan.err
 }

@@ -1,17 +1,25 @@
 package cell
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
-// maxCopyErrors ends a move whose table copies keep failing. PostgreSQL would retry forever, and each try leaves dead rows.
-const maxCopyErrors = 20
+const (
+	// maxErrors ends a move whose replication fails this often without progress. PostgreSQL would retry forever.
+	maxErrors = 10
+	// recoveryTime is how long replication must run without an error before it counts as working.
+	recoveryTime = time.Second
+)
 
 // sourceOptions override the settings of the source's database that would end a long copy or change values.
 const sourceOptions = "-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 -c idle_session_timeout=0 " +
@@ -25,21 +33,38 @@ type subscription struct {
 	Connection              string
 	Copied, Connected       bool
 	CopyErrors, ApplyErrors int64
+	// Applied is the source's WAL position of the last applied transaction.
+	Applied string
 	// CopyingRows counts the rows of the table copies that are under way.
 	CopyingRows int64
 }
 
-// waiting returns Pending, with the reason if replication is failing.
-func (s subscription) waiting() error {
+// applyErrors follows the errors of the apply worker.
+type applyErrors struct {
+	applied string
+	// before is the count when the worker last made progress. count was first seen at countedAt.
+	before, count int64
+	countedAt     time.Time
+}
+
+// checkStream returns nil while replication works. Otherwise it returns Pending, or refuses a move that cannot continue.
+func (c target) checkStream(s subscription) error {
+	e := &c.applyErrors
+	if s.Applied != e.applied {
+		e.applied, e.before = s.Applied, s.ApplyErrors
+	}
+	if s.ApplyErrors != e.count {
+		e.count, e.countedAt = s.ApplyErrors, time.Now()
+	}
 	switch {
-	case !s.Copied && s.CopyErrors >= maxCopyErrors:
-		return refused("copying the tables failed %d times. The error is in the PostgreSQL log of this cell's primary", s.CopyErrors)
-	case !s.Copied && s.CopyErrors > 0, !s.Connected && s.ApplyErrors > 0:
-		return pending("logical replication has failed and is being retried. The error is in the PostgreSQL log of this cell's primary")
+	case !s.Copied && s.CopyErrors >= maxErrors, s.ApplyErrors-e.before >= maxErrors:
+		return refused("logical replication keeps failing: %s", c.cfg.Log.replicationError())
+	case !s.Copied && s.CopyErrors > 0, time.Since(e.countedAt) < recoveryTime, !s.Connected && s.ApplyErrors > 0:
+		return pending("logical replication has failed and is being retried: %s", c.cfg.Log.replicationError())
 	case !s.Connected:
 		return pending("logical replication has not connected to the source database yet")
 	}
-	return errWorking
+	return nil
 }
 
 // sealed reports whether the database already has all rows of the move.
@@ -89,13 +114,21 @@ func (c target) subscribe(ctx context.Context) error {
 	} else if password != c.Password || s.Connection != connection+keepalives {
 		return interrupted("the primary of cell %s changed during the copy", c.Move.From)
 	}
-	if err := c.estimateRows(ctx, s); err != nil || s.Copied {
+	if err := c.estimateRows(ctx, s); err != nil {
 		return err
 	}
-	if err := c.checkCopySlots(ctx, connection); err != nil {
+	if !s.Copied {
+		return cmp.Or(c.checkCopySlots(ctx, connection), c.checkStream(s), error(errWorking))
+	}
+	if err := c.checkStream(s); err != nil {
 		return err
 	}
-	return s.waiting()
+	// The moving rows may refer to reference rows that are missing here.
+	if _, waiting := c.references.check(c.command); len(waiting) > 0 {
+		return unfinished{cellcommand.Pending, waiting}
+	}
+	// Both leave little to do while writes are paused.
+	return cmp.Or(comparer(c).foldChanges(ctx), sequences(c).followSource(ctx))
 }
 
 // checkCopySlots refuses a copy that can never finish. PostgreSQL drops the replication slot of a table's copy before it commits the
@@ -146,13 +179,20 @@ const keepalives = " keepalives_idle=5 keepalives_interval=2 keepalives_count=3 
 
 // connectionString has an application name that no cluster can have, so the source never counts the target as a standby.
 func (c target) connectionString() (string, error) {
+	server, err := c.sourceServer()
+	return fmt.Sprintf("%s passfile='%s' user=%s %s application_name=%s connect_timeout=3 options='%s'",
+		server, quoteOption(c.cfg.Passfile), MoveUser, authenticateSource, objectName(c.Move), sourceOptions), err
+}
+
+var quoteOption = strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace
+
+// sourceServer returns the part of a connection string that names the database to copy from.
+func (c *command) sourceServer() (string, error) {
 	host, port, err := net.SplitHostPort(c.SourceAddress)
 	if err != nil || host == "" || strings.ContainsAny(host, "/@,") || c.Password == "" {
 		return "", invalidCommand("lacks the password or a HOST:PORT address (got %q) of the database to copy from", c.SourceAddress)
 	}
-	quote := strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace
-	return fmt.Sprintf("host='%s' port='%s' dbname='%s' passfile='%s' user=%s %s application_name=%s connect_timeout=3 options='%s'",
-		quote(host), quote(port), quote(c.Database), quote(c.cfg.Passfile), MoveUser, authenticateSource, objectName(c.Move), sourceOptions), nil
+	return fmt.Sprintf("host='%s' port='%s' dbname='%s'", quoteOption(host), quoteOption(port), quoteOption(c.Database)), nil
 }
 
 func (c target) connectToSource(ctx context.Context, connection string) (remote conn, _ error) {
@@ -177,8 +217,9 @@ func (c target) createSubscription(ctx context.Context, connection string) error
 	if err := c.cfg.storePassword(c.Password); err != nil {
 		return err
 	}
+	c.cfg.Log.forget()
 	return c.beginReplication(ctx, func(all tables) error {
-		if err := c.grantRows(ctx, all); err != nil {
+		if err := c.grantRows(ctx, all.oids()); err != nil {
 			return err
 		}
 		version, err := value[int](ctx, c.db, "SELECT current_setting('server_version_num')::integer")
@@ -202,6 +243,9 @@ func (c target) seal(ctx context.Context) error {
 	sealed, err := c.sealed()
 	if err == nil && !sealed {
 		err = c.recordSeal(ctx)
+	}
+	if err == nil && c.response.Tables == nil {
+		c.response.Tables, err = comparer(c).totals(ctx)
 	}
 	if err != nil {
 		return err
@@ -227,10 +271,15 @@ func (c target) recordSeal(ctx context.Context) error {
 		return err
 	}
 	if !s.Copied || !arrived {
-		c.awaitingMarker = s.waiting()
+		c.awaitingMarker = cmp.Or(c.checkStream(s), error(errWorking))
 		return c.awaitingMarker
+	}
+	if err := sequences(c).followSource(ctx); err != nil {
+		return err
 	}
 	next := c.state
 	next.Complete = union(next.Complete, c.Move.Slots)
-	return c.save(ctx, next, func() error { return c.db.exec(ctx, render("unsubscribe.sql", objectName(c.Move))) })
+	return c.save(ctx, next, func() error {
+		return cmp.Or(comparer(c).foldChanges(ctx), c.db.exec(ctx, render("unsubscribe.sql", objectName(c.Move))))
+	})
 }

@@ -1,6 +1,9 @@
 package cell
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // task is work that outlasts a command.
 type task[T any] struct {
@@ -44,5 +47,15 @@ func (t *task[T]) stop() {
 	if t != nil {
 		t.cancel()
 		<-t.done
+	}
+}
+
+// rest waits for some time, unless the context ends first.
+func rest(ctx context.Context, duration time.Duration) error {
+	select {
+	case <-time.After(duration):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }

@@ -52,6 +52,7 @@ export function keySpaceProblems(k: KeySpace): Health[] {
   const labels: Record<string, string> = {
     Ready: t("Not ready", "未就绪"),
     LossReconciled: t("Cells may disagree after lost writes", "写入丢失后各单元可能不一致"),
+    SchemaValid: t("The schema has findings", "表结构存在问题"),
     TemplateApplied: t("The template is not applied", "模板未能应用"),
     SurvivesCenterLoss: t("Would not survive the loss of a center", "无法承受单个数据中心故障"),
   };
@@ -73,6 +74,7 @@ export function keySpaceHealth(k: KeySpace): Health {
   const [problem] = keySpaceProblems(k);
   if (problem) return problem;
   if (condition(k, "Ready")?.status !== "True") return { tone: "unknown", label: t("Not assessed yet", "尚未评估") };
+  if (k.status?.migration) return { tone: "busy", label: t("Migrating the schema", "正在变更表结构"), message: k.status.migration.message };
   return k.status?.move ? { tone: "busy", label: t("Moving slots", "正在迁移槽位") } : { tone: "good", label: t("Ready", "就绪") };
 }
 

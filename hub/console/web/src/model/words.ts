@@ -262,6 +262,7 @@ export const conditionName = dictionary({
   Maintenance: ["Maintenance", "维护"],
   RegionEvacuated: ["Region out of service", "区域已停止服务"],
   TemplateApplied: ["Template applied", "模板已应用"],
+  SchemaValid: ["Schema valid", "表结构合规"],
   SurvivesCenterLoss: ["Survives the loss of a center", "可承受单个数据中心故障"],
   Scheduled: ["Scheduled", "已调度"],
   Applied: ["Applied", "已下发"],

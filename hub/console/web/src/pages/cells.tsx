@@ -56,6 +56,7 @@ export function KeySpacePage({ name }: { name: string }) {
           <Said text={message} />
         </Notice>
       ))}
+      <Findings of={k} />
       <div class="figures">
         {[...centerShares(k)].map(([center, percent]) => (
           <Figure name={t(`Slots in center ${center}`, `数据中心 ${center} 的槽位占比`)} value={`${percent}%`}>
@@ -127,6 +128,25 @@ function cellColumns(k: KeySpace): Column<KeySpace["spec"]["cells"][number]>[] {
   ];
 }
 
+function Findings({ of: { status } }: { of: KeySpace }) {
+  if (!status?.findings) return null;
+  return (
+    <Card title={t("Schema findings", "表结构问题")}>
+      <Table
+        rows={status.findings}
+        pageSize={10}
+        columns={[
+          [t("Cell", "单元"), ({ cell }) => cell],
+          [t("Rule", "规则"), ({ rule }) => rule],
+          [t("Problem, and SQL to review", "问题及待审核的 SQL"), ({ message, sql }) => [<Said text={message} />, sql && <pre>{sql}</pre>]],
+        ]}
+      />
+    </Card>
+  );
+}
+
+const tableName = ({ name }: { name: string }): string => name;
+
 function Definition({ of: k }: { of: KeySpace }) {
   const { spec, status, metadata } = k;
   const ownerOf = (slot: number) => status?.ranges?.find(({ first, last }) => first <= slot && slot <= last)?.cell;
@@ -147,6 +167,14 @@ function Definition({ of: k }: { of: KeySpace }) {
               8,
             ),
           ],
+          [t("Reference tables", "参考表"), spec.referenceTables && some(spec.referenceTables.map(tableName), 8)],
+          [t("Local tables", "本地表"), spec.localTables && some(spec.localTables.map(tableName), 8)],
+          [t("Reference cell", "参考单元"), spec.referenceCell],
+          [
+            t("Managed IDs", "托管 ID"),
+            spec.managedIDs && t(`For up to ${spec.managedIDs.maxCells} cells`, `最多 ${spec.managedIDs.maxCells} 个单元`),
+          ],
+          [t("Migration", "表结构变更"), status?.migration?.order],
           [t("Pinned keys", "固定键"), pins],
           [t("Traffic", "流量"), spec.routing && <Link page="traffic" name={`${metadata.namespace}/${spec.routing.service}`} />],
           ["Epoch", status?.epoch],

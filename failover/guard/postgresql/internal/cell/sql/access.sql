@@ -25,3 +25,10 @@ ALTER DOMAIN tripod_cell.{{.Type}}_key DROP CONSTRAINT IF EXISTS owned;
 ALTER DOMAIN tripod_cell.{{.Type}}_key ADD CONSTRAINT owned
     CHECK (tripod_cell.is_unrestricted({{.Number}}) OR tripod_cell.check_key(VALUE) IS NOT NULL) NOT VALID;
 {{end}}
+
+-- The first argument comes from tripod.begin_report. PostgreSQL inlines the function, and drops the filter if that argument is empty.
+{{range .ReportKeys}}
+CREATE OR REPLACE FUNCTION tripod.covers(slots bytea, key {{.Type}}) RETURNS boolean LANGUAGE sql STABLE PARALLEL SAFE
+    RETURN slots = '' OR get_bit(slots, {{.PinnedSlot}}) = 1;
+GRANT EXECUTE ON FUNCTION tripod.covers(bytea, {{.Type}}) TO PUBLIC;
+{{end}}

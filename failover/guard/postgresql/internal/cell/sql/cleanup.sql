@@ -1,6 +1,9 @@
-{{template "unsubscribe.sql" .}}
-DROP PUBLICATION IF EXISTS {{.}};
+{{template "unsubscribe.sql" .Name}}
+DROP PUBLICATION IF EXISTS {{.Name}};
 DROP FUNCTION IF EXISTS tripod_cell.refuse_ddl CASCADE;
+{{template "tracking.sql"}}
+DELETE FROM tripod_cell.changes;
+DELETE FROM tripod_cell.checksums WHERE slot <@ (SELECT open FROM tripod_cell.state) OR slot <@ {{multirange .Received}};
 DELETE FROM tripod_cell.markers;
 DELETE FROM tripod_cell.subscribers;
 DO $$

@@ -4,12 +4,16 @@ RETURNS SETOF text LANGUAGE sql AS $$
     SELECT unnest(repairs) FROM ({{template "table.sql"}}) AS described WHERE problem = ''
 $$;
 
--- A listed table gets its triggers in the transaction that creates it, renames it, or adds a partition to it.
+-- A listed table gets its triggers in the transaction that creates it, renames it, or adds a partition to it. A sequence gets its
+-- lane in the transaction that creates or alters it.
 CREATE OR REPLACE FUNCTION tripod_cell.protect_tables() RETURNS event_trigger LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 DECLARE
     listed record;
     repair text;
 BEGIN
+    IF NOT EXISTS (SELECT FROM pg_event_trigger_ddl_commands() WHERE schema_name IS DISTINCT FROM 'pg_temp') THEN
+        RETURN;
+    END IF;
     FOR listed IN
         SELECT n.nspname, t.name, t.key
         FROM jsonb_to_recordset((SELECT document->'tables' FROM tripod_cell.state)) AS t(schema text, name text, key text)
@@ -23,8 +27,15 @@ BEGIN
             EXECUTE repair;
         END LOOP;
     END LOOP;
+    FOR repair IN SELECT statement FROM tripod_cell.missing_reference_triggers() WHERE relation IN (
+        SELECT objid FROM pg_event_trigger_ddl_commands() WHERE classid = 'pg_class'::regclass)
+    LOOP
+        EXECUTE repair;
+    END LOOP;
+    PERFORM tripod_cell.advance_sequence(sequence, NULL) FROM tripod_cell.managed_sequences() AS sequence
+    WHERE sequence IN (SELECT objid FROM pg_event_trigger_ddl_commands() WHERE classid = 'pg_class'::regclass);
 END $$;
 DROP EVENT TRIGGER IF EXISTS tripod_cell_protect_tables;
 CREATE EVENT TRIGGER tripod_cell_protect_tables ON ddl_command_end
-    WHEN TAG IN ('CREATE TABLE', 'CREATE TABLE AS', 'SELECT INTO', 'ALTER TABLE', 'CREATE SCHEMA', 'ALTER SCHEMA')
+    WHEN TAG IN ('CREATE TABLE', 'CREATE TABLE AS', 'SELECT INTO', 'ALTER TABLE', 'CREATE SCHEMA', 'ALTER SCHEMA', 'CREATE SEQUENCE', 'ALTER SEQUENCE')
     EXECUTE FUNCTION tripod_cell.protect_tables();

@@ -9,6 +9,7 @@ CREATE TABLE IF NOT EXISTS tripod_cell.state (
     complete text NOT NULL,
     document jsonb NOT NULL
 );
+ALTER TABLE tripod_cell.state ADD IF NOT EXISTS arriving int4multirange;
 CREATE TABLE IF NOT EXISTS tripod_cell.ranges (
     first integer PRIMARY KEY,
     last integer NOT NULL,
@@ -18,6 +19,8 @@ CREATE TABLE IF NOT EXISTS tripod_cell.ranges (
 );
 -- A positive id is a comparison. A negative id is the epoch of a close.
 CREATE TABLE IF NOT EXISTS tripod_cell.markers (move bigint, id bigint, PRIMARY KEY (move, id));
+-- The last value of each of the source's managed sequences.
+ALTER TABLE tripod_cell.markers ADD IF NOT EXISTS sequences jsonb;
 -- The target of a move registers here, so that the source can recognize the replication slots of its table copies.
 CREATE TABLE IF NOT EXISTS tripod_cell.subscribers (subscription bigint, system bigint, PRIMARY KEY (subscription, system));
 -- No transaction keeps a lock on this table, so locking it always makes a session process catalog invalidations.
@@ -27,6 +30,9 @@ CREATE TABLE IF NOT EXISTS tripod_cell.unlocked ();
 CREATE SEQUENCE IF NOT EXISTS tripod_cell.version;
 
 {{template "restore.sql"}}
+{{template "checksums.sql"}}
+{{template "sequences.sql"}}
+{{template "reference.sql"}}
 {{template "ddl.sql" .}}
 -- An older guard has created these functions.
 DROP FUNCTION IF EXISTS tripod_cell.unrestricted(integer), tripod_cell.change_slot;
@@ -129,7 +135,7 @@ CREATE OR REPLACE FUNCTION tripod.enter(key {{.Type}}) RETURNS integer LANGUAGE 
     RETURN tripod_cell.check_key(key);
 {{- end}}
 
--- Checks a change of a row's key. The triggers of an older guard call this function for every row, until Sync replaces them.
+-- Checks a change of a row's key.
 CREATE OR REPLACE FUNCTION tripod_cell.enter(old_key {{.Type}}, key {{.Type}}) RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
     old_slot integer := tripod.enter(old_key);
@@ -155,16 +161,30 @@ END $$;
 
 CREATE OR REPLACE FUNCTION tripod.owner(key {{.Type}}) RETURNS text LANGUAGE sql STABLE STRICT PARALLEL SAFE
     RETURN (tripod_cell.range_of(tripod.slot(key))).cell;
-{{end}}
 
--- The trigger's argument is the name of the key column.
-CREATE OR REPLACE FUNCTION tripod_cell.check_key_change() RETURNS trigger LANGUAGE plpgsql AS $$
+-- The slots of the move that this cell is receiving are in the state's column arriving.
+CREATE OR REPLACE FUNCTION tripod_cell.is_unwanted(key {{.Type}}) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-    EXECUTE format('SELECT tripod_cell.enter(($1).%I, ($2).%1$I)', TG_ARGV[0]) USING OLD, NEW;
+    RETURN session_user = 'tripod_cell' AND NOT tripod.slot(key) <@ (SELECT arriving FROM tripod_cell.state);
+END $$;
+{{end}}
+{{template "application.sql" .}}
+
+-- The trigger's arguments are the name and the type of the key.
+CREATE OR REPLACE FUNCTION tripod_cell.check_row() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    IF TG_OP = 'UPDATE' THEN
+        EXECUTE format('SELECT tripod_cell.enter(($1).%I::%s, ($2).%1$I::%2$s)', TG_ARGV[0], TG_ARGV[1]) USING OLD, NEW;
+    END IF;
+    -- A transaction that has waited for the marker of a comparison must see the function that was replaced with it.
+    PERFORM pg_relation_size('tripod_cell.unlocked');
+    PERFORM tripod_cell.record_change(TG_RELID, TG_OP, OLD, NEW);
     RETURN NULL;
 END $$;
 
--- Only TRUNCATE reaches this function. The row triggers do their check in their WHEN clause.
+CREATE OR REPLACE FUNCTION tripod_cell.skip_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+
+-- This function is for TRUNCATE.
 CREATE OR REPLACE FUNCTION tripod_cell.check_write() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     IF to_regproc('tripod_cell.refuse_ddl') IS NOT NULL THEN
@@ -185,6 +205,7 @@ CREATE OR REPLACE TRIGGER await_snapshot BEFORE INSERT ON tripod_cell.markers
 ALTER TABLE tripod_cell.markers ENABLE REPLICA TRIGGER await_snapshot;
 
 GRANT USAGE ON SCHEMA tripod, tripod_cell TO PUBLIC;
-GRANT SELECT ON ALL TABLES IN SCHEMA tripod_cell TO PUBLIC;
-GRANT SELECT ON tripod.slots, tripod_cell.version TO PUBLIC;
+GRANT SELECT ON tripod.slots, tripod_cell.version, tripod_cell.state, tripod_cell.ranges, tripod_cell.markers, tripod_cell.subscribers,
+    tripod_cell.reference_changes TO PUBLIC;
+GRANT INSERT ON tripod_cell.changes, tripod_cell.reference_changes TO PUBLIC;
 GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA tripod, tripod_cell TO PUBLIC;

@@ -1,8 +1,62 @@
--- Returns the sequences of the unique columns of table $1, as cellcommand.Sequence without the next value.
-WITH generated AS (
-    {{template "generated.sql"}}
-)
-SELECT seqrelid::regclass::text, attname::text, 0::bigint, seqincrement, seqmin, seqmax
-FROM generated g JOIN pg_sequence USING (seqrelid) JOIN pg_attribute a ON attrelid = relation AND a.attnum = g.attnum
-WHERE relation = $1 AND EXISTS (SELECT FROM pg_index WHERE indrelid = relation AND indisunique AND a.attnum = ANY (indkey))
-ORDER BY attname
+CREATE OR REPLACE FUNCTION tripod_cell.shared_sequences(layout jsonb) RETURNS SETOF regclass LANGUAGE sql STABLE AS $$
+    WITH {{relationsSQL}} SELECT name FROM shared_sequences
+$$;
+
+CREATE OR REPLACE FUNCTION tripod_cell.managed_sequences() RETURNS SETOF regclass LANGUAGE sql STABLE AS $$
+    SELECT tripod_cell.shared_sequences(document) FROM tripod_cell.state WHERE document ? 'lanes' AND document ? 'lane'
+$$;
+
+-- Only a query shows the value that RESTART has set, and the superuser must not query a name that the application could give to a
+-- view. This function therefore uses that value up.
+CREATE OR REPLACE FUNCTION tripod_cell.last_value(sequence regclass) RETURNS bigint LANGUAGE plpgsql AS $$
+BEGIN
+    IF pg_sequence_last_value(sequence) IS NULL THEN
+        PERFORM nextval(sequence);
+    END IF;
+    RETURN pg_sequence_last_value(sequence);
+END $$;
+
+-- A sequence that had the increment I returns I * (lane - 1) plus multiples of I * lanes. An application that takes a block of I values
+-- for each call therefore also gets blocks that no other cell has.
+CREATE OR REPLACE FUNCTION tripod_cell.is_in_lane(sequence regclass) RETURNS boolean LANGUAGE sql AS $$
+    SELECT seqincrement % lanes = 0 AND (tripod_cell.last_value(sequence)::numeric - seqincrement / lanes * (lane - 1)) % seqincrement = 0
+    FROM pg_sequence, tripod_cell.state, jsonb_to_record(document) AS layout(lanes integer, lane integer) WHERE seqrelid = sequence
+$$;
+
+-- Makes a sequence return only values of this cell's lane above a floor, which may be null. The result is false if it has no such values.
+CREATE OR REPLACE FUNCTION tripod_cell.advance_sequence(sequence regclass, floor bigint) RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+    s record;
+    next numeric;
+BEGIN
+    SELECT *, seqincrement::numeric * CASE seqincrement % lanes WHEN 0 THEN 1 ELSE lanes END AS increment INTO s
+    FROM pg_sequence, tripod_cell.state, jsonb_to_record(document) AS layout(lanes integer, lane integer) WHERE seqrelid = sequence;
+    next := tripod_cell.last_value(sequence)::numeric + s.seqincrement;
+    IF s.seqcycle OR s.increment < 0 OR greatest(next, floor) + 3 * s.increment > s.seqmax THEN
+        RETURN false;
+    END IF;
+    -- Unlike setval, nextval cannot undo a concurrent call. Unlike ALTER SEQUENCE, it blocks nobody.
+    IF tripod_cell.is_in_lane(sequence) AND coalesce(floor - next, 0) < 20000 * s.increment THEN
+        WHILE next <= floor LOOP
+            next := nextval(sequence) + s.increment;
+        END LOOP;
+        RETURN true;
+    END IF;
+    -- The other cells keep returning values outside their lanes for a moment.
+    IF s.increment <> s.seqincrement THEN
+        floor := floor + least(1000000, div(s.seqmax::numeric - floor, 100));
+    END IF;
+    -- This statement only locks the sequence. The event trigger's statement has done so already, and the guard fires no event trigger.
+    IF current_setting('session_replication_role') = 'replica' THEN
+        EXECUTE format('ALTER SEQUENCE %s NO CYCLE', sequence);
+    END IF;
+    next := greatest(tripod_cell.last_value(sequence)::numeric + s.seqincrement, floor + div(s.increment, s.lanes));
+    next := next + ((div(s.increment, s.lanes) * (s.lane - 1) - next) % s.increment + s.increment) % s.increment;
+    EXECUTE format('ALTER SEQUENCE %s INCREMENT %s START %s RESTART %3$s', sequence, s.increment, next);
+    RETURN true;
+END $$;
+
+CREATE OR REPLACE FUNCTION tripod_cell.sequence_values() RETURNS jsonb LANGUAGE sql AS $$
+    SELECT coalesce(jsonb_object_agg(sequence, tripod_cell.last_value(sequence)), '{}')
+    FROM tripod_cell.state, tripod_cell.shared_sequences(document) AS sequence WHERE document ? 'lanes'
+$$;

@@ -1,54 +1,45 @@
 -- Describes table $2 of schema $1 with the key column $3, as the Go type table. It takes no lock on the table. $4 is true for
 -- hashed keys. If $5 is true, a disabled trigger counts as missing.
-WITH RECURSIVE root AS (
-    SELECT c.* FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE n.nspname = $1::text::name AND c.relname = $2::text::name
+WITH RECURSIVE described AS (
+    {{keySQL}}
 ), tree AS (
-    SELECT oid, 0 AS depth FROM root
+    SELECT oid, 0 AS depth FROM described WHERE oid IS NOT NULL
     UNION ALL
     SELECT inhrelid, depth + 1 FROM pg_inherits JOIN tree ON inhparent = tree.oid
-), row_triggers(name, event, condition, function) AS (
-    -- The WHEN clause of an AFTER trigger sees the final row at once. The cast runs the check, and the condition is false unless
-    -- the key changes, so PostgreSQL queues no trigger event, even for a large COPY.
-    VALUES ('tripod_cell_insert', 'INSERT', 'NEW.%I::tripod_cell.%s_key IS NULL', 'tripod_cell.check_write'),
-        ('tripod_cell_update', 'UPDATE', 'OLD.%I::tripod_cell.%s_key IS DISTINCT FROM NEW.%1$I', 'tripod_cell.check_key_change'),
-        ('tripod_cell_delete', 'DELETE', 'OLD.%I::tripod_cell.%s_key IS NULL', 'tripod_cell.check_write')
+), row_triggers(trigger, event, condition, function, firing, needs_domain) AS (
+    -- The WHEN clause of an AFTER trigger sees the final row at once. The cast runs the check. The condition is false unless the key
+    -- changes or the transaction has entered a moving slot, so PostgreSQL queues no trigger event, even for a large COPY.
+    SELECT name, 'AFTER ' || event, condition || ' OR current_setting(''tripod_cell.entered'', true) <> ''''', 'tripod_cell.check_row', 'O', false
+    FROM (VALUES ('tripod_cell_insert', 'INSERT', 'NEW.%I::tripod_cell.%s_key IS NULL'),
+        ('tripod_cell_update', 'UPDATE', 'OLD.%I::tripod_cell.%s_key IS DISTINCT FROM NEW.%1$I::%2$s'),
+        ('tripod_cell_delete', 'DELETE', 'OLD.%I::tripod_cell.%s_key IS NULL')) AS checks(name, event, condition)
+    UNION ALL
+    -- Only the apply worker of a move needs these. It filters the rows itself if the publication cannot.
+    VALUES ('tripod_cell_apply', 'AFTER INSERT OR UPDATE OR DELETE', 'tripod_cell.is_comparing()', 'tripod_cell.record_row', 'R', false),
+        ('tripod_cell_skip_new', 'BEFORE INSERT OR UPDATE', 'tripod_cell.is_unwanted(NEW.%I::%s)', 'tripod_cell.skip_row', 'R', true),
+        ('tripod_cell_skip_old', 'BEFORE DELETE', 'tripod_cell.is_unwanted(OLD.%I::%s)', 'tripod_cell.skip_row', 'R', true)
 ), installed AS (
-    SELECT t.oid, tgrelid, tgname, tgfoid, tgargs, depth FROM tree JOIN pg_trigger t ON tgrelid = tree.oid WHERE tgenabled = 'O' OR NOT $5
+    SELECT t.oid, tgrelid, tgname, tgfoid, tgargs, tgenabled::text, depth FROM tree JOIN pg_trigger t ON tgrelid = tree.oid
 )
-SELECT format('%I.%I', $1, $2), quote_ident($3::text), key_type,
-    ARRAY(SELECT oid FROM tree ORDER BY depth, oid),
-    ARRAY(SELECT quote_ident(attname) FROM pg_attribute WHERE attrelid = root.oid AND attnum > 0 AND NOT attisdropped ORDER BY attname),
+SELECT {{keyColumns}},
+    ARRAY(SELECT oid FROM tree ORDER BY depth, oid) AS oids,
+    ARRAY(SELECT quote_ident(attname) FROM pg_attribute WHERE attrelid = described.oid AND attnum > 0 AND NOT attisdropped AND attgenerated <> 'v'
+        ORDER BY attname) AS columns,
+    EXISTS (SELECT FROM installed WHERE tgname = 'tripod_cell_insert') AS has_triggers,
     ARRAY(
-        SELECT format('CREATE OR REPLACE TRIGGER %s AFTER %s ON %s FOR EACH ROW WHEN (%s) EXECUTE FUNCTION %s(%L)',
-            name, event, root.oid::regclass, format(condition, $3, key_type), function, $3)
+        SELECT format('CREATE OR REPLACE TRIGGER %s %s ON %s FOR EACH ROW WHEN (%s) EXECUTE FUNCTION %s(%L, %L)',
+                trigger, event, name, format(condition, $3, key_type), function, $3, key_type)
+            || CASE firing WHEN 'R' THEN format('; ALTER TABLE %s ENABLE REPLICA TRIGGER %s', name, trigger) ELSE '' END
         FROM row_triggers
-        WHERE (SELECT count(*) FROM tree) <> (
+        WHERE (is_domain OR NOT needs_domain) AND (SELECT count(*) FROM tree) <> (
             SELECT count(*) FROM installed t
-            WHERE tgname = name AND tgfoid = to_regproc(function) AND tgargs = convert_to($3, getdatabaseencoding()) || decode('00', 'hex')
-                AND (depth > 0 OR EXISTS (
-                    SELECT FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND objid = t.oid AND refobjid = root.oid AND refobjsubid = a.attnum)))
+            WHERE tgname = trigger AND tgfoid = to_regproc(function) AND (tgenabled = firing OR NOT $5)
+                AND tgargs = convert_to($3, getdatabaseencoding()) || decode('00', 'hex') || convert_to(key_type, 'UTF8') || decode('00', 'hex')
+                AND (depth > 0 OR trigger = 'tripod_cell_apply' OR EXISTS (SELECT FROM pg_depend
+                    WHERE classid = 'pg_trigger'::regclass AND objid = t.oid AND refobjid = described.oid AND refobjsubid = described.attnum)))
         UNION ALL
         -- Partitions inherit row triggers, but not TRUNCATE triggers.
         SELECT format('CREATE OR REPLACE TRIGGER tripod_cell_truncate BEFORE TRUNCATE ON %s EXECUTE FUNCTION tripod_cell.check_write()', oid::regclass)
-        FROM tree WHERE oid NOT IN (SELECT tgrelid FROM installed WHERE tgname = 'tripod_cell_truncate')
-    ) AS repairs,
-    CASE
-        WHEN root.oid IS NULL THEN 'does not exist. Create the table or remove it from the KeySpace''s spec.tables'
-        WHEN root.relispartition THEN 'is a partition. List its parent table in the KeySpace''s spec.tables instead'
-        WHEN EXISTS (SELECT FROM tree JOIN pg_class c USING (oid) WHERE c.relkind NOT IN ('r', 'p') OR depth > 0 AND NOT c.relispartition)
-            THEN 'is a view, or uses foreign tables or inheritance. A KeySpace supports only ordinary and partitioned tables'
-        WHEN a.attnum IS NULL THEN format('has no column %I. Correct the key in the KeySpace''s spec.tables', $3)
-        WHEN a.atttypid <> ALL ('{int2,int4,int8,text,varchar,uuid}'::regtype[])
-            THEN format('has a key column of type %s, which a KeySpace does not support. Use an integer type, text, varchar or uuid', a.atttypid::regtype)
-        WHEN a.atttypid = 'uuid'::regtype AND NOT $4 THEN 'has a key column of type uuid, which requires a KeySpace with keyType "Hashed"'
-        WHEN a.attcollation >= 16384 THEN 'has a key column with a user-defined collation, which a KeySpace does not support. Use a built-in collation'
-        WHEN $4 AND getdatabaseencoding() NOT IN ('UTF8', 'SQL_ASCII')
-            THEN 'is in a database whose encoding is not UTF8. A KeySpace with keyType "Hashed" requires UTF8'
-        ELSE ''
-    END AS problem
-FROM (SELECT) AS one_row
-LEFT JOIN root ON true
-LEFT JOIN pg_attribute a ON a.attrelid = root.oid AND a.attname = $3::text::name AND a.attnum > 0
-CROSS JOIN LATERAL (
-    SELECT CASE a.atttypid WHEN 'uuid'::regtype THEN 'uuid' WHEN 'text'::regtype THEN 'text' WHEN 'varchar'::regtype THEN 'text' ELSE 'bigint' END
-) AS k(key_type)
+        FROM tree WHERE oid NOT IN (SELECT tgrelid FROM installed WHERE tgname = 'tripod_cell_truncate' AND (tgenabled = 'O' OR NOT $5))
+    ) AS repairs
+FROM described

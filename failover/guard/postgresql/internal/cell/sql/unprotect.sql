@@ -1,5 +1,7 @@
--- Returns the statements that drop the triggers of all tables except those in $1.
-SELECT format('DROP TRIGGER %I ON %s', tgname, tgrelid::regclass)
-FROM pg_trigger
-WHERE tgfoid IN ('tripod_cell.check_write'::regproc, 'tripod_cell.check_key_change'::regproc)
-    AND tgparentid = 0 AND tgrelid <> ALL (coalesce($1::oid[], '{}'))
+-- Returns the statements that drop the triggers of all tables except the keyed tables $1 and the reference tables of layout $2.
+SELECT string_agg(format('DROP TRIGGER %I ON %s', tgname, tgrelid::regclass), ';')
+FROM pg_trigger JOIN pg_proc p ON p.oid = tgfoid
+WHERE pronamespace = 'tripod_cell'::regnamespace AND tgname ~ '^tripod_cell_' AND tgparentid = 0 AND CASE tgname
+    WHEN 'tripod_cell_reference' THEN tgrelid NOT IN (SELECT tripod_cell.reference_relations($2))
+    ELSE tgrelid <> ALL (coalesce($1::oid[], '{}')) END
+GROUP BY tgrelid

@@ -1,0 +1,64 @@
+package cell
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"tripod.dev/tripod/internal/cells/schemarules"
+)
+
+// The limits keep a response below the size of a gRPC message.
+const (
+	maxFindings    = 100
+	maxSchemaBytes = 1 << 20
+)
+
+// maintainer has the step that keeps a cell's sequences and reference tables in order, and reports on its schema.
+type maintainer struct{ *command }
+
+func (c maintainer) maintain(ctx context.Context) (err error) {
+	if err := sequences(c).maintain(ctx); err != nil {
+		return err
+	}
+	if err := c.references.maintain(ctx, c.command); err != nil {
+		return err
+	}
+	if err := c.misplaced.update(ctx, c.command); err != nil {
+		return err
+	}
+	if c.response.Empty, err = isEmpty(ctx, c.db); err != nil {
+		return err
+	}
+	if c.response.Problems, err = c.audit(ctx); err != nil {
+		return err
+	}
+	c.response.Findings = append(c.response.Findings, c.misplaced.last.findings[:min(maxFindings, len(c.misplaced.last.findings))]...)
+	return nil
+}
+
+// audit sets the response's findings and schema. It describes the work that must end before the cell takes part in a move.
+func (c maintainer) audit(ctx context.Context) (unfinishedWork []string, err error) {
+	findings, err := schemarules.Check(ctx, c.db.Conn, c.Layout, c.Scheme.Hashed)
+	if err != nil {
+		return nil, err
+	}
+	schema, err := column[string](ctx, c.db, render("definition.sql", nil), c.Layout)
+	if err != nil {
+		return nil, err
+	}
+	text := strings.Join(schema, "\n")
+	c.response.Schema, c.response.SchemaDigest = schema, fmt.Sprintf("%x", sha256.Sum256([]byte(text)))
+	if len(text) > maxSchemaBytes {
+		c.response.Schema = []string{"database: a schema of more than 1 MiB with checksum " + c.response.SchemaDigest}
+	}
+	outsideLane, err := sequences(c).outsideLane(ctx)
+	if outsideLane != "" {
+		unfinishedWork = append(unfinishedWork, outsideLane)
+	}
+	failing, waiting := c.references.check(c.command)
+	c.response.Findings = slices.Concat(failing, findings[:min(maxFindings, len(findings))])
+	return append(unfinishedWork, waiting...), err
+}
