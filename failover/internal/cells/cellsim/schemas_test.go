@@ -32,6 +32,7 @@ var schemaCases = map[string]func(realCells){
 	"a reference copy never overwrites a cell's own rows":           referenceConflicts,
 	"a migration runs in every cell":                                migration,
 	"a report is complete or fails":                                 reports,
+	"each rule is found, and its SQL removes the obstacle":          everyRule,
 	"a change feed can skip the rows of a move":                     changeFeed,
 }
 
@@ -252,4 +253,35 @@ func failingCheckFunction(r realCells) {
 	r.endMove("mod97(text)")
 	r.inAll("ALTER FUNCTION valid SET search_path = public")
 	r.move("5-9", "c0", "c1")
+}
+
+func everyRule(r realCells) {
+	c0 := r.in("c0").run(`CREATE EXTENSION citext; CREATE COLLATION own FROM "C"; CREATE SEQUENCE ring CYCLE; CREATE SEQUENCE countdown INCREMENT -1;
+		CREATE TABLE users (user_id text PRIMARY KEY, parent text REFERENCES users, email text, number smallserial);
+		CREATE UNIQUE INDEX ON users (lower(email)) WHERE email <> '';
+		CREATE TABLE logins (user_id citext PRIMARY KEY); CREATE TABLE labels (user_id text COLLATE own PRIMARY KEY); CREATE TABLE weights (user_id float8 PRIMARY KEY);
+		CREATE TABLE derived (raw text NOT NULL, user_id text GENERATED ALWAYS AS (lower(raw)) STORED);
+		CREATE TABLE orders (id uuid PRIMARY KEY, user_id text NOT NULL, during tsrange, EXCLUDE USING gist (during WITH &&));
+		CREATE TABLE items (id serial PRIMARY KEY, "order" uuid REFERENCES orders ON DELETE SET NULL);
+		CREATE TABLE notes (item int REFERENCES items INITIALLY DEFERRED, body json);
+		CREATE RULE silent AS ON DELETE TO orders DO INSTEAD NOTHING; ALTER TABLE orders ENABLE ALWAYS RULE silent;
+		CREATE TABLE base (user_id text PRIMARY KEY); CREATE TABLE heir () INHERITS (base);
+		CREATE TABLE codes (code text UNIQUE); ALTER TABLE users ADD code text REFERENCES codes (code);
+		INSERT INTO orders VALUES (gen_random_uuid(), 'ana'); INSERT INTO items ("order") SELECT id FROM orders; INSERT INTO notes SELECT id FROM items`)
+	rulesOf := func(findings []cellcommand.Finding) string {
+		var rules []string
+		for _, finding := range findings {
+			rules = append(rules, string(finding.Rule))
+		}
+		return strings.Join(slices.Compact(slices.Sorted(slices.Values(rules))), " ")
+	}
+	if _, findings := r.assess("users.user_id"); rulesOf(findings) !=
+		"ForeignKey KeyGenerated KeyNull KeyType MissingKey ReferenceKey ReplicaIdentity SequenceRange TableKind Trigger UniqueIndex" {
+		r.Errorf("the findings are %q", findings)
+	}
+	// These need a decision: the key of weights, the inheritance, the exclusion constraint, the key of codes, and the descending sequence.
+	if _, findings := r.correct([]session{c0}, "users.user_id"); rulesOf(findings) != "KeyType ReferenceKey SequenceRange TableKind UniqueIndex" {
+		r.Errorf("the proposed SQL leaves %q", findings)
+	}
+	c0.run("INSERT INTO notes (item) SELECT id FROM items").returns("ana ana", "SELECT user_id FROM notes")
 }
