@@ -78,7 +78,12 @@ func (c catalog) setKey(qualified string) (names []string, _ error) {
 // propagate gives a key to as many tables as possible. It uses a weaker kind of evidence only when the stronger ones are exhausted.
 // It returns a finding for each key column that must be added, parents first.
 func (c catalog) propagate(names []string) (missing []cellcommand.Finding) {
-	evidence := []func(*table) column{c.keyByForeignKey, func(t *table) column { return keyByName(t, names) }, c.keyOfParent}
+	evidence := []func(*table) column{
+		func(t *table) column { return c.keyByForeignKey(t, true) },
+		func(t *table) column { return keyByName(t, names) },
+		func(t *table) column { return c.keyByForeignKey(t, false) },
+		c.keyOfParent,
+	}
 	for i := 0; i < len(evidence); i++ {
 		for _, t := range c {
 			if t.key.Name != "" {
@@ -97,17 +102,16 @@ func (c catalog) propagate(names []string) (missing []cellcommand.Finding) {
 	return missing
 }
 
-// keyByForeignKey prefers a column that is never null.
-func (c catalog) keyByForeignKey(t *table) (key column) {
+// keyByForeignKey returns the first column that refers to the key of another table.
+func (c catalog) keyByForeignKey(t *table, notNull bool) column {
 	for _, fk := range t.ForeignKeys {
 		for _, pair := range fk.Pairs {
-			own := t.column(pair.Own)
-			if parent := c.keyedParent(fk); parent != nil && pair.Referenced == parent.key.Name && (key.Name == "" || own.NotNull && !key.NotNull) {
-				key = own
+			if parent, own := c.keyedParent(fk), t.column(pair.Own); parent != nil && pair.Referenced == parent.key.Name && own.NotNull == notNull {
+				return own
 			}
 		}
 	}
-	return key
+	return column{}
 }
 
 // keyByName prefers the shortest match, such as h_w_id to h_c_w_id for the key w_id.
