@@ -112,11 +112,13 @@ func (o *objects) refreshAll(ctx context.Context) error {
 		return fmt.Errorf("cannot list key spaces: %w", err)
 	}
 	var orders v1alpha1.ReleaseOrderList
-	if err := o.direct.List(ctx, &orders); err != nil {
-		return fmt.Errorf("cannot list release orders: %w", err)
+	if len(keySpaces.Items) > 0 { // Only the migration of cells needs them.
+		if err := o.direct.List(ctx, &orders); err != nil {
+			return fmt.Errorf("cannot list release orders: %w", err)
+		}
 	}
 	for i := range orders.Items {
-		if len(keySpaces.Items) > 0 && !orders.Items[i].Status.Finished() {
+		if !orders.Items[i].Status.Finished() {
 			o.remember(&orders.Items[i], true)
 		}
 	}
