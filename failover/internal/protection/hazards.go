@@ -2,7 +2,7 @@ package protection
 
 import (
 	"fmt"
-	"net/netip"
+	"net/netip" //nolint:depguard // This package only parses and compares addresses.
 	"slices"
 
 	"tripod.dev/tripod/failover/driver/traits"
