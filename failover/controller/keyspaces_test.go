@@ -31,7 +31,7 @@ func hubWithSlotMove(t *testing.T, approvals *v1alpha1.ApprovalPolicy) *hub {
 		if request.Step == cellcommand.Subscribe && (request.Password != replicationPassword || request.SourceAddress != "10.0.0.1:5432") {
 			t.Errorf("the target cannot subscribe with %+v", request)
 		}
-		response, _ := json.Marshal(cellcommand.Response{Outcome: cellcommand.Done, Password: replicationPassword, Position: "0/5000",
+		response, _ := json.Marshal(cellcommand.Response{Outcome: cellcommand.Done, Protocol: cellcommand.Protocol, Password: replicationPassword, Position: "0/5000",
 			Tables: []cellcommand.TableFacts{{Rows: 7, Digest: "abc"}}})
 		return &agentv1.DirectiveResult{Outcome: agentv1.Outcome_OUTCOME_DONE, Cell: response}
 	}
