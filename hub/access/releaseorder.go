@@ -165,7 +165,7 @@ func checkOrderApplication(ctx context.Context, c *check, order *v1alpha1.Releas
 	err = requireRelease(ctx, c, p, p, app.Revision)
 	task := releaseorder.Task{Order: order, Application: app}
 	for _, migration := range app.Migrations {
-		err = errors.Join(err, checkReleaseJob(ctx, c, task, "migration "+migration.Name, &migration.Job))
+		err = errors.Join(err, checkReleaseJob(ctx, c, task, "migration "+migration.Name, analysis.MigrationJob(migration)))
 	}
 	for _, check := range order.Spec.Checks {
 		if check.Job != nil && (len(check.Applications) == 0 || slices.Contains(check.Applications, app.Name)) {

@@ -51,7 +51,9 @@ func Binary(name string) string {
 func Start(t testing.TB, settings ...string) *Server {
 	t.Helper()
 	s := newServer(t, settings)
-	s.initialize("initdb", "--username=postgres", "--no-sync", "--encoding=UTF8", "--locale=C")
+	if out, err := s.command("initdb", "--username=postgres", "--no-sync", "--encoding=UTF8", "--locale=C").CombinedOutput(); err != nil {
+		t.Fatalf("initdb: %v: %s", err, out)
+	}
 	s.must(s.writeFile(s.Path("data/pg_hba.conf"),
 		[]byte("local all,replication all trust\nhost all +app 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")))
 	s.writeCertificate(s.Path("data/tls.pem"))
@@ -86,28 +88,6 @@ func newServer(t testing.TB, settings []string) *Server {
 		WriteFile: s.writeFile, FreeBytes: func() int64 { return 1 << 40 }, RunTool: runTool, Log: s.log})
 	t.Cleanup(s.service.Close)
 	return s
-}
-
-func (s *Server) initialize(binary string, args ...string) {
-	if out, err := s.command(binary, args...).CombinedOutput(); err != nil {
-		s.t.Fatalf("%s: %v: %s", binary, err, out)
-	}
-}
-
-// AddStandby gives the server a synchronous standby. failOver kills the server, and returns the promoted standby.
-func (s *Server) AddStandby() (failOver func() *Server) {
-	standby := newServer(s.t, []string{"cluster_name = standby"})
-	standby.initialize("pg_basebackup", "--host", s.dir, "--port", strconv.Itoa(s.port), "--username=postgres",
-		"--checkpoint=fast", "--no-sync", "--write-recovery-conf")
-	standby.Run(GuardConfig)
-	s.exec(s.SuperuserDSN(), "ALTER SYSTEM SET synchronous_standby_names = standby", "SELECT pg_reload_conf()")
-	return func() *Server {
-		s.must(s.process.Process.Signal(syscall.SIGQUIT))
-		s.must(s.process.Wait())
-		s.service.Close()
-		standby.exec(standby.SuperuserDSN(), "SELECT pg_promote()")
-		return standby
-	}
 }
 
 // Reset replaces the database with an empty one.
@@ -229,16 +209,22 @@ func (s *Server) Do(request cellcommand.Request) cellcommand.Response {
 	return response
 }
 
-// Finish repeats a command while it is pending, and fails the test unless it ends as Done.
-func (s *Server) Finish(request cellcommand.Request) cellcommand.Response {
+// Await repeats a command while it is pending.
+func (s *Server) Await(request cellcommand.Request) cellcommand.Response {
 	s.t.Helper()
 	for began := time.Now(); ; {
-		response := s.Do(request)
-		if response.Outcome == cellcommand.Done {
+		if response := s.Do(request); response.Outcome != cellcommand.Pending || time.Since(began) > timeout {
 			return response
 		}
-		if response.Outcome != cellcommand.Pending || time.Since(began) > timeout {
-			s.t.Fatalf("%s in cell %s is %s: %q", request.Step, request.Cell, response.Outcome, response.Problems)
-		}
 	}
+}
+
+// Finish is Await, and fails the test unless the command ends as Done.
+func (s *Server) Finish(request cellcommand.Request) cellcommand.Response {
+	s.t.Helper()
+	response := s.Await(request)
+	if response.Outcome != cellcommand.Done {
+		s.t.Fatalf("%s in cell %s is %s: %q", request.Step, request.Cell, response.Outcome, response.Problems)
+	}
+	return response
 }

@@ -44,7 +44,9 @@ func useServers(t *testing.T, servers []*celltest.Server) realCells {
 	spec := &r.keySpace.Spec
 	spec.Database, spec.RetainMovedRowsSeconds, spec.Cells[0].InitialSlots = celltest.Database, 1<<30, "0-9"
 	for i, d := range r.databases {
-		r.replaceServer(d, servers[i].In(t))
+		d.server, d.dataset = servers[i].In(t), d.dataset.DeepCopy()
+		d.dataset.Spec.Members = []v1alpha1.DatasetMember{{Cluster: d.dataset.Status.Primary, Address: d.server.Address()}}
+		d.dataset.Status.Epoch++
 	}
 	t.Cleanup(func() {
 		for _, conn := range r.sessions {
@@ -52,12 +54,6 @@ func useServers(t *testing.T, servers []*celltest.Server) realCells {
 		}
 	})
 	return r
-}
-
-func (r realCells) replaceServer(d *database, server *celltest.Server) {
-	d.server, d.dataset = server, d.dataset.DeepCopy()
-	d.dataset.Spec.Members = []v1alpha1.DatasetMember{{Cluster: d.dataset.Status.Primary, Address: server.Address()}}
-	d.dataset.Status.Epoch++
 }
 
 func (r realCells) reset() {

@@ -16,6 +16,7 @@ import (
 var schemaCases = map[string]func(realCells){
 	"*a cleanup keeps a partition that was attached after the move": attachedPartition,
 	"a cleanup keeps the rows of an inbound subscription":           inboundSubscription,
+	"a rollback keeps rows that were loaded without the check":      loadedAfterRollback,
 	"a cleanup deletes the rows of a renamed table":                 renamedTable,
 	"misplaced rows are found without a cleanup":                    misplacedRows,
 	"large objects are refused until they are converted":            largeObjects,
@@ -95,6 +96,24 @@ func inboundSubscription(r realCells) {
 	r.endMove("Subscription")
 	c0.run("DROP SUBSCRIPTION feed")
 	feed.run("DROP TABLE accounts; DROP PUBLICATION feed")
+}
+
+func loadedAfterRollback(r realCells) {
+	r.inAll(`CREATE TABLE entries (account bigint, year int, PRIMARY KEY (account, year)) PARTITION BY LIST (year);
+		CREATE TABLE entries_1 PARTITION OF entries FOR VALUES IN (1); CREATE TABLE entries_2 PARTITION OF entries FOR VALUES IN (2);
+		CREATE TABLE entries_3 PARTITION OF entries FOR VALUES IN (3)`)
+	r.in("c0").run("INSERT INTO entries SELECT 5, generate_series(1, 3)")
+	r.start("entries/account")
+	r.beginMove("5-9", "c0", "c1")
+	r.reach(v1alpha1.SlotsFollowing)
+	r.abort()
+	c1 := r.in("c1")
+	r.until("the copy has stopped", func() bool { return c1.value("SELECT to_regproc('tripod_cell.refuse_ddl')") == "" })
+	c1.run(`ALTER TABLE entries DETACH PARTITION entries_1; INSERT INTO entries_1 VALUES (15, 1); ALTER TABLE entries ATTACH PARTITION entries_1 FOR VALUES IN (1);
+		ALTER TABLE entries_2 DISABLE TRIGGER tripod_cell_insert; INSERT INTO entries VALUES (15, 2); ALTER TABLE entries_2 ENABLE TRIGGER tripod_cell_insert`)
+	r.until("the run has ended", r.runEnded)
+	r.keeps("entries_1")
+	c1.returns("2 2", "SELECT count(*) FROM entries GROUP BY year")
 }
 
 func renamedTable(r realCells) {
@@ -192,14 +211,15 @@ func invalidKeys(r realCells) {
 }
 
 func removeKeySpace(r realCells) {
-	r.inAll("CREATE TABLE accounts (id text PRIMARY KEY)")
-	r.start("accounts/id")
+	r.inAll("CREATE TABLE accounts (id text PRIMARY KEY); CREATE SEQUENCE numbers")
+	r.start("accounts/id", "managed")
+	r.in("c0").eventuallyReturns(false, "SELECT has_sequence_privilege('numbers', 'UPDATE')")
 	c0 := r.in("c0").run("CREATE VIEW owned AS SELECT * FROM accounts WHERE tripod.owns(id)")
 	const write = "SELECT tripod.enter('XX00'::text); INSERT INTO accounts VALUES ('XX00') ON CONFLICT DO NOTHING"
 	c0.fails("22P02", write)
 	r.annotate(v1alpha1.AnnotationRemove, string(r.keySpace.UID))
 	r.until("the check is removed", func() bool { return r.condition(v1alpha1.ConditionReady).Reason == v1alpha1.ReasonCheckRemoved })
-	c0.run(write).returns("XX00", "SELECT id FROM owned")
+	c0.run(write+"; SELECT setval('numbers', 1)").returns("XX00", "SELECT id FROM owned")
 
 	c0.run("DROP VIEW owned")
 	r.recreateKeySpace()

@@ -43,7 +43,17 @@ func managedSequences(r realCells) {
 	}
 	r.inAll("INSERT INTO accounts SELECT tripod.next_key('accounts_id_seq') FROM generate_series(1, 100)")
 	c0.returns("1 2", "SELECT nextval('jobs_id_seq') FROM generate_series(1, 2)")
-	c0.run("SELECT setval('blocks', 7)").eventuallyReturns(true, "SELECT last_value > 5000 FROM blocks")
+
+	r.Log("Frameworks call setval after they have loaded rows. Its value can belong to another cell.")
+	const permissionDenied = "42501"
+	for _, sequence := range []string{"blocks", "entries_id_seq", "later_id_seq"} {
+		c0.fails(permissionDenied, "SELECT setval('"+sequence+"', 7)")
+	}
+	c0.fails(permissionDenied, "CREATE SEQUENCE fresh; SELECT setval('fresh', 7)")
+	c0.run("GRANT UPDATE ON ALL SEQUENCES IN SCHEMA public TO app, PUBLIC").fails(permissionDenied, "SELECT setval('free', 7)")
+	c0.returns("false true", "SELECT has_sequence_privilege('public', 'free', unnest('{UPDATE,USAGE}'::text[]))")
+	c0.run("SELECT setval('jobs_id_seq', 7); ALTER SEQUENCE free RESTART 1000002").returns(true, "SELECT tripod_cell.is_in_lane('free')")
+	r.asSuperuser("c0").run("SELECT setval('blocks', 7)").eventuallyReturns(true, "SELECT last_value > 5000 FROM blocks")
 }
 
 const referenceSchema = `CREATE TABLE currencies (code text PRIMARY KEY, number int UNIQUE, doubled int GENERATED ALWAYS AS (2 * number) STORED);
@@ -101,7 +111,8 @@ func migration(r realCells) {
 	for i, step := range steps {
 		if step.Type == v1alpha1.ReleaseStepMigration {
 			r.until(step.Name+" may start", func() bool { return r.mayMigrate(step) })
-			r.in(step.Application).run(`ALTER TABLE currencies ADD since timestamptz; INSERT INTO currencies VALUES ('USD', 2);
+			r.in("c1").fails("TC405", "INSERT INTO currencies VALUES ('CHF', 3)") // The application has the role of its migrations.
+			r.in(step.Application).run(`SET LOCAL application_name = 'tripod-migration'; ALTER TABLE currencies ADD since timestamptz; INSERT INTO currencies VALUES ('USD', 2);
 				UPDATE currencies SET since = now(); ALTER TABLE currencies ALTER since SET NOT NULL;
 				UPDATE accounts SET currency = 'USD'; ALTER TABLE accounts ALTER currency SET NOT NULL`)
 		}
@@ -110,7 +121,7 @@ func migration(r realCells) {
 	r.move("5-9", "c1", "c0")
 	const since = "SELECT since FROM currencies"
 	r.in("c2").eventuallyReturns(r.in("c0").value(since), since)
-	r.in("c1").fails("TC405", "DELETE FROM currencies")
+	r.in("c1").fails("TC405", "SET LOCAL application_name = 'tripod-migration'; DELETE FROM currencies")
 }
 
 // report adds up a query over all cells. Its first parameter is the argument of tripod.covers.

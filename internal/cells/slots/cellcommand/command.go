@@ -10,6 +10,9 @@ const FirstEpoch = 1
 // DefaultLanes is the default of a KeySpace's spec.managedIDs.maxCells.
 const DefaultLanes = 31
 
+// MigrationSession is the application_name with which a migration may write the reference tables of every cell.
+const MigrationSession = "tripod-migration"
+
 // Protocol is the version that a move requires of the hub and of both guards. Version 1 compares the rows up to the cutover.
 const Protocol = 1
 

@@ -33,7 +33,7 @@ func (a Analyzer) runMigration(ctx context.Context, task releaseorder.Task, migr
 	if err != nil {
 		return m, err
 	}
-	job := NewJob(task, "migration/"+migration.Name, &migration.Job, t.namespace)
+	job := NewJob(task, "migration/"+migration.Name, MigrationJob(migration), t.namespace)
 	job, err = a.runJob(ctx, t, job, task.OnRunning, func(job *batchv1.Job) error {
 		if task.HasRun {
 			return fmt.Errorf("%s %w", describe(t, job), errJobDeleted)

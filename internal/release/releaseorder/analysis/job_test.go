@@ -76,6 +76,7 @@ func TestMigrationHasOneJobForEachAttempt(t *testing.T) {
 	term, endTerm := context.WithCancel(t.Context())
 	c.started = func(job *batchv1.Job) {
 		expectEnv(t, job, "TRIPOD_IDEMPOTENCY_KEY", "order/web/migration/schema")
+		expectEnv(t, job, "PGAPPNAME", "tripod-migration")
 		if term.Err() != nil {
 			c.Delete(t.Context(), job)
 		}

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 	"tripod.dev/tripod/internal/controller/clusterjob"
 	"tripod.dev/tripod/internal/release/releaseorder"
 )
@@ -25,6 +26,12 @@ const (
 	// with its log and container status. The Job's deadline deletes it, and also covers a pod that is never scheduled.
 	schedulingSeconds = 60
 )
+
+// MigrationJob returns the Job of a migration. PGAPPNAME lets the database of a cell tell the migration from the application.
+func MigrationJob(migration v1alpha1.ReleaseMigration) *v1alpha1.ReleaseJob {
+	migration.Job.Env = labels.Merge(labels.Set{"PGAPPNAME": cellcommand.MigrationSession}, migration.Job.Env)
+	return &migration.Job
+}
 
 // NewJob returns a Job for a task in the hub's namespace. name identifies the work within the task's application, and
 // is equal across attempts. Admission calls NewJob too, to show the Job to the hub's policies.

@@ -26,8 +26,8 @@ type cleanup struct {
 }
 
 type heapKey struct {
-	file uint32
-	id   string
+	file        uint32
+	table, heap string
 }
 
 // heapCleanup first reads a table or partition, and compares its obsolete rows with the proof. It then deletes the rows of the
@@ -89,7 +89,7 @@ type deleter struct {
 
 // clean returns Pending at the deadline. Otherwise it describes the rows that it has kept, if there are any.
 func (c deleter) clean(ctx context.Context, t table, h heap) (problem string, err error) {
-	key := heapKey{h.File, t.id()}
+	key := heapKey{h.File, t.id(), t.heapID(h.OID)}
 	progress := c.cleanup.heaps[key]
 	if progress == nil {
 		progress = &heapCleanup{heap: h, table: t, found: checksums{}}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -26,6 +28,9 @@ func (c maintainer) maintain(ctx context.Context) (err error) {
 	if err := c.references.maintain(ctx, c.command); err != nil {
 		return err
 	}
+	if err := c.narrowOlderCopies(ctx); err != nil {
+		return err
+	}
 	if err := c.misplaced.update(ctx, c.command); err != nil {
 		return err
 	}
@@ -37,6 +42,26 @@ func (c maintainer) maintain(ctx context.Context) (err error) {
 	}
 	c.response.Findings = append(c.response.Findings, c.misplaced.last.findings[:min(maxFindings, len(c.misplaced.last.findings))]...)
 	return nil
+}
+
+// narrowOlderCopies replaces what an older guard has recorded for a table's name, so that it does not apply to a partition that is attached later.
+func (c maintainer) narrowOlderCopies(ctx context.Context) error {
+	if len(c.state.Copied) == 0 {
+		return nil
+	}
+	all, err := c.describeTables(ctx)
+	next := c.state
+	next.Copied = maps.Clone(next.Copied)
+	for _, t := range all.usable() {
+		if len(t.Repairs) == 0 {
+			next.markCopied(t, next.Copied[t.id()])
+			delete(next.Copied, t.id())
+		}
+	}
+	if err != nil || reflect.DeepEqual(next.Copied, c.state.Copied) {
+		return err
+	}
+	return c.save(ctx, next, func() error { return nil })
 }
 
 // audit sets the response's findings and schema. It describes the work that must end before the cell takes part in a move.

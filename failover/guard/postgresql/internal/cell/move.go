@@ -50,10 +50,8 @@ func (c *command) beginReplication(ctx context.Context, create func(tables) erro
 	next := c.state
 	next.Copied = c.state.copiedWithout(c.Move.Slots)
 	for _, t := range all {
-		for _, heap := range t.OIDs {
-			if c.Move.To == c.Cell {
-				next.Copied = withSlots(next.Copied, t.heapID(heap), c.Move.Slots)
-			}
+		if c.Move.To == c.Cell {
+			next.markCopied(t, c.Move.Slots)
 		}
 	}
 	next.Replication = &replication{Move: *c.Move, Tables: c.Tables, Pins: len(next.Scheme.Pinned)}

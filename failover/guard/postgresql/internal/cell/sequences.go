@@ -20,6 +20,9 @@ func (c sequences) maintain(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	if err := c.db.exec(ctx, "SELECT tripod_cell.forbid_setval(ARRAY(SELECT tripod_cell.managed_sequences()))"); err != nil && !isBusy(err) {
+		return err
+	}
 	// The rule SequenceRange reports a sequence that cannot be advanced. A locked one is advanced by a later command.
 	if _, err := c.advance(ctx, c.Floors); err != nil && !isBusy(err) {
 		return err

@@ -11,6 +11,7 @@ import (
 
 	"tripod.dev/tripod/internal/cells/schemarules"
 	"tripod.dev/tripod/internal/cells/slots"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 // The first keys of the two-key advisory locks. Their bytes begin with "TRP".
@@ -29,7 +30,7 @@ var files embed.FS
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"literal": literal, "array": array, "multirange": multirange, "remainders": remainders, "outputSettings": outputClauses,
 	"keySQL": func() string { return schemarules.KeySQL }, "keyColumns": func() string { return schemarules.KeyColumns },
-	"relationsSQL": func() string { return schemarules.RelationsSQL },
+	"relationsSQL": func() string { return schemarules.RelationsSQL }, "migrationSession": func() string { return cellcommand.MigrationSession },
 }).ParseFS(files, "sql/*.sql"))
 
 // render returns the statements of an embedded file. A mistake in a template becomes a statement that fails with its

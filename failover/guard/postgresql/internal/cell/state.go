@@ -141,6 +141,13 @@ func withSlots(copied map[string]slots.Set, id string, set slots.Set) map[string
 	return copied
 }
 
+// markCopied lets a cleanup delete the rows of some slots from a table's current partitions. It changes the map Copied in place.
+func (s *state) markCopied(t table, set slots.Set) {
+	for _, heap := range t.OIDs {
+		s.Copied = withSlots(s.Copied, t.heapID(heap), set)
+	}
+}
+
 // unproven returns the slots whose rows in a table or partition may be deleted without a checksum.
 func (s state) unproven(t table, heap uint32) slots.Set {
 	return union(s.Copied[t.id()], s.Copied[t.heapID(heap)])

@@ -131,6 +131,11 @@ func (c *command) remove(ctx context.Context) error {
 	if err := c.db.execEach(ctx, render("unprotect.sql", nil), nil, cellcommand.Layout{}); err != nil {
 		return err
 	}
+	err := c.db.execGenerated(ctx, `SELECT format('GRANT UPDATE ON SEQUENCE %s TO %s', name, relowner::regrole)
+		FROM tripod_cell.managed_sequences() name JOIN pg_class ON oid = name`)
+	if err != nil {
+		return err
+	}
 	if err := c.db.exec(ctx, render("remove.sql", []string{"bigint", "text", "uuid"})); err != nil {
 		return err
 	}

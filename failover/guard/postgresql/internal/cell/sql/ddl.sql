@@ -10,6 +10,7 @@ CREATE OR REPLACE FUNCTION tripod_cell.protect_tables() RETURNS event_trigger LA
 DECLARE
     listed record;
     repair text;
+    sequences regclass[];
 BEGIN
     IF NOT EXISTS (SELECT FROM pg_event_trigger_ddl_commands() WHERE schema_name IS DISTINCT FROM 'pg_temp') THEN
         RETURN;
@@ -32,10 +33,13 @@ BEGIN
     LOOP
         EXECUTE repair;
     END LOOP;
-    PERFORM tripod_cell.advance_sequence(sequence, NULL) FROM tripod_cell.managed_sequences() AS sequence
-    WHERE sequence IN (SELECT objid FROM pg_event_trigger_ddl_commands() WHERE classid = 'pg_class'::regclass);
+    -- PostgreSQL does not say which objects a GRANT has changed.
+    sequences := ARRAY(SELECT sequence FROM tripod_cell.managed_sequences() AS sequence
+        WHERE TG_TAG = 'GRANT' OR sequence IN (SELECT objid FROM pg_event_trigger_ddl_commands() WHERE classid = 'pg_class'::regclass));
+    PERFORM tripod_cell.advance_sequence(sequence, NULL) FROM unnest(sequences) AS sequence WHERE TG_TAG <> 'GRANT';
+    PERFORM tripod_cell.forbid_setval(sequences);
 END $$;
 DROP EVENT TRIGGER IF EXISTS tripod_cell_protect_tables;
 CREATE EVENT TRIGGER tripod_cell_protect_tables ON ddl_command_end
-    WHEN TAG IN ('CREATE TABLE', 'CREATE TABLE AS', 'SELECT INTO', 'ALTER TABLE', 'CREATE SCHEMA', 'ALTER SCHEMA', 'CREATE SEQUENCE', 'ALTER SEQUENCE')
+    WHEN TAG IN ('CREATE TABLE', 'CREATE TABLE AS', 'SELECT INTO', 'ALTER TABLE', 'CREATE SCHEMA', 'ALTER SCHEMA', 'CREATE SEQUENCE', 'ALTER SEQUENCE', 'GRANT')
     EXECUTE FUNCTION tripod_cell.protect_tables();

@@ -11,9 +11,12 @@ BEGIN
     SELECT document->>'referenceCell' AS cell, document ? 'migrating' AS migrating INTO layout FROM tripod_cell.state;
     IF layout.cell = tripod.cell() THEN
         INSERT INTO tripod_cell.reference_changes VALUES (TG_RELID, trunc(1e15 * random()) + txid_current());
-    ELSIF NOT (layout.migrating AND pg_has_role((SELECT relowner FROM pg_class WHERE oid = TG_RELID), 'USAGE')) THEN
+    -- The reference cell's rows later replace what is written here, so the application's own writes must fail during a migration too.
+    ELSIF NOT (layout.migrating AND current_setting('application_name') = '{{migrationSession}}'
+        AND pg_has_role((SELECT relowner FROM pg_class WHERE oid = TG_RELID), 'USAGE')) THEN
         RAISE 'reference table % accepts writes only in cell (shard) %, but this database is cell %', TG_RELID::regclass, layout.cell, tripod.cell()
-            USING ERRCODE = 'TC405', DETAIL = format('{"cell":%s}', to_json(layout.cell));
+            USING ERRCODE = 'TC405', DETAIL = format('{"cell":%s}', to_json(layout.cell)),
+                HINT = 'A migration of a release order may write it in every cell, as its owner and with the application_name {{migrationSession}}.';
     END IF;
     RETURN NULL;
 END $$;

@@ -56,6 +56,24 @@ BEGIN
     RETURN true;
 END $$;
 
+-- setval could put a sequence into another cell's lane, and fires no trigger. It needs the permission UPDATE, whereas nextval also
+-- accepts USAGE. A GRANT calls this function again, so the grants come last.
+CREATE OR REPLACE FUNCTION tripod_cell.forbid_setval(sequences regclass[]) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    statement text;
+BEGIN
+    FOR statement IN
+        SELECT format(command, oid::regclass, string_agg(CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END, ', '))
+        FROM pg_class, aclexplode(coalesce(relacl, acldefault('s', relowner))),
+            (VALUES (1, 'REVOKE UPDATE ON SEQUENCE %s FROM %s CASCADE'), (2, 'GRANT USAGE ON SEQUENCE %s TO %s')) AS commands(position, command)
+        WHERE oid = ANY (sequences) AND privilege_type = 'UPDATE' AND pg_has_role(relowner, 'USAGE') AND has_schema_privilege(relnamespace, 'USAGE')
+            AND (position = 1 OR NOT coalesce(relacl, acldefault('s', relowner)) @> makeaclitem(grantee, relowner, 'USAGE', false))
+        GROUP BY position, command, oid ORDER BY position
+    LOOP
+        EXECUTE statement;
+    END LOOP;
+END $$;
+
 CREATE OR REPLACE FUNCTION tripod_cell.sequence_values() RETURNS jsonb LANGUAGE sql AS $$
     SELECT coalesce(jsonb_object_agg(sequence, tripod_cell.last_value(sequence)), '{}')
     FROM tripod_cell.state, tripod_cell.shared_sequences(document) AS sequence WHERE document ? 'lanes'

@@ -19,10 +19,11 @@ WITH RECURSIVE described AS (
         ('tripod_cell_skip_new', 'BEFORE INSERT OR UPDATE', 'tripod_cell.is_unwanted(NEW.%I::%s)', 'tripod_cell.skip_row', 'R', true),
         ('tripod_cell_skip_old', 'BEFORE DELETE', 'tripod_cell.is_unwanted(OLD.%I::%s)', 'tripod_cell.skip_row', 'R', true)
 ), installed AS (
-    SELECT t.oid, tgrelid, tgname, tgfoid, tgargs, tgenabled::text, depth FROM tree JOIN pg_trigger t ON tgrelid = tree.oid
+    SELECT t.oid, t.xmin, tgrelid, tgname, tgfoid, tgargs, tgenabled::text, depth FROM tree JOIN pg_trigger t ON tgrelid = tree.oid
 )
 SELECT {{keyColumns}},
     ARRAY(SELECT oid FROM tree ORDER BY depth, oid) AS oids,
+    (SELECT jsonb_object_agg(tgrelid, xmin::text) FROM installed WHERE tgname = 'tripod_cell_insert') AS check_versions,
     ARRAY(SELECT quote_ident(attname) FROM pg_attribute WHERE attrelid = described.oid AND attnum > 0 AND NOT attisdropped AND attgenerated <> 'v'
         ORDER BY attname) AS columns,
     EXISTS (SELECT FROM installed WHERE tgname = 'tripod_cell_insert') AS has_triggers,
