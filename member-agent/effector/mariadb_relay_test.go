@@ -48,6 +48,27 @@ func TestMariaDBAppliesEveryTransactionOfItsRelayLogAfterARestart(t *testing.T) 
 	}
 }
 
+// A crash can take rows out of a MyISAM table. The InnoDB commit behind the change of such a row was acknowledged.
+func TestMariaDBPromotesAStandbyThatLacksAMyISAMRow(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t)
+	primary, standby := f.client("north-1"), f.root("north-2")
+	must(t, primary.All(t.Context(), "CREATE TABLE ledger.visits (id int PRIMARY KEY, n int) ENGINE = MyISAM", "INSERT INTO ledger.visits VALUES (1, 0), (2, 0)"))
+	f.awaitValue("north-2", "SELECT count(*) FROM ledger.visits", "2")
+	f.commit(func() { f.mayReturnTo = "nobody" }) // the agent does not restart a replica that has no primary
+	must(t, standby.All(t.Context(), "SET STATEMENT sql_log_bin = 0 FOR DELETE FROM ledger.visits WHERE id = 2", "FLUSH TABLES WITH READ LOCK"))
+	must(t, primary.Exec(t.Context(), "UPDATE ledger.visits SET n = 1"))
+	f.transfers("north-1", 3)
+	f.powerOff("north-1")
+
+	f.failOver("north-2")
+	f.transfers("north-2", 1)
+	f.agree("north-2")
+	if mode := f.value("north-2", "@@slave_exec_mode"); mode != "STRICT" {
+		t.Errorf("slave_exec_mode stays %s", mode)
+	}
+}
+
 func (f *mariadbs) awaitClone(name string) {
 	f.t.Helper()
 	wait(f.t, 2*time.Minute, name+" was cloned again and streams", func() bool {

@@ -119,11 +119,12 @@ func (p *place) salvage(ctx context.Context, applied gtid.History) (gtid.History
 // applier is started, so the host that MariaDB demands is never contacted. It applies serially: the
 // parallel applier needs the events between transactions, which the staged log does not have.
 //
-// The restart has emptied every MEMORY table, so the applier fails on a change to their rows. A
-// replica is then cloned again. One that is about to be promoted has no source, and skips such rows.
+// The restart has emptied every MEMORY table, and a crash can damage the tables of every other engine
+// than InnoDB, so the applier can fail on a change to their rows. A replica is then cloned again.
+// One that is about to be promoted has no source, and skips such rows.
 func (p *place) applyRelayLog(ctx context.Context, d *server.Client, last gtid.History, promoting bool) error {
-	before, err := d.Row(ctx, "SELECT @@slave_parallel_threads AS threads, EXISTS (SELECT 1"+server.UserTables+" AND engine = 'MEMORY') AS memory")
-	if err == nil && promoting && before.Int("memory") == 1 {
+	before, err := d.Row(ctx, "SELECT @@slave_parallel_threads AS threads, EXISTS (SELECT 1"+server.UserTables+" AND engine <> 'InnoDB') AS unprotected")
+	if err == nil && promoting && before.Int("unprotected") == 1 {
 		err = d.Exec(ctx, "SET GLOBAL slave_exec_mode = IDEMPOTENT")
 	}
 	if err == nil {
