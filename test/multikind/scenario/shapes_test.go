@@ -71,7 +71,12 @@ func partition(t *testing.T, b *Business, s shape) {
 			paths = append(paths, p.path)
 		}
 	}
-	effect := f.cut(t, paths...)
+	var effect fault.Effect
+	if len(paths) > 0 {
+		effect = f.cut(t, paths...)
+	} else {
+		effect = f.heal(t) // It changes nothing, and has the time from which transfers count.
+	}
 	if s.moves {
 		if err := b.awaitAfter(t.Context(), effect.Monotonic, time.Minute); err != nil {
 			t.Errorf("transfers on %s: %v", standby, err)
