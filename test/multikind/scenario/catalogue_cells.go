@@ -13,5 +13,9 @@ func cellScenarios() []Scenario {
 			Passes: "The first Job waits until the moved rows are deleted. The order resumes with the second cell, and the move waits until the last " +
 				"cell is migrated. No transfer is lost, duplicated or misplaced.",
 			Proofs: []Proof{sometimes("TestS190AMigrationReachesEveryCell")}},
+		{ID: "S191", Disaster: "The databases of pgbench and TPC-C are assessed and split into three cells under load; the source loses power during a move",
+			Passes: "The manual's commands work as written. Every acknowledged transaction exists once, a transaction for two cells is refused whole, and " +
+				"TPC-C's consistency checks pass on the union of the cells.",
+			Proofs: []Proof{sometimes("TestS191PgbenchIsSplitIntoCells"), sometimes("TestS191TPCCIsSplitIntoCells")}},
 	}
 }

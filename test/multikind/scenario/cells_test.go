@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/deploy/cells"
+	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/manual"
 	"tripod.dev/tripod/test/multikind/internal/cellload"
 	"tripod.dev/tripod/test/multikind/internal/httpload"
@@ -94,16 +95,10 @@ func TestS107CellsSurviveAMoveAndALostCenter(t *testing.T) {
 func TestS108ADatabaseIsSplitIntoCells(t *testing.T) {
 	f, ctx := fleetForCells(t), t.Context()
 	b := deployUnsplitLedger(t, f)
-	template, err := json.Marshal(map[string]any{"spec": map[string]any{"template": b.keySpace.Spec.Template}})
-	noError(t, err)
-	file := func(name, content string) []string {
-		path := filepath.Join(t.TempDir(), name)
-		noError(t, os.WriteFile(path, []byte(content), 0o600))
-		return []string{name, path}
-	}
+	template := templatePatch(t, b.keySpace.Spec.Template)
 	load := b.Start(ctx, cellload.Config{PerSecond: 10})
-	f.follows(t, "split-a-database", "Create the KeySpace", file("keyspace.yaml", manual.Manifests(t, "split-a-database", "Create the KeySpace")[0])...)
-	f.follows(t, "split-a-database", "Add two cells", file("template.yaml", string(template))...)
+	f.follows(t, "split-a-database", "Create the KeySpace", exampleFile(t, "keyspace.yaml", manual.Manifests(t, "split-a-database", "Create the KeySpace")[0])...)
+	f.follows(t, "split-a-database", "Add two cells", template...)
 	noError(t, b.AwaitReady(ctx))
 	wantSlots(t, b, map[string]int32{"ledger-a": 333, "ledger-b": 333, "ledger-c": 333})
 	f.follows(t, "split-a-database", "Drain a cell")
@@ -136,6 +131,15 @@ func deployUnsplitLedger(t *testing.T, f *Fleet) *Bank {
 	t.Helper()
 	b := &Bank{fleet: f, gateways: true}
 	noError(t, b.applyShared(t.Context()))
+	deployFirstCell(t, b)
+	awaitSuccess(t, f, httpload.Request{Method: http.MethodPost, Host: cells.Host, Path: "/accounts/1/transfers?id=first&to=999&amount=1"})
+	return b
+}
+
+// deployFirstCell applies the template's objects for ledger-a.
+func deployFirstCell(t *testing.T, b *Bank) {
+	t.Helper()
+	f := b.fleet
 	unsplit := strings.NewReplacer(
 		"@${cell}-db/", "@ledger-a-rw/", "${cell}", "ledger-a", `"${{databasePort}}"`, "30500", "${databasePort}", "30500", `"${{apiPort}}"`, "30550",
 		`{"name":"CELL",`, `{"name":"STANDALONE","value":"true"},{"name":"CELL",`, `"credentialsSecret"`, `"wal_level":"logical","credentialsSecret"`,
@@ -148,8 +152,20 @@ func deployUnsplitLedger(t *testing.T, f *Fleet) *Bank {
 	noError(t, f.awaitEvery(t.Context(), time.Second, 3*time.Minute, "the database is protected", func(ctx context.Context) (string, error) {
 		return b.checkDatabase(ctx, "ledger-a")
 	}))
-	awaitSuccess(t, f, httpload.Request{Method: http.MethodPost, Host: cells.Host, Path: "/accounts/1/transfers?id=first&to=999&amount=1"})
-	return b
+}
+
+// templatePatch writes the file template.yaml of the guide, and returns its substitution.
+func templatePatch(t *testing.T, template *v1alpha1.CellTemplate) []string {
+	patch, err := json.Marshal(map[string]any{"spec": map[string]any{"template": template}})
+	noError(t, err)
+	return exampleFile(t, "template.yaml", string(patch))
+}
+
+// exampleFile returns the substitution that makes the manual's commands use a temporary file.
+func exampleFile(t *testing.T, name, content string) []string {
+	path := filepath.Join(t.TempDir(), name)
+	noError(t, os.WriteFile(path, []byte(content), 0o600))
+	return []string{name, path}
 }
 
 // awaitSuccess waits until a request succeeds through every gateway.

@@ -95,6 +95,7 @@ func (b *Business) primaryFails(t *testing.T, reason v1alpha1.FaultReason, proof
 	if last := d.Status.LastFailure; d.Status.Primary != standby || last == nil || last.Reason != reason ||
 		d.Status.FenceProof != proof || !result.EvidenceVerified {
 		t.Errorf("%s is the primary after the failure %+v, fenced by %s; want %s, %s and %s", d.Status.Primary, last, d.Status.FenceProof, standby, reason, proof)
+		t.Log(must(t)(f.atHub(t, "-n", d.Namespace, "get", "recoveryrun", result.Run, "-o", "jsonpath={.status.steps}")))
 	}
 	return primary, standby
 }
