@@ -140,13 +140,13 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 	case agentv1.Verb_VERB_CATCH_UP:
 		return e.catchUp(ctx, drv, c, d.GetPositionBytes())
 	case agentv1.Verb_VERB_FOLLOW, agentv1.Verb_VERB_DISCARD:
-		return e.follow(ctx, s, func(ctx context.Context) (driver.Resynced, error) {
+		return e.follow(ctx, s, c, func(ctx context.Context) (driver.Resynced, error) {
 			return s.resync(ctx, drv, c, d.GetVerb() == agentv1.Verb_VERB_DISCARD)
 		})
 	case agentv1.Verb_VERB_RECLONE:
-		return e.follow(ctx, s, func(ctx context.Context) (driver.Resynced, error) { return reclone(ctx, drv, c, d.GetCopyId()) })
+		return e.follow(ctx, s, c, func(ctx context.Context) (driver.Resynced, error) { return reclone(ctx, drv, c, d.GetCopyId()) })
 	}
-	ctx, done, err := s.lock(ctx, ctx)
+	ctx, done, err := s.lock(ctx, ctx, c)
 	if err != nil {
 		return nil, "", err
 	}
@@ -156,9 +156,10 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 
 // follow resynchronizes, and continues after the directive's deadline, because copying a large database
 // takes longer than any directive. A repeated directive finds the same work running or done.
-func (e *Effector) follow(ctx context.Context, s *replica, resync func(context.Context) (driver.Resynced, error)) (*driver.Observation, string, error) {
+func (e *Effector) follow(ctx context.Context, s *replica, c driver.Call,
+	resync func(context.Context) (driver.Resynced, error)) (*driver.Observation, string, error) {
 	long, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	work, done, err := s.lock(ctx, long)
+	work, done, err := s.lock(ctx, long, c)
 	if err != nil {
 		cancel()
 		return nil, "", err

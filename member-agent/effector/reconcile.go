@@ -39,11 +39,12 @@ func (e reconciler) reconcile(ctx context.Context, s *replica, role *agentv1.Rol
 	if !ok || status.GetBusy() != "" {
 		return
 	}
-	act := e.action(d, role, status, p.GetIncarnation())
+	c := e.call(role, p.GetIncarnation())
+	act := e.action(d, role, status, c)
 	if act == nil {
 		return
 	}
-	ctx, done, err := s.lock(ctx, ctx)
+	ctx, done, err := s.lock(ctx, ctx, c)
 	if err != nil {
 		return
 	}
@@ -64,8 +65,7 @@ func (e reconciler) reconcile(ctx context.Context, s *replica, role *agentv1.Rol
 }
 
 // action returns the action that the replica requires, or nil.
-func (e reconciler) action(d driver.Driver, role *agentv1.RoleGrant, status *agentv1.GuardStatus, incarnation uint64) func(context.Context) error {
-	c := e.call(role, incarnation)
+func (e reconciler) action(d driver.Driver, role *agentv1.RoleGrant, status *agentv1.GuardStatus, c driver.Call) func(context.Context) error {
 	switch role.GetRole() {
 	case agentv1.Role_ROLE_PRIMARY:
 		return e.primaryAction(d, c, status)

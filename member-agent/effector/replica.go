@@ -75,17 +75,22 @@ func once(running *atomic.Bool, work *sync.WaitGroup, f func()) {
 }
 
 // lock waits for the operation lock until waiting ends. It returns a context for the work, which a more
-// urgent operation may cancel, and a function that releases the lock.
-func (s *replica) lock(waiting, work context.Context) (ctx context.Context, done func(), err error) {
+// urgent operation may cancel, and a function that releases the lock. It rejects a call that a change of the primary has
+// overtaken meanwhile, because the failover would wait for that call.
+func (s *replica) lock(waiting, work context.Context, c driver.Call) (ctx context.Context, done func(), err error) {
 	select {
 	case s.opLock <- struct{}{}:
 	case <-waiting.Done():
 		return nil, nil, fmt.Errorf("dataset %s: an earlier operation on this replica is still in progress: %w", s.key, waiting.Err())
 	}
-	ctx, cancel := context.WithCancel(work)
 	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.checkEpochLocked(c.Incarnation, c.Epoch); err != nil {
+		<-s.opLock
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithCancel(work)
 	s.interrupt = cancel
-	s.mu.Unlock()
 	return ctx, func() {
 		s.mu.Lock()
 		s.interrupt = nil
@@ -109,10 +114,8 @@ func (s *replica) preempt() {
 func (s *replica) admit(incarnation uint64, epoch, revision int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if incarnation < s.incarnation || epoch < s.epoch {
-		return fmt.Errorf("dataset %s: the hub was recovered or the primary changed after this request was sent (hub generation %d and failover epoch %d, "+
-			"now %d and %d): %w",
-			s.key, incarnation, epoch, s.incarnation, s.epoch, driver.ErrOlder)
+	if err := s.checkEpochLocked(incarnation, epoch); err != nil {
+		return err
 	}
 	if epoch > s.epoch || incarnation > s.incarnation {
 		s.revision = 0
@@ -127,6 +130,15 @@ func (s *replica) admit(incarnation uint64, epoch, revision int64) error {
 			s.key, revision, s.revision, driver.ErrOlder)
 	}
 	s.revision = max(s.revision, revision)
+	return nil
+}
+
+func (s *replica) checkEpochLocked(incarnation uint64, epoch int64) error {
+	if incarnation < s.incarnation || epoch < s.epoch {
+		return fmt.Errorf("dataset %s: the hub was recovered or the primary changed after this request was sent (hub generation %d and failover epoch %d, "+
+			"now %d and %d): %w",
+			s.key, incarnation, epoch, s.incarnation, s.epoch, driver.ErrOlder)
+	}
 	return nil
 }
 
