@@ -2,10 +2,13 @@ package cellsim
 
 import (
 	"maps"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"tripod.dev/tripod/failover/guard/postgresql/celltest"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 	"tripod.dev/tripod/test/exhaustive"
@@ -18,6 +21,7 @@ var schemaCases = map[string]func(realCells){
 	"a cleanup keeps the rows of an inbound subscription":           inboundSubscription,
 	"a rollback keeps rows that were loaded without the check":      loadedAfterRollback,
 	"a cleanup deletes the rows of a renamed table":                 renamedTable,
+	"a restored volume is reported, and its writes are kept":        restoredVolume,
 	"misplaced rows are found without a cleanup":                    misplacedRows,
 	"large objects are refused until they are converted":            largeObjects,
 	"undeclared and local tables are refused":                       undeclaredTables,
@@ -132,6 +136,27 @@ func misplacedRows(r realCells) {
 	r.awaitFinding(cellcommand.RuleMisplacedRows, "public.accounts")
 	r.refusesMove(cellcommand.RuleMisplacedRows)
 	r.in("c1").returns(1007, "SELECT id FROM accounts")
+}
+
+// The database cannot tell the restore of its whole volume from a restart, so it has an old map until the hub's next command.
+func restoredVolume(r realCells) {
+	r.startAccounts()
+	server, backup := r.database("c0").server, filepath.Join(r.TempDir(), "volume")
+	restartAfter := func(script string) {
+		server.Stop()
+		r.must(exec.Command("sh", "-ec", script, "sh", server.Path(""), backup).Run())
+		server.Run(celltest.GuardConfig)
+		server.RestartGuard()
+		delete(r.sessions, server.DSN())
+	}
+	restartAfter(`cp -a "$1" "$2"`)
+	r.move("5-9", "c0", "c1")
+	restartAfter(`rm -r "$1"; cp -a "$2" "$1"`)
+	c0 := r.in("c0").run("INSERT INTO accounts VALUES (105)")
+	r.awaitFinding(cellcommand.RuleMisplacedRows, "public.accounts")
+	c0.fails("TC421", "INSERT INTO accounts VALUES (106)")
+	r.keeps("public.accounts")
+	c0.returns(105, "SELECT max(id) FROM accounts")
 }
 
 func largeObjects(r realCells) {
