@@ -61,6 +61,7 @@ func TestCeph(t *testing.T) {
 		{"split-brain", s.splitBrain},
 		{"resync", s.resync},
 		{"failback", s.failback},
+		{"failover from a running cluster", s.failoverFromRunningCluster},
 	} {
 		if !t.Run(step.name, step.run) {
 			return
@@ -205,5 +206,28 @@ func (s *scenario) failback(t *testing.T) {
 	for _, v := range s.volumes() {
 		v.switchOver(t)
 		v.replicate(t)
+	}
+}
+
+// failoverFromRunningCluster promotes the standby while the Ceph cluster of the primary still sends snapshots.
+func (s *scenario) failoverFromRunningCluster(t *testing.T) {
+	v := s.bulk
+	snapshots := [][]byte{slices.Clone(v.content)}
+	v.write(t)
+	v.snapshot(t)
+	snapshots = append(snapshots, slices.Clone(v.content))
+	check(t, v.apply(t, v.primary, randomWrite(v.content, 0, imageBytes)))
+	v.primary.run(t, "rbd", "mirror", "image", "snapshot", v.image)
+	snapshots = append(snapshots, v.content)
+
+	blocklist := func(at *site) []byte { return at.run(t, "ceph", "osd", "blocklist", "ls") }
+	before := blocklist(v.standby)
+	v.swapRoles()
+	send(t, v.primary.driver.Promote, v.call(v.primary))
+	if promoted := export(t, v.primary, v.image); !slices.ContainsFunc(snapshots, func(data []byte) bool { return bytes.Equal(data, promoted) }) {
+		t.Error("the promoted image does not have the data of one snapshot")
+	}
+	if after := blocklist(v.primary); bytes.Count(after, []byte("\n")) <= bytes.Count(before, []byte("\n")) {
+		t.Errorf("rbd-mirror was not disconnected:\n%s", after)
 	}
 }

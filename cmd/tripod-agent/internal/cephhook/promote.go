@@ -30,6 +30,13 @@ func (r *replica) promote(ctx context.Context) error {
 		}
 		force, err = r.planPromotion()
 	}
+	if force {
+		// Ceph chooses the snapshot to roll back to before rbd-mirror has stopped. A transfer that began or ended in between would make that choice wrong.
+		r.disconnectMirror(ctx)
+		if err = r.refresh(ctx); err == nil {
+			force, err = r.planPromotion()
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -72,7 +79,7 @@ func (r *replica) planPromotion() (force bool, _ error) {
 	return true, nil
 }
 
-// forcePromote blocklists rbd-mirror if necessary. Ceph waits without a timeout until the daemon has closed the image,
+// forcePromote blocklists rbd-mirror again if it has reconnected. Ceph waits without a timeout until the daemon has closed the image,
 // and the daemon cannot close it while its requests to an unreachable peer are pending.
 func (r *replica) forcePromote(ctx context.Context) error {
 	result := make(chan error, 1)
@@ -82,20 +89,21 @@ func (r *replica) forcePromote(ctx context.Context) error {
 		case err := <-result:
 			return errors.Join(err, r.blocklist.Renew(ctx))
 		case <-time.After(releaseTimeout):
-			if err := r.blocklistMirrorDaemons(ctx); err != nil {
-				r.log.Error("cannot blocklist rbd-mirror; stop the daemon to let the promotion finish", "error", err)
-			}
+			r.disconnectMirror(ctx)
 		}
 	}
 }
 
-func (r *replica) blocklistMirrorDaemons(ctx context.Context) error {
+// disconnectMirror blocklists the rbd-mirror daemons that have the image open.
+func (r *replica) disconnectMirror(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, blocklistTimeout)
 	defer cancel()
 	watchers, err := r.Image.Watchers(ctx)
 	for _, address := range watchers.MirrorDaemons {
-		r.log.Warn("blocklisting an rbd-mirror connection that blocks the promotion", "address", address)
+		r.log.Warn("blocklisting an rbd-mirror connection for a forced promotion", "address", address)
 		err = errors.Join(err, r.blocklist.Add(ctx, address))
 	}
-	return err
+	if err != nil {
+		r.log.Error("cannot blocklist rbd-mirror; stop the daemon to let the promotion finish", "error", err)
+	}
 }
