@@ -128,5 +128,7 @@ func (x *reconciler) copySchema(reference *cell) {
 	step.send(request, interval)
 	if problem := cmp.Or(exported.problem(), imported.problem()); problem != "" {
 		c.status.Message = "its schema has not been copied from cell " + reference.name + ": " + problem
+	} else if c.status.Message != "" { // The database would advise creating its missing tables.
+		c.status.Message = "it is receiving the schema of cell " + reference.name
 	}
 }
