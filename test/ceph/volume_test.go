@@ -164,7 +164,7 @@ func (v *volume) snapshot(t *testing.T) driver.Position {
 func (v *volume) replicate(t *testing.T) {
 	t.Helper()
 	v.write(t)
-	position := v.primary.driver.Observe(t.Context(), v.dataset(v.primary)).Position
+	position := v.await(t, v.primary, func(o driver.Observation) bool { return o.Position.Text != "" }).Position
 	if got := v.snapshot(t); got.Bytes >= position.Bytes {
 		t.Fatalf("a rollback could still lose the write, but the standby's position %v has reached the primary's %v", got, position)
 	}
