@@ -21,7 +21,6 @@ var schemaCases = map[string]func(realCells){
 	"a cleanup keeps the rows of an inbound subscription":           inboundSubscription,
 	"a rollback keeps rows that were loaded without the check":      loadedAfterRollback,
 	"a cleanup deletes the rows of a renamed table":                 renamedTable,
-	"a restored volume is reported, and its writes are kept":        restoredVolume,
 	"misplaced rows are found without a cleanup":                    misplacedRows,
 	"large objects are refused until they are converted":            largeObjects,
 	"undeclared and local tables are refused":                       undeclaredTables,
@@ -139,7 +138,9 @@ func misplacedRows(r realCells) {
 }
 
 // The database cannot tell the restore of its whole volume from a restart, so it has an old map until the hub's next command.
-func restoredVolume(r realCells) {
+func TestARestoredVolumeIsReportedAndItsWritesAreKept(t *testing.T) {
+	exhaustive.Only(t)
+	r := useServers(t, startServers(t, 2))
 	r.startAccounts()
 	server, backup := r.database("c0").server, filepath.Join(r.TempDir(), "volume")
 	restartAfter := func(script string) {
