@@ -125,6 +125,7 @@ linters:
             - "**/internal/cells/celltemplate/render/*.go"
             - "**/internal/traffic/mcs/plan/*.go"
             - "**/internal/ownership/*.go"
+            - "**/internal/cronjobs/{gate,plan}/*.go"
             - "**/member-agent/internal/{isolation/plan,release/podupdate/plan,release/split}/*.go"
             - "!$test"
           list-mode: original
@@ -136,6 +137,7 @@ linters:
             - tripod.dev/tripod/internal/approval$
             - tripod.dev/tripod/internal/retry/backoff$
             - tripod.dev/tripod/internal/cells/celltemplate/render$
+            - tripod.dev/tripod/internal/cronjobs/gate$
             - tripod.dev/tripod/internal/crontab$
             - tripod.dev/tripod/internal/readiness/inspection/matrix$
             - tripod.dev/tripod/internal/release/releaseorder$
@@ -246,7 +248,7 @@ linters:
       - source: "kubebuilder|`|SELECT |WHERE "
         linters: [lll]
       # The clock is forbidden in the pure cores, and in nothing else.
-      - path-except: ^(backup|placement|placement/(render|internal/release(/order|/workload)?)|internal/approval|failover|failover/(internal/[\w/]+|lease|pledge|trail)|syncer|standby|internal/traffic/mcs/plan|internal/ownership|member-agent/internal/(isolation/plan|release/podupdate/plan|release/split))/[^/]+\.go$
+      - path-except: ^(backup|placement|placement/(render|internal/release(/order|/workload)?)|internal/approval|failover|failover/(internal/[\w/]+|lease|pledge|trail)|syncer|standby|internal/traffic/mcs/plan|internal/ownership|internal/cronjobs/(gate|plan)|member-agent/internal/(isolation/plan|release/podupdate/plan|release/split))/[^/]+\.go$
         text: a pure core
         linters: [forbidigo]
       - path: ^failover/internal/(clientprobe|egress|mysqlserver|pginspection)/

@@ -7,6 +7,7 @@ import (
 	"tripod.dev/tripod/hub/term"
 	"tripod.dev/tripod/internal/cells/celltemplate"
 	"tripod.dev/tripod/internal/controller/component"
+	"tripod.dev/tripod/internal/cronjobs"
 	"tripod.dev/tripod/internal/isolation"
 	"tripod.dev/tripod/internal/readiness/capacity"
 	"tripod.dev/tripod/internal/readiness/inspection"
@@ -24,13 +25,14 @@ var components = []component.Component{
 	inspection.Component,
 	celltemplate.Component,
 	capacity.Component,
+	cronjobs.Component,
 }
 
 func (m *Member) componentMember() component.Member {
 	return component.Member{
 		RESTConfig: m.apiserver.Loopback(), Client: m.client, Feed: m.apiserver.Feeds().Of, WriteStatus: m.apiserver.Statuses().Update,
 		Catalog: m.services.catalog, Clusters: m.clusters, Metrics: m.metrics, Log: m.logger, VerifyLeader: m.store.VerifyLeader,
-		IsCurrent: m.apiserver.Statuses().IsCurrent,
+		IsCurrent: m.apiserver.Statuses().IsCurrent, Incarnation: m.store.Incarnation,
 	}
 }
 

@@ -29,6 +29,10 @@ simulate: ## Run the failover engine's seeded simulation; SEEDS=100000 FIRST=1
 simulate-cells: ## Simulate moves of slots during faults, and a KeySpace of 100 cells; MOVES=10000 FIRST=1
 	$(HOST_TEST) ./failover/internal/cells/cellsim -run 'Invariants|Scale' -count 1 -timeout 0 -v -moves $(or $(MOVES),10000) -first $(FIRST)
 
+.PHONY: simulate-cronjobs
+simulate-cronjobs: ## Simulate schedules of a CronJob during failovers, partitions and restores of the hub; SCHEDULES=1000
+	$(HOST_TEST) ./internal/cronjobs/plan -run Simulat -count 1 -v -schedules $(or $(SCHEDULES),1000)
+
 .PHONY: simulate-orders
 simulate-orders: ## Simulate release orders with a fault at every write, and with random faults; ORDERS=10000
 	$(HOST_TEST) ./placement/internal/release/order -run Fault -count 1 -timeout 0 -v -order-exhaustive -order-seeds $(or $(ORDERS),10000)

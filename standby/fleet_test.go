@@ -65,6 +65,7 @@ func newFleet(t *testing.T) *fleet {
 
 var resourceOf = map[string]string{
 	"ConfigMap": "configmaps", "Secret": secrets, "Service": "services", "PersistentVolumeClaim": claims, "ServiceAccount": "serviceaccounts",
+	"CronJob":    cronJobs,
 	"Deployment": "deployments.apps", "StatefulSet": statefulSets, "Ingress": "ingresses.networking.k8s.io", "Cache": "caches.example.test",
 	"StorageClass": "storageclasses.storage.k8s.io", "Pod": pods, "ReplicaSet": replicaSets, "HorizontalPodAutoscaler": autoscalers,
 	"ScaledObject": scaledObjects, "ScaledJob": scaledJobs,

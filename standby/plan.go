@@ -64,6 +64,7 @@ func planObject(t tenancy, key Key) *outcome {
 	p.applyTombstone()
 	if p.cluster == p.status.Active {
 		p.start()
+		p.gateOriginal()
 	} else {
 		p.stop()
 		p.follow()
@@ -129,6 +130,7 @@ func (p *objectPlan) start() {
 		removeAnnotations(wanted, annotationUnsaved)
 		if released := !awaitsScaleTarget(p) && halt.Release(wanted, Holder); released || m != p.mark || awaitsManagers(p.live, p.live) {
 			p.mark.put(wanted)
+			p.setGate(wanted)
 			p.setWrite(Start, wanted, p.live)
 		}
 	}
@@ -173,6 +175,7 @@ func (p *objectPlan) follow() {
 	inspect(p, wanted)
 	inspectOperator(p, source)
 	inspectAddress(p, source)
+	inspectCronJob(p, source)
 	awaitsDeletion := slices.Contains(p.tombstones[p.key], p.cluster) || slices.Contains(p.tombstones[p.key], p.status.Active)
 	if !p.busy && !awaitsDeletion && source.GetDeletionTimestamp() == nil && !leftToCertManager(p, source) {
 		p.copy(source, wanted)

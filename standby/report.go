@@ -23,6 +23,7 @@ const (
 	checkAddresses  = "StandbyAddresses"
 	checkDrift      = "StandbyDrift"
 	checkPods       = "StandbyPods"
+	checkCronJobs   = "StandbyCronJobs"
 )
 
 // The findings of these checks go into the conditions Running and Conflict, and not into the preflight.
@@ -35,7 +36,7 @@ const (
 var (
 	// deciding checks fail a target, in the order in which they are told; advisory ones warn.
 	deciding = []string{checkKinds, checkClasses, checkReferences, checkImages, checkObjects, checkOperators}
-	advisory = []string{checkData, checkLeftovers, checkAddresses, checkDrift, checkPods}
+	advisory = []string{checkData, checkLeftovers, checkAddresses, checkDrift, checkPods, checkCronJobs}
 )
 
 // Report writes into a status how the clusters stand, and returns the application's conditions

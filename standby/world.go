@@ -28,6 +28,7 @@ const (
 	statefulSets    = "statefulsets.apps"
 	serviceAccounts = "serviceaccounts"
 	pods            = "pods"
+	cronJobs        = "cronjobs.batch"
 	replicaSets     = "replicasets.apps"
 	autoscalers     = "horizontalpodautoscalers.autoscaling"
 )

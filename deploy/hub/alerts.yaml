@@ -103,6 +103,19 @@ groups:
     annotations:
       summary: Namespace {{ $labels.namespace }} uses more {{ $labels.resource }} than FleetQuota {{ $labels.name }} allows, so further increases are refused.
       runbook: tripodctl list fleetquotas -n {{ $labels.namespace }}
+  - alert: TripodCronJobWaiting
+    expr: max by (namespace, name, reason) (tripod_cronjob_waiting) == 1
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: The next Job of CronJob {{ $labels.namespace }}/{{ $labels.name }} cannot start, with the reason {{ $labels.reason }}.
+      runbook: kubectl --context hub -n {{ $labels.namespace }} describe cronjobhistory {{ $labels.name }}
+  - alert: TripodCronJobMissed
+    expr: time() - max by (namespace, name) (tripod_cronjob_last_miss_timestamp_seconds) < 3600
+    labels: {severity: warning}
+    annotations:
+      summary: CronJob {{ $labels.namespace }}/{{ $labels.name }} has missed a schedule, which the hub will not start.
+      runbook: kubectl --context hub -n {{ $labels.namespace }} describe cronjobhistory {{ $labels.name }}
   - alert: TripodReleaseOrderFailed
     expr: max by (namespace, name, reason) (tripod_release_order_phase{phase="Failed"}) == 1
     labels: {severity: warning}

@@ -609,6 +609,19 @@ tests:
     exp_samples: [{labels: '{namespace="pay",name="team",resource="pods"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_cronjob_waiting{namespace="pay",name="settle.books",reason="PreviousJobUnknown"}', values: '_x10 1+0x15'}
+  - {series: 'tripod_cronjob_last_miss_timestamp_seconds{namespace="pay",name="settle.books"}', values: '_x10 600+0x70'}
+  promql_expr_test:
+  - {eval_time: 11m, expr: 'ALERTS{alertname="TripodCronJobWaiting", alertstate="firing"}', exp_samples: []}
+  - eval_time: 15m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodCronJobWaiting", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",name="settle.books",reason="PreviousJobUnknown"}', value: 1}]
+  - eval_time: 15m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodCronJobMissed", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",name="settle.books"}', value: 1}]
+  - {eval_time: 75m, expr: 'ALERTS{alertname="TripodCronJobMissed"}', exp_samples: []}
+- interval: 1m
+  input_series:
   - {series: 'tripod_release_order_phase{namespace="pay",name="a",phase="Failed",reason="AnalysisFailed"}', values: '_x10 1+0x15'}
   - {series: 'tripod_release_order_phase{namespace="pay",name="b",phase="Aborted",reason="AbortedByUser"}', values: '_x10 1+0x15'}
   promql_expr_test:

@@ -1,4 +1,4 @@
-// Package crontab parses the schedules of backups and drills.
+// Package crontab parses the schedules of backups, drills and CronJobs.
 package crontab
 
 import (
@@ -22,6 +22,20 @@ func Parse(text string) (Schedule, error) {
 		return nil, errors.New("@every is not supported, because it has no fixed times")
 	}
 	return cron.ParseStandard(text)
+}
+
+// ParseCronJob reads a CronJob's schedule as Kubernetes does, including @every and a prefix such as "TZ=Asia/Shanghai ".
+func ParseCronJob(text string) (Schedule, error) {
+	if !strings.Contains(text, " ") && strings.Contains(text, "=") { // The library would panic.
+		return nil, errors.New("the schedule has a time zone but no times")
+	}
+	return cron.ParseStandard(text)
+}
+
+// Interval is the period of an @every schedule, and zero for a schedule with fixed times.
+func Interval(schedule Schedule) time.Duration {
+	every, _ := schedule.(cron.ConstantDelaySchedule)
+	return every.Delay
 }
 
 // ParseHourly is Parse for a schedule that must occur, and at most once an hour.

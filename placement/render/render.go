@@ -16,6 +16,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/filledin"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cronjobs/gate"
 	"tripod.dev/tripod/placement"
 )
 
@@ -60,6 +61,9 @@ func Render(template *unstructured.Unstructured, target Target) (*unstructured.U
 		return nil, err
 	}
 	v1alpha1.RenameStorageClasses(obj.Object, target.Cluster.StorageClasses.Local)
+	if err := gate.ClosePlaced(obj); err != nil {
+		return nil, fmt.Errorf("%s cannot be distributed: %w", describe(obj), err)
+	}
 	if target.Admit != nil {
 		if err := target.Admit(obj); err != nil {
 			return nil, err

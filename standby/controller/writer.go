@@ -25,6 +25,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/halt"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cronjobs/gate"
 	"tripod.dev/tripod/standby"
 )
 
@@ -302,8 +303,9 @@ func setManagers(
 func change(ctx context.Context, api dynamic.ResourceInterface, w standby.Write) (*unstructured.Unstructured, error) {
 	wanted := w.Wanted.DeepCopy()
 	wanted.SetResourceVersion(w.Live.GetResourceVersion())
-	if w.Act == standby.Start && w.Key.Resource == "cronjobs.batch" && len(halt.Holders(w.Live)) > 0 {
-		// Else it would make up for its last turn, which the cluster before has run.
+	if w.Act == standby.Start && w.Key.Resource == "cronjobs.batch" && len(halt.Holders(w.Live)) > 0 && !gate.IsClosed(wanted) {
+		// Otherwise the CronJob would repeat the last schedule of the previous cluster. With a start gate it may
+		// catch up, because the hub discards a Job whose schedule has already started.
 		marked, err := patch(ctx, api, w.Key.Name, map[string]any{
 			"metadata": map[string]any{"resourceVersion": w.Live.GetResourceVersion()}, "status": map[string]any{"lastScheduleTime": metav1.Now()},
 		}, "status")

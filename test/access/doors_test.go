@@ -44,7 +44,7 @@ func (s sample) in(namespace, suffix string) (name, text string) {
 
 func (s sample) kind() string { return strings.Fields(s.name)[0] }
 func (s sample) resource() string {
-	return strings.Replace(strings.ToLower(s.kind())+"s", "cys", "cies", 1)
+	return strings.NewReplacer("cys", "cies", "rys", "ries").Replace(strings.ToLower(s.kind()) + "s")
 }
 
 var (
@@ -62,6 +62,7 @@ var (
 		sample{"KeySpace NS/app", "spec: {database: app, tables: [{name: users, key: id}], cells: [{name: cellSUFFIX}]}"},
 		sample{"Tombstone NS/app", "spec: {object: {apiVersion: v1, kind: ConfigMap, name: none}, clusters: [NS]}"},
 		sample{"PlacementSlice NS/app", "spec: {placement: NS/none, placementUID: none}"},
+		sample{"CronJobHistory NS/app", "spec: {cronJob: none}"},
 		sample{"FleetQuota NS/app", "spec: {hard: {pods: 1000}}"},
 		sample{"ReleaseOrder NS/app", "spec: {applications: [{name: staged, revision: 2}]}"},
 		sample{"FreezeWindow NS", "spec: {reason: none, namespaces: [none]}"},

@@ -68,6 +68,7 @@ var benchmarks = []benchmark{
 		build: "toolbox", sets: "tests", where: inToolbox,
 		command: goTest("failover/guard/postgresql/internal/cell", "^TestCost", "-cells.rounds=20").withRounds("-cells.rounds")},
 	{name: "cell-simulation", summary: "Simulated moves with faults, and with 100 cells", command: makeTarget("simulate-cells")},
+	{name: "cronjobs", summary: "Simulated schedules of a CronJob during faults", command: makeTarget("simulate-cronjobs")},
 	{name: "release", summary: "Release orders beside Deployments and Argo Rollouts",
 		build: "toolbox build traefik argo-rollouts", command: measure("release"), where: asRootWithPriority, lab: true},
 	{name: "isolation", summary: "Isolation and inspection beside Kubernetes' probes and node controller (S130 to S139)",

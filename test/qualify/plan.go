@@ -41,6 +41,7 @@ func targets() []check {
 		target("test-race-scenarios", 20, "race"),
 		target("simulate", 180, "failover", "region"),
 		target("simulate-cells", 5, "cells"),
+		target("simulate-cronjobs", 1, "placement", "failover"),
 		target("simulate-orders", 15, "releases"),
 		target("fuzz", 21, "access"),
 		target("test-access", 30, "access"),

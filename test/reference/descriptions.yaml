@@ -227,7 +227,7 @@ reasons:
   NothingSelected: The selector matches no object.
   NothingToDo: The run has nothing to move.
   Observed: The agent can observe the state that it reports.
-  OnSchedule: No scheduled drill is overdue.
+  OnSchedule: No scheduled drill, or no Job of a CronJob, is overdue.
   Overtaken: Another role change has taken over the run's dataset, or the dataset was deleted.
   ParentPaused: The plan's run that created this run is paused.
   Partial: Only some hub members are connected to the cluster.

@@ -668,6 +668,16 @@ spec:
                     x-kubernetes-list-map-keys:
                     - name
                     x-kubernetes-list-type: map
+                  cronJobs:
+                    description: |-
+                      CronJobs says who starts scheduled Jobs. With AtMostOnce the hub starts each schedule in at most one cluster,
+                      and Jobs wait while the hub is unreachable. With PerCluster a cluster starts Jobs independently, so a schedule can
+                      run twice after a failover. The hub sets AtMostOnce when spec.standby is added. An older Application without
+                      this field behaves like PerCluster, and gets a warning.
+                    enum:
+                    - AtMostOnce
+                    - PerCluster
+                    type: string
                   exclude:
                     description: Exclude removes resources, such as secrets, from
                       the default set.

@@ -56,6 +56,11 @@ type Standby struct {
 	// +kubebuilder:validation:items:Enum=configmaps;secrets;serviceaccounts;persistentvolumeclaims;services;deployments;statefulsets;daemonsets;cronjobs;horizontalpodautoscalers;poddisruptionbudgets;ingresses;networkpolicies
 	// +listType=set
 	Exclude []string `json:"exclude,omitempty"`
+	// CronJobs says who starts scheduled Jobs. With AtMostOnce the hub starts each schedule in at most one cluster,
+	// and Jobs wait while the hub is unreachable. With PerCluster a cluster starts Jobs independently, so a schedule can
+	// run twice after a failover. The hub sets AtMostOnce when spec.standby is added. An older Application without
+	// this field behaves like PerCluster, and gets a warning.
+	CronJobs CronJobMode `json:"cronJobs,omitempty"`
 }
 
 // StandbyCluster is one cluster of a standby application, with its registries and host names. When an object is copied,

@@ -50,6 +50,8 @@ type Member struct {
 	Log       *slog.Logger
 	// VerifyLeader fails unless a majority confirms that this member is still the leader.
 	VerifyLeader func(context.Context) error
+	// Incarnation changes when the hub is restored from a backup or recovered from one member. It may then have lost writes.
+	Incarnation func() uint64
 	// Cache reads the kinds that the failover controller watches. Cache and Forecast are set only for NewController.
 	Cache    client.Reader
 	Forecast Forecaster

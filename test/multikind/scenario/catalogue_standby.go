@@ -15,5 +15,8 @@ func standbys() []Scenario {
 		{ID: "S128", Disaster: "A standby cluster lacks an operator's workload and a ServiceAccount's pull Secret",
 			Passes: "The preflight names each problem. After they are fixed, the application moves and runs.",
 			Proofs: []Proof{sometimes("TestS128StandbyLacksAnOperatorAndAPullSecret")}},
+		{ID: "S192", Disaster: "An application with [CronJobs](cronjobs.md) is switched over during a long Job, and then its center loses power and returns",
+			Passes: "Each schedule starts in one cluster or is reported as missed. Under `Forbid`, the next Job waits until the previous one ends or is released.",
+			Proofs: []Proof{sometimes("TestS192EachScheduleStartsAtMostOnce")}},
 	}
 }

@@ -176,6 +176,8 @@ spec: {policyName: tripod-agent-volumes, validationActions: [Deny]}
 - {apiGroups: [batch], resources: [cronjobs], verbs: *write}
 # A CronJob that is started does not make up for the turns that ran elsewhere.
 - {apiGroups: [batch], resources: [cronjobs/status], verbs: [patch]}
+# The hub resumes one Job for each schedule, and deletes its duplicates.
+- {apiGroups: [batch], resources: [jobs], verbs: [patch, delete]}
 - {apiGroups: [autoscaling], resources: [horizontalpodautoscalers], verbs: *write}
 - {apiGroups: [networking.k8s.io], resources: [ingresses, networkpolicies], verbs: *write}
 - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: *write}

@@ -147,6 +147,7 @@ export const checkName = dictionary({
   StandbyOperators: ["Operators", "Operator 状态"],
   StandbyAddresses: ["Load balancer addresses", "负载均衡器地址"],
   StandbyDrift: ["Configuration drift", "配置漂移"],
+  StandbyCronJobs: ["CronJobs", "CronJob"],
   StandbyPods: ["Pods in the standby", "备用端的 Pod"],
   Applications: ["Applications", "应用范围"],
   Application: ["Application", "应用"],
