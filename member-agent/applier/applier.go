@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/rest"
@@ -86,6 +87,8 @@ type cluster interface {
 	// watch calls changed for each event on objects of the key's kind that carry the
 	// label. Calling it again for the same kind and label does nothing.
 	watch(key *agentv1.ObjectKey, label string, changed watcher)
+	// expandClaim raises the storage request of a PersistentVolumeClaim to size, and never lowers it.
+	expandClaim(ctx context.Context, namespace, name string, size resource.Quantity) error
 	// run serves the watches until ctx ends.
 	run(ctx context.Context)
 }

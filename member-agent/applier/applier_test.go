@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -96,6 +97,8 @@ func (m *memory) apply(_ context.Context, obj *unstructured.Unstructured, trial 
 	m.objects[idOf(obj)] = obj
 	return obj.DeepCopy(), nil
 }
+
+func (m *memory) expandClaim(context.Context, string, string, resource.Quantity) error { return nil }
 
 func (m *memory) claims(context.Context, *unstructured.Unstructured) ([]string, error) {
 	return nil, nil

@@ -121,7 +121,7 @@ func (p *placing) makeSo(ctx context.Context) (_ *unstructured.Unstructured, err
 		mark(p.wanted, v1alpha1.ManagedByTripod, p.fleet)
 		p.wanted.SetResourceVersion(onlyCreate)
 	case ownership.Apply:
-		return p.update(ctx, live, facts)
+		return p.updateWithClaims(ctx, live, facts)
 	case ownership.Adopt:
 		p.config.Log.Info("taking over management of an existing object, because an administrator labeled it for adoption",
 			"object", p.id.String(), "placement", p.order.placement)

@@ -25,7 +25,6 @@ import (
 	"k8s.io/kubernetes/pkg/capabilities"
 	"k8s.io/kubernetes/pkg/controlplane"
 	controlplaneapiserver "k8s.io/kubernetes/pkg/controlplane/apiserver"
-	appsrest "k8s.io/kubernetes/pkg/registry/apps/rest"
 	autoscalingrest "k8s.io/kubernetes/pkg/registry/autoscaling/rest"
 	batchrest "k8s.io/kubernetes/pkg/registry/batch/rest"
 	endpointstore "k8s.io/kubernetes/pkg/registry/core/endpoint/storage"
@@ -86,7 +85,7 @@ func StorageProviders(c *controlplaneapiserver.CompletedConfig, d discovery.Disc
 		}
 	}
 	return append(providers,
-		appsrest.StorageProvider{},
+		appsProvider{},
 		autoscalingrest.RESTStorageProvider{},
 		batchrest.RESTStorageProvider{},
 		networkingrest.RESTStorageProvider{},
