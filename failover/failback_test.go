@@ -39,6 +39,24 @@ func TestAFailbackReturnsToTheOriginalShape(t *testing.T) {
 	}
 }
 
+func TestANewHubLeaderDelaysOnlyAnAutomaticFailback(t *testing.T) {
+	w := away(t)
+	w.live(600 * time.Second)
+	w.since["north-1"] = w.s.Uptime
+	app := w.app().DeepCopy()
+	app.Spec.Failover.Failback = v1alpha1.FailbackAutomatic
+	w.stamp(app)
+	replace(w.s.Applications, app)
+	runs := len(w.s.Runs)
+	if w.beats(20); len(w.s.Runs) != runs {
+		t.Fatal("an automatic failback has started")
+	}
+	w.home("ann", "")
+	if w.beats(20); w.planned().Status.Phase != v1alpha1.RunCompleted {
+		t.Errorf("the requested failback is %s (%s)", w.planned().Status.Phase, w.planned().Status.Reason)
+	}
+}
+
 func TestAFailbackIsRefusedWhileItsGateIsShut(t *testing.T) {
 	for name, tc := range map[string]struct {
 		reason string

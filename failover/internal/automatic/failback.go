@@ -3,7 +3,6 @@ package automatic
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/planning"
@@ -43,12 +42,6 @@ func WhyNoFailback(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	if why := replicas.WhyHeld(s, app, away, home); why != "" {
 		return snapshot.ReasonHeld, why
 	}
-	// An outage during which there was no leader has left no hold.
-	if stable, hold := s.Fleet.Sightings[home].Stable, replicas.HoldTime(app); stable < hold {
-		return snapshot.ReasonHeld,
-			fmt.Sprintf("it is too early to fail back. Cluster %s has been connected to the current hub leader for only %v, and must be stable for %v. Try again later",
-				home, stable.Round(time.Second), hold)
-	}
 	for _, d := range away {
 		if snapshot.ReplicatesAsynchronously(d, *snapshot.Member(d, home)) {
 			continue // the switchover's catch-up proof is sufficient
@@ -79,6 +72,9 @@ func failback(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 		}
 	}
 	home := away[0].Home()
+	if s.Fleet.Sightings[home].Stable < replicas.HoldTime(app) {
+		return nil // An outage during which the hub had no leader has left no hold.
+	}
 	if reason, _ := WhyNoFailback(s, det, app, away, ""); reason != "" || onIsolatedNode(s, home, away...) || cutOffFromClients(s, app, home) {
 		return nil
 	}

@@ -318,6 +318,9 @@ func heldCheck(s *snapshot.Snapshot, app *v1alpha1.Application, d *v1alpha1.Data
 		c.Message = fmt.Sprintf(
 			"cluster %s is excluded from automatic failover until it has been stable for %v, because it recently had an outage or a change of primary",
 			cluster, replicas.HoldTime(app))
+	} else if ms != nil && ms.HeldSince != nil && cluster == d.Home() {
+		c.Message = fmt.Sprintf("a failover to cluster %s is possible, but a failback is refused until the cluster has been stable for %v",
+			cluster, replicas.HoldTime(app))
 	}
 	return c
 }

@@ -40,6 +40,10 @@ func PrintRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 	}
 	printMeasured(w, s.Measured)
 	for _, d := range s.Datasets {
+		if run.Spec.Action == v1alpha1.ActionDrill {
+			fmt.Fprintf(w, "dataset   %s: a drill does not move the primary\n", d.Name)
+			continue
+		}
 		fmt.Fprintf(w, "dataset   %s: old primary %s; new primary promoted: %t; traffic switched: %t; failover counter (epoch) from %d to %d\n",
 			d.Name, describeFence(d.FenceProof), d.Promoted, d.Routed, d.PreviousEpoch, d.Epoch)
 	}
