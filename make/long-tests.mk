@@ -57,6 +57,7 @@ test-charts: build clients ## Compare direct and placed installations of rendere
 	cd test/arrive/flux && $(GO) build -o ../../../bin/ tool && \
 		install -m 644 "$$($(GO) list -m -f '{{.Dir}}' github.com/fluxcd/kustomize-controller)"/config/crd/bases/*_kustomizations.yaml ../../../bin/kustomizations.yaml
 	$(HOST_TEST) ./test/arrive -count 1 -timeout 0 -v -run 'TestArrive|TestReleases' -gitops -releases $(call corpus,releases)
+	TRIPOD_EXHAUSTIVE=1 $(HOST_TEST) ./test/arrive -count 1 -v -run TestPipelines -gitops
 
 # Istio's generated code compiles faster without optimization, and the test measures no time.
 ISTIO_BUILD = -tags disable_pgv -ldflags='-s -w' $(foreach p,istio.io/ github.com/envoyproxy/ sigs.k8s.io/gateway-api,-gcflags='$(p)...=-N -l -dwarf=false')

@@ -26,6 +26,7 @@ import (
 	"tripod.dev/tripod/member-agent/internal/imagecheck"
 	"tripod.dev/tripod/member-agent/internal/isolation"
 	"tripod.dev/tripod/member-agent/internal/traffic"
+	"tripod.dev/tripod/member-agent/internal/webhook"
 	"tripod.dev/tripod/member-agent/pledging"
 	"tripod.dev/tripod/member-agent/pods"
 	"tripod.dev/tripod/member-agent/reporter"
@@ -106,6 +107,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.health().run(ctx) })
 	group.Go(func() error { return a.probe.run(ctx) })
 	group.Go(func() error { return a.work(ctx) })
+	group.Go(func() error { return a.serveWebhook(ctx) })
 	err := group.Wait()
 	if errors.Is(err, context.Canceled) {
 		return nil
@@ -273,6 +275,19 @@ func (a *Agent) serveDNS(ctx context.Context, names *dns.Fallback) error {
 	if err := names.Run(ctx, a.config.DNSListen); err != nil {
 		a.config.Logger.Error("the agent's fallback DNS server is not running, so names in the hub's DNS zones will not resolve while the hub is down; "+
 			"check --listen-dns", "error", err)
+	}
+	return nil
+}
+
+// serveWebhook only logs a failure, for the same reason.
+func (a *Agent) serveWebhook(ctx context.Context) error {
+	if a.config.WebhookListen == "" {
+		return nil
+	}
+	server := &webhook.Server{Client: a.local, Namespace: a.config.Namespace, Listen: a.config.WebhookListen, Log: a.config.Logger}
+	if err := server.Run(ctx); err != nil {
+		a.config.Logger.Error("the agent's admission webhook is not running, so the cluster will reject redeployments of protected databases; "+
+			"check --listen-webhook", "error", err)
 	}
 	return nil
 }

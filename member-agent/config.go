@@ -39,6 +39,8 @@ type Config struct {
 	HealthListen string
 	// DNSListen is where the hub's zones are served while the hub is down; empty serves none.
 	DNSListen string
+	// WebhookListen is the address of the admission webhook; empty disables it.
+	WebhookListen string
 	// Drivers are the dataset drivers beside the agent: the path of each one's Unix
 	// socket by its name.
 	Drivers map[string]string

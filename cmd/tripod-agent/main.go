@@ -38,7 +38,7 @@ and 6444. Databases' guards and the agents of other clusters connect to --listen
 type flags struct {
 	cluster, hub, hubAPI, tokenFile, namespace, replica string
 	guard, health, kubeconfig, level, drivers, proxy    string
-	settings, dns                                       string
+	settings, dns, webhook                              string
 }
 
 func main() {
@@ -77,6 +77,7 @@ func newCommand() *cobra.Command {
 	text(&f.guard, "listen-guard", ":7443", "address on which the agent accepts connections from tripod-guard in the database pods")
 	text(&f.health, "listen-health", ":7080", "address of /healthz, /readyz and /metrics; empty disables them")
 	text(&f.dns, "listen-dns", ":7053", "address of the DNS server that answers for the hub's zones while the hub is down; empty disables it")
+	text(&f.webhook, "listen-webhook", ":7444", "address of the admission webhook that lets pipelines redeploy protected databases; empty disables it")
 	text(&f.drivers, "drivers", "", "external dataset drivers, NAME=/path/to/driver.sock, separated by commas")
 	text(&f.settings, "driver-settings", "", "settings of built-in dataset drivers, NAME.KEY=VALUE, separated by commas")
 	text(&f.kubeconfig, "kubeconfig", "", "kubeconfig of this cluster; default: the pod's service account")
@@ -132,7 +133,8 @@ func run(ctx context.Context, f flags) error {
 	agent, err := memberagent.New(memberagent.Config{
 		Cluster: f.cluster, Hub: endpoint.Parse(f.hub, endpoint.RPCPort), HubAPI: endpoint.Parse(f.hubAPI, endpoint.APIPort),
 		HubProxy: proxy, JoinTokenFile: f.tokenFile, Namespace: f.namespace, Replica: f.replica, Version: version,
-		GuardListen: f.guard, HealthListen: f.health, DNSListen: f.dns, RESTConfig: local, Drivers: drivers, DriverSettings: settings, Logger: logger,
+		GuardListen: f.guard, HealthListen: f.health, DNSListen: f.dns, WebhookListen: f.webhook,
+		RESTConfig: local, Drivers: drivers, DriverSettings: settings, Logger: logger,
 	})
 	if err != nil {
 		return err

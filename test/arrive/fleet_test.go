@@ -91,13 +91,13 @@ func (s *server) join(t *testing.T, hub *server, address string) {
 }
 
 // runAgent runs the agent of a cluster that has its manifest, until the test ends.
-func (s *server) runAgent(t *testing.T, address string) {
+func (s *server) runAgent(t *testing.T, address string, flags ...string) {
 	var secret corev1.Secret
 	must(t, s.Get(t.Context(), client.ObjectKey{Namespace: "tripod-system", Name: "tripod-agent-join"}, &secret))
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
 	writeKubeconfig(t, kubeconfig, s.host, strings.TrimSpace(s.does(t, "kubectl -n tripod-system create token tripod-agent --duration=24h")))
-	kubeapi.Run(t, program(t, "tripod-agent"), "--cluster="+s.name, "--hub", address, "--kubeconfig", kubeconfig,
-		"--join-token-file", file(t, string(secret.Data["token"])), "--listen-guard", "127.0.0.1:0", "--listen-health", "")
+	kubeapi.Run(t, program(t, "tripod-agent"), append([]string{"--cluster=" + s.name, "--hub", address, "--kubeconfig", kubeconfig,
+		"--join-token-file", file(t, string(secret.Data["token"])), "--listen-guard", "127.0.0.1:0", "--listen-health", "", "--listen-webhook", ""}, flags...)...)
 }
 
 func writeKubeconfig(t *testing.T, path, host, token string) {

@@ -17,11 +17,18 @@ import (
 	"tripod.dev/tripod/internal/controller/kinds"
 )
 
+// fieldManager exempts tripodctl's updates from the agent's admission policies and webhook.
+const fieldManager = "tripodctl"
+
 // NewClient knows the kinds of Kubernetes and of Tripod.
 func NewClient(config *rest.Config) (client.Client, error) {
 	config = rest.CopyConfig(config)
 	config.QPS, config.Burst, config.WarningHandlerWithContext = 100, 200, rest.NoWarnings{}
-	return kinds.NewClient(config)
+	api, err := kinds.NewClient(config)
+	if err != nil {
+		return nil, err
+	}
+	return client.WithFieldOwner(api, fieldManager), nil
 }
 
 // Gateway leads through the hub to one cluster, with the caller's own permissions.

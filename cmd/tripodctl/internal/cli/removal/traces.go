@@ -83,7 +83,7 @@ func (a *agent) owns(o *object) bool {
 		return named || o.Kind == "ConfigMap" && o.Labels[record.LabelType] != ""
 	}
 	return named && slices.Contains([]string{"ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding", "PriorityClass",
-		"ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"}, o.Kind)
+		"ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding", "MutatingWebhookConfiguration"}, o.Kind)
 }
 
 // unmark takes Tripod's labels, annotations and field ownership from an object, and says
