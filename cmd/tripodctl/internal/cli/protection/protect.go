@@ -33,6 +33,8 @@ back to the original StatefulSet. --rollback abandons an unfinished takeover.
 
 -o yaml only prints the manifests for the hub, for use with kubectl or Git. Applying them does not
 affect the running database. Run the command with --yes afterwards to complete the takeover.
+For a database that is already protected, -o yaml prints its current manifests without the Secrets.
+
 To undo a completed takeover, use "tripodctl remove protection".`
 
 func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
@@ -81,6 +83,8 @@ func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 			case output == "":
 				t.Steps().Print(cmd.OutOrStdout())
 				return nil
+			case t.Protected():
+				return t.Export(cmd.Context(), cmd.OutOrStdout())
 			}
 			t.Steps().Print(cmd.ErrOrStderr())
 			return t.PrintManifests(cmd.OutOrStdout())

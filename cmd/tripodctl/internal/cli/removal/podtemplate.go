@@ -9,12 +9,12 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"tripod.dev/tripod/cmd/tripodctl/internal/cli/takeover"
 	"tripod.dev/tripod/failover/guard/unguarded"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// releaseContainer is the init container that hands the volume over to a plain PostgreSQL.
-const releaseContainer = "tripod-release"
+const releaseContainer = takeover.ReleaseContainer
 
 func commandOf(c *corev1.Container) []string { return slices.Concat(c.Command, c.Args) }
 

@@ -56,6 +56,11 @@ func (h *Hub) protection(ctx context.Context, key client.ObjectKey, connect func
 		if s := operated.remainingSteps(ctx); !s.Empty() {
 			return s, nil
 		}
+		if leftover, _ := takeover.LeftoverPlacement(ctx, h.api, key); leftover != nil {
+			s := &Steps{}
+			h.handBack(s, key)
+			return s, nil
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -94,6 +99,10 @@ func (db *database) guardedSteps(ctx context.Context, key client.ObjectKey) (*St
 		return nil, err
 	}
 	s.Add(db.deleteDataset, "delete Dataset %s and the Secrets with the certificates that Tripod issued for its pods", key)
+	if db.placement != nil && takeover.IsOwnPlacement(db.placement) {
+		db.hub.handBack(s, key)
+		s.Note("Deploy the StatefulSet only to cluster %s from now on. In another cluster, it would start on a former standby's volume.", db.primary)
+	}
 	s.Note("The standbys' volumes contain outdated data. Delete them when you no longer need them.")
 	if takeover.TookOver(&db.set) {
 		s.Note("The database returns to its original directory, command and configuration files. The Dataset's parameters no longer apply.")
@@ -103,7 +112,7 @@ func (db *database) guardedSteps(ctx context.Context, key client.ObjectKey) (*St
 			s.Note("The database starts a new binlog, so take a new full backup. Delete .tripod-aside on the volume when you no longer need the old files.")
 		}
 	}
-	s.Note("If you sync the database's manifests from Git, pause syncing and commit this command's changes to Git. " +
+	s.Note("If you sync the database's manifests from Git to the hub, pause syncing and commit this command's changes to Git. " +
 		"The old manifests can no longer start the database.")
 	return s, nil
 }
@@ -193,6 +202,7 @@ func (db *database) dropStandbys(ctx context.Context) error {
 	d := &db.dataset
 	if err := procedure.Edit(ctx, db.hub.api, d, func() error {
 		d.Spec.Members = slices.DeleteFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool { return m.Cluster != db.primary })
+		d.Spec.MinimumReplicas = min(d.Spec.MinimumReplicas, 1) // The hub rejects a higher value for a single member.
 		return db.unmoved()
 	}); err != nil {
 		return err

@@ -37,26 +37,32 @@ type clientScope struct {
 func (t *Takeover) planClients(ctx context.Context, members []v1alpha1.DatasetMember) error {
 	scope := clientScope{t.Request, &t.findings, t.hub, t.clusters, t.guarded, members}
 	t.services, t.workloads = serviceConversion{clientScope: scope}, standbyWorkloads{clientScope: scope}
+	t.services.detached = scope.hasDetachedRoute(ctx)
 	t.services.plan(ctx, t.hubOutdated)
 	return t.workloads.plan(ctx, t.services.names(), t.primary)
 }
 
 // addClientSteps turns a failure into a warning, unless a flag asks for the step: the database is protected either way.
 func (t *Takeover) addClientSteps(s *procedure.Steps) {
-	failed := false
+	var failure error
 	optional := func(required bool, consequence string, do func(context.Context) error) func(context.Context) error {
 		return func(ctx context.Context) error {
-			err := errors.New("the database's Services could not be set up to route to the primary (see the warning above)")
-			if !failed {
+			var err error
+			if failure == nil {
 				err = do(ctx)
+			} else {
+				err = fmt.Errorf("the database's Services could not be set up to route to the primary: %w", failure)
 			}
 			if err == nil || required || errors.Is(ctx.Err(), context.Canceled) {
 				return err
 			}
-			failed = true
+			failure = err
 			s.Note("WARNING: The database is protected, but %s. Fix the following problem, and run this command again:\n  %v", consequence, err)
 			return nil
 		}
+	}
+	if t.services.detached {
+		s.Add(t.services.attachRoute, "make the existing GlobalService %s follow the primary again", t.Set)
 	}
 	if len(t.services.entries) > 0 {
 		s.Add(optional(t.RequireServices, "its clients may be unable to write after a failover", t.services.apply),

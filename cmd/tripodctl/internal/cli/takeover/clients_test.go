@@ -109,12 +109,12 @@ func TestPrintedManifestsIncludeTheClients(t *testing.T) {
 }
 
 func TestAnUnconfirmedRouteIsUndone(t *testing.T) {
-	for _, r := range []Request{{}, {Host: "db.example.test"}, {RequireServices: true}} {
+	for _, r := range []Request{{}, {Host: "db.example.test"}, {RequireServices: true}, {Workloads: []string{"all"}}} {
 		synctest.Test(t, func(t *testing.T) {
 			taken, steps := cardsCase{request: r}.plan(t)
 			var out strings.Builder
 			err := steps.Run(t.Context(), &out, time.Second)
-			if (err != nil) != r.RequireServices || !strings.Contains(fmt.Sprint(&out, err), "cluster b has not confirmed the route") {
+			if (err != nil) != (r.RequireServices || r.Workloads != nil) || !strings.Contains(fmt.Sprint(&out, err), "cluster b has not confirmed the route") {
 				t.Errorf("error %v after %s", err, &out)
 			}
 			var g v1alpha1.GlobalService

@@ -62,14 +62,7 @@ func (r Request) manifests(set *appsv1.StatefulSet, s survey, members []v1alpha1
 	if r.Host != "" {
 		objects, app.Spec.Services = append(objects, r.globalService(members)), []string{name}
 	}
-	if len(needs) > 0 {
-		var selectors []v1alpha1.ResourceSelector
-		for _, o := range needs {
-			selectors = append(selectors, v1alpha1.ResourceSelector{APIVersion: "v1", Kind: o.GetObjectKind().GroupVersionKind().Kind, Name: o.GetName()})
-		}
-		objects = append(append(objects, needs...), r.placement(name+"-needs", r.To, selectors))
-	}
-	objects = append(append(objects, budget...), app)
+	objects = append(slices.Concat(objects, needs, budget), app)
 	for _, o := range objects[1:] { // a rollback keeps the namespace
 		annotations := map[string]string{v1alpha1.AnnotationCreatedBy: "protect"}
 		maps.Copy(annotations, o.GetAnnotations())
@@ -142,13 +135,21 @@ func allWritten(api client.Client, objects []client.Object) (all []*unstructured
 	return all, nil
 }
 
-// PrintManifests writes the hub's objects as YAML.
+// PrintManifests writes the objects that the takeover would create in the hub as YAML.
 func (t *Takeover) PrintManifests(out io.Writer) error {
-	if len(t.objects) == 0 {
+	switch {
+	case len(t.objects) == 0:
 		return fmt.Errorf("there is nothing to print, because an earlier `tripodctl protect` has already applied the manifests of %s. "+
 			"Use --yes instead of -o to continue", t.Set)
+	case t.needsCleanup():
+		return fmt.Errorf("the manifests would conflict with what an earlier protection of %s has left. Run the command with --yes first, "+
+			"and then with -o yaml", t.Set)
 	}
-	for _, o := range t.printed {
+	return printYAML(out, t.printed)
+}
+
+func printYAML(out io.Writer, objects []*unstructured.Unstructured) error {
+	for _, o := range objects {
 		text, err := yaml.Marshal(o.Object)
 		if err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -71,20 +72,28 @@ func (t *Takeover) get(ctx context.Context, cluster string, n need) (*unstructur
 	return o, t.clusters[cluster].Get(ctx, client.ObjectKey{Namespace: t.Set.Namespace, Name: n.name}, o)
 }
 
-// copyNeeds returns templates of what the pod names and a standby's cluster lacks. The
-// originals stay their owners'.
+// needsSuffix ends the name of the Placement that deploys the copies of what the pod names.
+const needsSuffix = "-needs"
+
+// copyNeeds returns templates of what the pod names and a standby's cluster lacks, and their Placement. A copy from an
+// earlier protection may be outdated, so it counts as missing. The originals stay their owners'.
 func (t *Takeover) copyNeeds(ctx context.Context, set *appsv1.StatefulSet) (copies []client.Object, _ error) {
+	var selectors []v1alpha1.ResourceSelector
+	clusters := sets.New[string]()
 	for _, n := range needsOf(&set.Spec.Template.Spec) {
 		o, err := t.get(ctx, t.Cluster, n)
-		lacks := func(cluster string) bool { _, err := t.get(ctx, cluster, n); return err != nil }
+		lacking := slices.DeleteFunc(slices.Clone(t.To), func(cluster string) bool {
+			there, err := t.get(ctx, cluster, n)
+			return err == nil && !t.isEarlierCopy(there)
+		})
 		switch {
 		case apierrors.IsNotFound(err) && n == need{"Secret", t.TLSSecret}:
 			t.miss("cluster %s has no Secret %s/%s for --tls-secret. Create the Secret, or correct its name", t.Cluster, t.Set.Namespace, n.name)
 		case apierrors.IsNotFound(err): // an optional one
 		case err != nil:
 			return nil, fmt.Errorf("cannot read %s %s in %s: %w", n.kind, n.name, t.Cluster, err)
-		case !slices.ContainsFunc(t.To, lacks):
-		case o.GetLabels()[v1alpha1.LabelManagedBy] != "":
+		case len(lacking) == 0:
+		case o.GetLabels()[v1alpha1.LabelManagedBy] != "" && !t.isEarlierCopy(o):
 			t.miss("the standbys would lack %s %s, which a Placement deploys to cluster %s. Extend that Placement to the clusters %v",
 				n.kind, n.name, t.Cluster, t.To)
 		default:
@@ -96,18 +105,25 @@ func (t *Takeover) copyNeeds(ctx context.Context, set *appsv1.StatefulSet) (copi
 			for _, bound := range []string{"volumeName", "dataSource", "dataSourceRef", "selector"} {
 				unstructured.RemoveNestedField(o.Object, "spec", bound)
 			}
-			copies = append(copies, o)
+			copies, selectors = append(copies, o), append(selectors, v1alpha1.ResourceSelector{APIVersion: "v1", Kind: n.kind, Name: n.name})
+			clusters.Insert(lacking...)
 		}
 	}
-	return copies, nil
+	if len(copies) == 0 {
+		return nil, nil
+	}
+	return append(copies, t.placement(t.Set.Name+needsSuffix, sets.List(clusters), selectors)), nil
+}
+
+// isEarlierCopy is true for an object in a cluster that copyNeeds has copied for this database before.
+func (t *Takeover) isEarlierCopy(o client.Object) bool {
+	return CreatedByProtect(o) && o.GetAnnotations()[v1alpha1.AnnotationPlacement] == t.Set.String()+needsSuffix
 }
 
 // checkCluster names what a cluster lacks for a copy. What the caller may not read is not checked.
 func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1.StatefulSet) {
 	api := t.clusters[cluster]
-	if err := CheckReusedName(ctx, api, t.Set); err != nil {
-		t.miss("in cluster %s, %v", cluster, err)
-	}
+	t.checkEarlierProtection(ctx, cluster)
 	var namespace corev1.Namespace
 	if api.Get(ctx, client.ObjectKey{Name: set.Namespace}, &namespace) == nil && namespace.Labels[v1alpha1.LabelHubNamespace] == "" {
 		t.note("If you apply the manifests yourself, first allow the hub to manage the namespace: kubectl --context %s label namespace %s %s=true",
@@ -128,10 +144,6 @@ func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1
 	}
 	if cluster == t.Cluster {
 		return
-	}
-	if there := new(appsv1.StatefulSet); api.Get(ctx, t.Set, there) == nil && !TookOver(there) {
-		t.miss("cluster %s cannot get a standby, because it already has a StatefulSet %s. Delete the StatefulSet there, or remove that cluster from --to",
-			cluster, t.Set)
 	}
 	for _, claim := range set.Spec.VolumeClaimTemplates {
 		if class := claim.Spec.StorageClassName; class != nil && *class != "" &&
@@ -188,6 +200,4 @@ func (t *Takeover) checkStatefulSet(set *appsv1.StatefulSet) {
 	if pod := set.Spec.Template.Spec; pod.HostPID || pod.ShareProcessNamespace != nil && *pod.ShareProcessNamespace {
 		t.miss("Tripod's supervisor process (tripod-guard) must be PID 1 of its container. Remove hostPID and shareProcessNamespace from the pod template")
 	}
-	t.note("If Helm, Argo CD or Flux manages this StatefulSet in cluster %s, stop that tool from syncing the StatefulSet, or it will undo Tripod's changes.",
-		t.Cluster)
 }

@@ -9,10 +9,11 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/internal/ownership"
 )
 
-// annotationOriginal, on a StatefulSet that was taken over, holds the whole original for a rollback.
-const annotationOriginal = "tripod.dev/original-statefulset"
+const annotationOriginal = ownership.AnnotationOriginalStatefulSet
 
 func recordOriginal(set, original *appsv1.StatefulSet) {
 	meta := ownMeta(original)
@@ -65,9 +66,14 @@ func layoutOf(guarded *appsv1.StatefulSet) (l layout) {
 	return l
 }
 
-// runsOriginal is true for a pod without the guard that is not being deleted.
+// ReleaseContainer is the init container with which `tripodctl remove protection` hands the volume back to the plain database.
+const ReleaseContainer = "tripod-release"
+
+// runsOriginal is true for a pod that does not run the guard and is not being deleted. The pod that a removal has
+// started still has the guard's binary.
 func runsOriginal(pod *corev1.Pod) bool {
-	return pod.DeletionTimestamp == nil && !slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == volumeProgram })
+	hasGuard := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == volumeProgram })
+	return pod.DeletionTimestamp == nil && (!hasGuard || containerNamed(pod.Spec.InitContainers, ReleaseContainer) != nil)
 }
 
 func containerNamed(containers []corev1.Container, name string) *corev1.Container {

@@ -1,7 +1,6 @@
 package takeover
 
 import (
-	"strings"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -11,13 +10,13 @@ import (
 	"tripod.dev/tripod/member-agent/pledging"
 )
 
-func TestANameWhoseEpochHasNoUIDIsRefused(t *testing.T) {
+func TestAnEpochWithoutAUIDNeedsAPlaceholder(t *testing.T) {
 	// A takeover that was rolled back leaves epoch 1, and can be repeated.
 	name := request.Set.String()
 	for _, tc := range []struct {
-		epoch   int64
-		owners  map[string]pledging.Owner
-		refused bool
+		epoch  int64
+		owners map[string]pledging.Owner
+		reset  bool
 	}{{1, nil, false}, {2, nil, true}, {2, map[string]pledging.Owner{name: {UID: "deleted"}}, false}} {
 		record := pledging.ClusterRecord{Client: fake.NewClientset(), Namespace: "tripod-system"}
 		_, err := record.Keep(t.Context(), pledging.Promises{Epochs: map[string]int64{name: tc.epoch, "other/db": 7}, Owners: tc.owners})
@@ -29,8 +28,8 @@ func TestANameWhoseEpochHasNoUIDIsRefused(t *testing.T) {
 		set, _ := example(t)
 		taken := &Takeover{Request: request, clusters: map[string]client.Client{request.Cluster: fakeClient(t, state)}}
 		taken.checkCluster(t.Context(), request.Cluster, set)
-		if got := strings.Contains(strings.Join(taken.missing, "\n"), "deleted Dataset"); got != tc.refused {
-			t.Errorf("with %+v, the findings are %q", tc, taken.missing)
+		if taken.resetEpochs != tc.reset || len(taken.missing) > 0 {
+			t.Errorf("with %+v, resetEpochs is %t and the findings are %q", tc, taken.resetEpochs, taken.missing)
 		}
 	}
 }

@@ -206,7 +206,7 @@ func (t *Takeover) deleteHubObjects(ctx context.Context) error {
 	if err := cmp.Or(err, procedure.DeleteAndAwait(ctx, t.hub, budget...)); err != nil {
 		return err
 	}
-	needs, main := &v1alpha1.Placement{ObjectMeta: t.named(t.Set.Name + "-needs")}, &v1alpha1.Placement{ObjectMeta: t.named(t.Set.Name)}
+	needs, main := &v1alpha1.Placement{ObjectMeta: t.named(t.Set.Name + needsSuffix)}, &v1alpha1.Placement{ObjectMeta: t.named(t.Set.Name)}
 	var placements []*v1alpha1.Placement
 	for _, p := range []*v1alpha1.Placement{needs, main} {
 		err := procedure.Edit(ctx, t.hub, p, func() error {
@@ -221,8 +221,11 @@ func (t *Takeover) deleteHubObjects(ctx context.Context) error {
 		}
 	}
 	group := v1alpha1.GroupVersion.String()
-	application := []v1alpha1.ResourceSelector{{APIVersion: group, Kind: "Application", Name: t.Set.Name},
-		{APIVersion: group, Kind: "GlobalService", Name: t.Set.Name}}
+	application := []v1alpha1.ResourceSelector{{APIVersion: group, Kind: "Application", Name: t.Set.Name}}
+	// A GlobalService with one endpoint remains from an earlier protection, and clients may use its DNS name.
+	if g := new(v1alpha1.GlobalService); t.hub.Get(ctx, t.Set, g) != nil || len(g.Spec.Endpoints) != 1 {
+		application = append(application, v1alpha1.ResourceSelector{APIVersion: group, Kind: "GlobalService", Name: t.Set.Name})
+	}
 	for _, r := range slices.Concat(needs.Spec.Resources, application, t.placed()) {
 		if err := t.deleteIfCreated(ctx, r); err != nil {
 			return fmt.Errorf("cannot delete %s %s: %w", r.Kind, r.Name, err)

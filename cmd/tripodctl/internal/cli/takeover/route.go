@@ -34,6 +34,38 @@ func (r Request) globalService(members []v1alpha1.DatasetMember) *v1alpha1.Globa
 	return g
 }
 
+// hasDetachedRoute is true if a takeover has created the GlobalService, and the Application does not list it.
+func (c clientScope) hasDetachedRoute(ctx context.Context) bool {
+	var g v1alpha1.GlobalService
+	var app v1alpha1.Application
+	return c.hub.Get(ctx, c.Set, &g) == nil && CreatedByProtect(&g) &&
+		client.IgnoreNotFound(c.hub.Get(ctx, c.Set, &app)) == nil && !slices.Contains(app.Spec.Services, g.Name)
+}
+
+// attachRoute runs after the restart, so that the DNS name resolves throughout the takeover. Until the Application
+// lists the GlobalService, it routes to its first endpoint, which is the primary's.
+func (c clientScope) attachRoute(ctx context.Context) error {
+	g := &v1alpha1.GlobalService{ObjectMeta: c.named(c.Set.Name)}
+	if err := procedure.Edit(ctx, c.hub, g, func() error {
+		g.Spec.Host, g.Spec.Endpoints = cmp.Or(c.Host, g.Spec.Host), c.globalService(c.members).Spec.Endpoints
+		for i := range g.Spec.Endpoints {
+			g.Spec.Endpoints[i].Weight = 1 // An edit does not apply the default.
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	return c.addRouteToApplication(ctx)
+}
+
+func (c clientScope) addRouteToApplication(ctx context.Context) error {
+	return c.editApplication(ctx, func(app *v1alpha1.ApplicationSpec) {
+		if !slices.Contains(app.Services, c.Set.Name) {
+			app.Services = append(app.Services, c.Set.Name)
+		}
+	})
+}
+
 func (c *serviceConversion) names() (names []string) {
 	for _, e := range c.entries {
 		names = append(names, e.Name)
@@ -98,11 +130,7 @@ func (c *serviceConversion) enable(ctx context.Context) error {
 			}
 		}
 	}
-	if err := c.editApplication(ctx, func(app *v1alpha1.ApplicationSpec) {
-		if !slices.Contains(app.Services, c.Set.Name) {
-			app.Services = append(app.Services, c.Set.Name)
-		}
-	}); err != nil {
+	if err := c.addRouteToApplication(ctx); err != nil {
 		return err
 	}
 	g := &v1alpha1.GlobalService{ObjectMeta: c.named(c.Set.Name)}

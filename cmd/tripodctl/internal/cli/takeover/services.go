@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -27,6 +28,8 @@ type serviceConversion struct {
 	entries []v1alpha1.ClusterService
 	// existing holds the namespace's Services by cluster.
 	existing map[string][]corev1.Service
+	// detached is true if an earlier protection has left a GlobalService, whose DNS name clients may still use.
+	detached bool
 }
 
 func (c *serviceConversion) plan(ctx context.Context, hubOutdated bool) {
@@ -38,6 +41,8 @@ func (c *serviceConversion) plan(ctx context.Context, hubOutdated bool) {
 		}
 	}
 	if len(c.entries) > 0 {
+		c.note("`kubectl port-forward` needs a Service with a selector, which these Services lose. "+
+			"To reach the primary, run: kubectl --context %s port-forward service/%s PORT", c.Set, c.service())
 		return
 	}
 	target := "list every replica's address and set target_session_attrs=read-write"
@@ -63,7 +68,7 @@ func (c *serviceConversion) checkFleet(ctx context.Context, hubOutdated bool) er
 		return errors.New("the hub's version does not support this feature. Upgrade the hub and the agents, and run this command again")
 	}
 	endpoints := c.globalService(c.members).Spec.Endpoints
-	if g := new(v1alpha1.GlobalService); c.hub.Get(ctx, c.Set, g) == nil {
+	if g := new(v1alpha1.GlobalService); c.hub.Get(ctx, c.Set, g) == nil && !c.detached {
 		same := slices.EqualFunc(g.Spec.Endpoints, endpoints, func(a, b v1alpha1.ServiceEndpoint) bool { return a.Target() == b.Target() })
 		if !same || g.Spec.Mode.ServesEverywhere() || g.Spec.HTTP != nil {
 			field := "http"
@@ -124,6 +129,7 @@ func checkAddress(ctx context.Context, api client.Client, e v1alpha1.ServiceEndp
 }
 
 func (c *serviceConversion) findServices(ctx context.Context) {
+	read := c.Set.Name + "-read"
 	for _, s := range c.existing[c.Cluster] {
 		ports := databasePorts(&s, c.set)
 		governing := s.Name == c.set.Spec.ServiceName && s.Spec.ClusterIP == corev1.ClusterIPNone
@@ -139,16 +145,18 @@ func (c *serviceConversion) findServices(ctx context.Context) {
 		if governing {
 			entry.Hostname = c.Set.Name + "-0"
 		}
+		if s.Name == read && maps.Equal(s.Spec.Selector, labels.Set{appsv1.StatefulSetPodNameLabel: c.Set.Name + "-0"}) {
+			entry.Role = v1alpha1.ServiceRead // An earlier protection has created this Service.
+		}
 		c.entries = append(c.entries, entry)
-		if s.Annotations["meta.helm.sh/release-name"] != "" {
+		if s.Annotations["meta.helm.sh/release-name"] != "" && readWebhook(ctx, c.clusters[c.Cluster]) != nil {
 			c.note("Remove spec.selector of Service %s from its Helm chart after this command has finished. "+
 				"Otherwise each Helm upgrade briefly routes clients to the local replica, which may be read-only.", s.Name)
 		}
 	}
-	if len(c.entries) == 0 {
+	if len(c.entries) == 0 || slices.Contains(c.names(), read) {
 		return
 	}
-	read := c.Set.Name + "-read"
 	if len(validation.IsDNS1035Label(read)) > 0 {
 		c.note("No Service for read-only queries is added, because %s is not a valid Service name. See docs/services.md to add one.", read)
 		return
@@ -208,6 +216,9 @@ func (c *serviceConversion) checkConsent(ctx context.Context, cluster string, s 
 	}
 	consent := fmt.Sprintf("label the Service %s=%s, and run this command again", v1alpha1.LabelGlobalService, c.Set.Name)
 	tool := gitOpsTool(s)
+	if tool == "Flux" && readWebhook(ctx, c.clusters[cluster]) == nil {
+		tool = "" // Flux detects drift with a dry run, in which the webhook removes the selector.
+	}
 	if len(s.OwnerReferences) > 0 {
 		tool = "the controller of " + s.OwnerReferences[0].Kind + " " + s.OwnerReferences[0].Name
 	}

@@ -15,11 +15,10 @@ import (
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/ownership"
 )
 
-// annotationFormer, on a StatefulSet that was taken over, holds what the guard has replaced in the
-// database's container.
-const annotationFormer = "tripod.dev/former-container"
+const annotationFormer = ownership.AnnotationFormerContainer
 
 // The volumes that the guard adds.
 const (

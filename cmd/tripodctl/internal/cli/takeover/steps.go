@@ -42,6 +42,7 @@ func (t *Takeover) Steps() *procedure.Steps {
 
 func (t *Takeover) addDatabaseSteps(s *procedure.Steps) {
 	s.Add(t.optIn, "label namespace %s in %s, so that the hub may manage objects in it", t.Set.Namespace, strings.Join(t.all(), ", "))
+	t.addCleanupSteps(s)
 	if len(t.objects) > 0 {
 		var names []string
 		for _, o := range t.objects {

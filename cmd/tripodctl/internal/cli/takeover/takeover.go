@@ -88,6 +88,11 @@ type Takeover struct {
 	unsupported bool
 	// rollingBack is true when the steps are those of a rollback.
 	rollingBack bool
+	// leftover is the Placement of an earlier protection, and formerStandbys are the clusters in To that still have its standbys.
+	leftover       *v1alpha1.Placement
+	formerStandbys []string
+	// resetEpochs is true if an agent would apply the epoch of a deleted Dataset to the new one.
+	resetEpochs bool
 	// restartFailure is why the database has not come up under the guard.
 	restartFailure error
 	// exec runs a command in the database's container in one cluster.
@@ -145,7 +150,9 @@ func (t *Takeover) resume(ctx context.Context) (bool, error) {
 	var d v1alpha1.Dataset
 	noSet, noDataset := t.hub.Get(ctx, t.Set, &set), t.hub.Get(ctx, t.Set, &d)
 	canRollBack, err := t.findRollback(ctx)
-	switch err := errors.Join(err, client.IgnoreNotFound(noSet), client.IgnoreNotFound(noDataset)); {
+	leftover, leftoverErr := LeftoverPlacement(ctx, t.hub, t.Set)
+	t.leftover, t.resetEpochs = leftover, isPlaceholder(&d)
+	switch err := errors.Join(err, leftoverErr, client.IgnoreNotFound(noSet), client.IgnoreNotFound(noDataset)); {
 	case err != nil:
 		return false, err
 	case noDataset == nil && (d.Home() != t.Cluster || d.Member(t.Cluster).Parameters["credentialsSecret"] != t.credentials()):
@@ -153,7 +160,7 @@ func (t *Takeover) resume(ctx context.Context) (bool, error) {
 			"To continue an earlier `tripodctl protect`, pass the same --cluster as before", t.Set, t.Cluster)
 	case t.Rollback && !canRollBack:
 		return false, fmt.Errorf("there is nothing to roll back, because the hub has no unfinished `tripodctl protect` of %s", t.Set)
-	case noSet != nil, TookOver(&set) && noDataset != nil && !t.rollingBack:
+	case noSet != nil, leftover != nil, TookOver(&set) && noDataset != nil && !t.rollingBack:
 		return t.rollingBack, nil
 	case !TookOver(&set):
 		return false, fmt.Errorf(
@@ -188,6 +195,7 @@ func (t *Takeover) plan(ctx context.Context) error {
 	s := db.survey
 	s.check(t.Request, &t.findings)
 	t.checkStatefulSet(&was)
+	t.notePipeline(ctx)
 	t.unsupported = len(t.missing) > otherProblems
 	if app := new(v1alpha1.Application); t.hub.Get(ctx, t.Set, app) == nil && !slices.Contains(app.Spec.Datasets, t.Set.Name) {
 		t.miss("Application %s already exists in the hub and does not include the database: add %s to its spec.datasets and spec.placements", t.Set, t.Set.Name)
@@ -216,7 +224,11 @@ func (t *Takeover) plan(ctx context.Context) error {
 	if err := t.planClients(ctx, members); err != nil {
 		return err
 	}
-	objects := t.manifests(set, s, members, needs, t.budgetManifests(ctx, set)...)
+	request := t.Request
+	if t.services.detached {
+		request.Host = "" // The GlobalService exists, and joins the Application after the restart.
+	}
+	objects := request.manifests(set, s, members, needs, t.budgetManifests(ctx, set)...)
 	if t.objects, err = allWritten(t.hub, objects); err != nil {
 		return err
 	}
