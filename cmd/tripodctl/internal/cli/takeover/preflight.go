@@ -5,11 +5,14 @@ import (
 	_ "embed"
 	"fmt"
 	"strings"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
@@ -126,7 +129,14 @@ func (t *Takeover) checkAdmission(ctx context.Context, set *appsv1.StatefulSet) 
 // checkStandbyVolumes fails when a standby's guard would refuse its first base backup.
 func (t *Takeover) checkStandbyVolumes(ctx context.Context) error {
 	for _, cluster := range t.To {
-		if _, err := t.script(ctx, cluster, standbyScript, t.layout.volume, fmt.Sprint(t.sizeKiB)); err != nil {
+		// A guard can report to the hub before the kubelet accepts an exec into its container.
+		notReady := func(err error) bool {
+			return ctx.Err() == nil && strings.Contains(err.Error(), "unable to upgrade connection")
+		}
+		if err := retry.OnError(wait.Backoff{Steps: 30, Duration: time.Second}, notReady, func() error {
+			_, err := t.script(ctx, cluster, standbyScript, t.layout.volume, fmt.Sprint(t.sizeKiB))
+			return err
+		}); err != nil {
 			return fmt.Errorf("cannot check the standby's volume: %w", err)
 		}
 	}
