@@ -50,14 +50,12 @@ func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.Set.Namespace, r.Set.Name, _ = strings.Cut(args[0], "/")
-			switch {
-			case r.Set.Namespace == "" || r.Set.Name == "":
+			if r.Set.Namespace == "" || r.Set.Name == "" {
 				return fmt.Errorf("the argument %q does not have the form NAMESPACE/STATEFULSET. "+
 					"Run `kubectl --context fleet get statefulsets -A` to list them", args[0])
-			case output != "" && output != "yaml":
-				return fmt.Errorf("-o %s is invalid, because -o accepts only yaml", output)
-			case output != "" && confirmed:
-				return fmt.Errorf("-o %s only prints the manifests, so it cannot be combined with --yes", output)
+			}
+			if err := checkOutputFlag(output, confirmed); err != nil {
+				return err
 			}
 			if cmd.Flags().Changed("timeout") && !cmd.Flags().Changed("restart-timeout") {
 				r.RestartTimeout = limit
@@ -100,6 +98,16 @@ func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 	fs.DurationVar(&limit, "timeout", 5*time.Minute, "timeout for each step")
 	_ = c.MarkFlagRequired("cluster") // the flag exists
 	return c
+}
+
+func checkOutputFlag(output string, confirmed bool) error {
+	switch {
+	case output != "" && output != "yaml":
+		return fmt.Errorf("-o %s is invalid, because -o accepts only yaml", output)
+	case output != "" && confirmed:
+		return fmt.Errorf("-o %s only prints the manifests, so it cannot be combined with --yes", output)
+	}
+	return nil
 }
 
 func addTakeoverFlags(fs *pflag.FlagSet, r *takeover.Request) {
