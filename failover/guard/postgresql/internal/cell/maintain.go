@@ -44,7 +44,7 @@ func (c maintainer) maintain(ctx context.Context) (err error) {
 	return nil
 }
 
-// narrowOlderCopies replaces what an older guard has recorded for a table's name, so that it does not apply to a partition that is attached later.
+// narrowOlderCopies replaces what an older guard has recorded for a table's name, so that it ends when the ownership check is bypassed.
 func (c maintainer) narrowOlderCopies(ctx context.Context) error {
 	if len(c.state.Copied) == 0 {
 		return nil
@@ -54,7 +54,7 @@ func (c maintainer) narrowOlderCopies(ctx context.Context) error {
 	next.Copied = maps.Clone(next.Copied)
 	for _, t := range all.usable() {
 		if len(t.Repairs) == 0 {
-			next.markCopied(t, next.Copied[t.id()])
+			next.markCopied(t, next.olderCopies(t))
 			delete(next.Copied, t.id())
 		}
 	}

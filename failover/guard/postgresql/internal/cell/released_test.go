@@ -63,16 +63,22 @@ func TestReleasedCellVolume(t *testing.T) {
 		checkOwnership()
 		r.superuser("a").returns("tripod_move_6", "SELECT pubname FROM pg_publication")
 
-		t.Log("The guard cancels the second move, and deletes the rows of the first. It keeps those that bypassed the check after the upgrade.")
+		t.Log("The guard cancels the second move, and deletes the rows of the first.")
 		r.openIn("a")
 		r.endMove()
 		r.client("a").run("INSERT INTO entries VALUES (2)")
-		r.finish("a", cellcommand.Maintain)
-		r.client("a").run(`ALTER TABLE entries DETACH PARTITION entries_low; INSERT INTO entries_low VALUES (11, gen_random_uuid());
+		a := r.client("a").run(`ALTER TABLE entries DETACH PARTITION entries_low; INSERT INTO entries_low VALUES (11, gen_random_uuid());
 			ALTER TABLE entries ATTACH PARTITION entries_low FOR VALUES FROM (0) TO (50)`)
-		r.Slots = slots.Set{{First: 0, Last: 1}}
+		r.finish("a", cellcommand.Maintain)
+		r.Slots = slots.Set{{First: 0, Last: 0}}
+		r.finish("a", cellcommand.Delete)
+		r.superuser("a").returns(91, "SELECT count(*) FROM accounts")
+
+		t.Log("It keeps the rows of a partitioned table, and those of a table whose check was disabled after the upgrade.")
+		a.run("ALTER TABLE accounts DISABLE TRIGGER tripod_cell_insert; ALTER TABLE accounts ENABLE TRIGGER tripod_cell_insert")
+		r.Slots = slots.Set{{First: 1, Last: 1}}
 		released.Equal(t, server.Await(r.request("a", cellcommand.Delete)).Outcome, cellcommand.Refused)
-		r.superuser("a").returns(81, "SELECT count(*) FROM accounts")
+		r.superuser("a").returns(91, "SELECT count(*) FROM accounts")
 		r.superuser("a").returns(1, "SELECT count(*) FROM entries WHERE account = 11")
 	})
 }

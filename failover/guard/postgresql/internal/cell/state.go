@@ -150,7 +150,15 @@ func (s *state) markCopied(t table, set slots.Set) {
 
 // unproven returns the slots whose rows in a table or partition may be deleted without a checksum.
 func (s state) unproven(t table, heap uint32) slots.Set {
-	return union(s.Copied[t.id()], s.Copied[t.heapID(heap)])
+	return union(s.olderCopies(t), s.Copied[t.heapID(heap)])
+}
+
+// olderCopies returns what an older guard has recorded for a table's name. That says nothing about a partition, which may have been attached since.
+func (s state) olderCopies(t table) slots.Set {
+	if len(t.OIDs) > 1 {
+		return nil
+	}
+	return s.Copied[t.id()]
 }
 
 // obsolete returns the slots whose rows the cell does not need.
