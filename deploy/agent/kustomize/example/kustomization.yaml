@@ -28,3 +28,8 @@ patches:
 # Leaves out the rights of a feature. Backups go with clusterroles: a restore can write anything.
 - target: {name: tripod-agent-(clusterroles|backups)}
   patch: '{$patch: delete, kind: any, metadata: {name: any}}'
+# The agent needs clusterroles to set up its webhook.
+- target: {kind: MutatingWebhookConfiguration}
+  patch: '{$patch: delete, kind: any, metadata: {name: any}}'
+- target: {name: tripod-agent-webhook}
+  patch: '{$patch: delete, kind: any, metadata: {name: any}}'

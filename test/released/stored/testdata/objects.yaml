@@ -326,3 +326,9 @@ spec:
   - {name: centers, oneAtATime: Center, groupPercents: [50, 100], approval: {required: 2}}
   checks:
   - {name: errors, prometheus: {service: prometheus, query: 'sum(errors{pod=~"$(pods)"})'}, limits: {max: "0.05"}}
+---
+apiVersion: tripod.dev/v1alpha1
+kind: CronJobHistory
+# No cluster has this CronJob, so only the finalizer keeps the hub from removing its history.
+metadata: {name: settle, namespace: shop, finalizers: [example.test/keep]}
+spec: {cronJob: settle}
