@@ -23,6 +23,8 @@ type cleanup struct {
 	heaps map[heapKey]*heapCleanup
 	// problems are those of the previous pass, which are shown until this one has ended.
 	problems []string
+	// bypasses are the transactions of tripod_cell.bypasses that had committed when this pass began, so that it sees all their rows.
+	bypasses []int64
 }
 
 type heapKey struct {
@@ -61,6 +63,11 @@ func (c *command) delete(ctx context.Context) error {
 	all, err := c.openRows(ctx)
 	if err != nil {
 		return err
+	}
+	if len(c.cleanup.heaps) == 0 {
+		if c.cleanup.bypasses, err = column[int64](ctx, c.db, "SELECT DISTINCT transaction FROM tripod_cell.bypasses"); err != nil {
+			return err
+		}
 	}
 	var problems []string
 	d := deleter{c, time.Now().Add(deleteSlice)}
@@ -168,7 +175,11 @@ func (c deleter) deleteBatch(ctx context.Context, h *heapCleanup) error {
 		if err != nil {
 			return err
 		}
-		if found.total() != h.batches[0].checksum {
+		bypassed, err := bypassedSlots(ctx, c.rows, c.state, h.heap)
+		if err != nil {
+			return err
+		}
+		if found.total() != h.batches[0].checksum || len(bypassed.Intersect(h.proof.waived)) > 0 {
 			return pending("rows of table %s have changed during their deletion, so Tripod checks them again", h.Name)
 		}
 		tag, err := c.rows.Exec(ctx, "DELETE "+h.batch(first, h.table.filter(c.state.Scheme, h.deletable)))
@@ -215,6 +226,10 @@ func (c deleter) finish(ctx context.Context, problems []string) error {
 		relations = append(relations, h.OID)
 	}
 	err := c.save(ctx, next, func() error {
+		err := c.db.exec(ctx, "DELETE FROM tripod_cell.bypasses WHERE slot <@ "+multirange(c.Slots)+" AND transaction = ANY ($1)", c.cleanup.bypasses)
+		if err != nil {
+			return err
+		}
 		return c.db.exec(ctx, "DELETE FROM tripod_cell.checksums WHERE slot <@ "+multirange(c.Slots)+
 			" AND (relation = ANY ($1::oid[]) OR relation NOT IN (SELECT oid FROM pg_class))", relations)
 	})

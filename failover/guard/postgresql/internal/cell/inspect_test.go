@@ -79,7 +79,7 @@ func recreatedTables(r *rig) {
 	} {
 		b.run("DROP TABLE accounts; "+ddl).fails("TC421", "INSERT INTO accounts (id) VALUES (1)")
 	}
-	b.returns(5, "SELECT count(*) FROM pg_trigger WHERE tgrelid = 'part'::regclass")
+	b.returns(6, "SELECT count(*) FROM pg_trigger WHERE tgrelid = 'part'::regclass")
 	b.run("CREATE TEMPORARY TABLE accounts (id bigint); INSERT INTO accounts VALUES (1)")
 }
 

@@ -38,6 +38,7 @@ var cases = map[string]func(*rig){
 	"the cutover compares the changes after the comparison":      cutoverComparison,
 	"a cleanup follows added and renamed columns":                cleanupAfterMigration,
 	"a cleanup keeps a row that changes between its passes":      cleanupOfChangedRows,
+	"a rollback keeps rows that a superuser wrote to the target": keepBypassingWrites,
 	"an older guard's record of a finished cleanup expires":      staleCopyRecord,
 	"the target authenticates the source":                        unauthenticatedSource,
 }
@@ -319,8 +320,37 @@ func cutoverComparison(r *rig) {
 		r.openIn("a")
 		r.endMove()
 	}
+	r.awaitRefusal("b", cellcommand.Delete, string(cellcommand.RuleMisplacedRows))
+	r.client("b").returns("[2]", "SELECT array_agg(DISTINCT id % 10) FROM accounts")
+}
+
+func keepBypassingWrites(r *rig) {
+	const bypass = "SET session_replication_role = replica; "
+	rollBackCopy := func() {
+		r.beginMove(0, 4, "a", "b")
+		r.copyRows()
+		r.openIn("a")
+		r.endMove()
+	}
+	r.createLedger()
+	// This transaction begins before the move, and commits after its rollback.
+	early := r.superuser("b").run(bypass + "BEGIN; INSERT INTO accounts VALUES (1001)")
+	r.beginMove(0, 4, "a", "b")
+	r.copyRows()
+	b := r.superuser("b").run(bypass + "INSERT INTO entries VALUES (3); UPDATE accounts SET balance = 7 WHERE id = 2")
+	r.openIn("a")
+	r.endMove()
+	early.run("COMMIT")
+	r.awaitRefusal("b", cellcommand.Delete, string(cellcommand.RuleMisplacedRows))
+	b.returns("[1 2]", "SELECT array_agg(DISTINCT id % 10) FROM accounts")
+	b.returns("[3]", "SELECT array_agg(account) FROM entries")
+
+	// Once the operator has removed these rows, the copies of the next move are deleted as usual.
+	b.run("DELETE FROM accounts; DELETE FROM entries")
 	r.finish("b", cellcommand.Delete)
-	r.client("b").returns(0, "SELECT count(*) FROM accounts")
+	rollBackCopy()
+	r.finish("b", cellcommand.Delete)
+	b.returns(0, "SELECT count(*) FROM accounts")
 }
 
 func cleanupAfterMigration(r *rig) {

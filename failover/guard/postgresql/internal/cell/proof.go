@@ -46,10 +46,18 @@ func readProof(ctx context.Context, db conn, s state, t table, h heap) (*proof, 
 	// A subscription's rows bypass the ownership check.
 	isFed, err := value[bool](ctx, db, `SELECT EXISTS (SELECT FROM pg_subscription_rel JOIN pg_subscription s ON s.oid = srsubid
 		WHERE srrelid = ANY ($1) AND subname !~ '^tripod_move_')`, t.OIDs)
-	if !isFed {
-		p.waived = s.unproven(t, h.OID)
+	if isFed || err != nil {
+		return p, err
 	}
+	bypassed, err := bypassedSlots(ctx, db, s, h)
+	p.waived = s.unproven(t, h.OID).Without(bypassed)
 	return p, err
+}
+
+// bypassedSlots returns the slots of other cells to which somebody has written in a table or partition. See bypass.sql.
+func bypassedSlots(ctx context.Context, db conn, s state, h heap) (slots.Set, error) {
+	spans, err := records[slots.Span](ctx, db, "SELECT DISTINCT slot AS first, slot AS last FROM tripod_cell.bypasses WHERE relation = $1", h.OID)
+	return s.withRelated(slots.NewSet(spans...)), err
 }
 
 // compare sorts the slots that have rows. Those of proven were moved. Nothing of the unknown ones was, and the changed ones differ.

@@ -31,6 +31,7 @@ CREATE SEQUENCE IF NOT EXISTS tripod_cell.version;
 
 {{template "restore.sql"}}
 {{template "checksums.sql"}}
+{{template "bypass.sql"}}
 {{template "sequences.sql"}}
 {{template "reference.sql"}}
 {{template "ddl.sql" .}}
@@ -206,6 +207,6 @@ ALTER TABLE tripod_cell.markers ENABLE REPLICA TRIGGER await_snapshot;
 
 GRANT USAGE ON SCHEMA tripod, tripod_cell TO PUBLIC;
 GRANT SELECT ON tripod.slots, tripod_cell.version, tripod_cell.state, tripod_cell.ranges, tripod_cell.markers, tripod_cell.subscribers,
-    tripod_cell.reference_changes TO PUBLIC;
-GRANT INSERT ON tripod_cell.changes, tripod_cell.reference_changes TO PUBLIC;
+    tripod_cell.reference_changes, tripod_cell.bypasses TO PUBLIC;
+GRANT INSERT ON tripod_cell.changes, tripod_cell.bypasses, tripod_cell.reference_changes TO PUBLIC;
 GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA tripod, tripod_cell TO PUBLIC;

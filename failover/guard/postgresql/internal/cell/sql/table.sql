@@ -14,6 +14,9 @@ WITH RECURSIVE described AS (
         ('tripod_cell_update', 'UPDATE', 'OLD.%I::tripod_cell.%s_key IS DISTINCT FROM NEW.%1$I::%2$s'),
         ('tripod_cell_delete', 'DELETE', 'OLD.%I::tripod_cell.%s_key IS NULL')) AS checks(name, event, condition)
     UNION ALL
+    VALUES ('tripod_cell_bypass', 'AFTER INSERT OR UPDATE', 'session_user <> ''tripod_cell'' AND NOT tripod.owns(NEW.%I::%s)',
+        'tripod_cell.record_bypass', 'R', false)
+    UNION ALL
     -- Only the apply worker of a move needs these. It filters the rows itself if the publication cannot.
     VALUES ('tripod_cell_apply', 'AFTER INSERT OR UPDATE OR DELETE', 'tripod_cell.is_comparing()', 'tripod_cell.record_row', 'R', false),
         ('tripod_cell_skip_new', 'BEFORE INSERT OR UPDATE', 'tripod_cell.is_unwanted(NEW.%I::%s)', 'tripod_cell.skip_row', 'R', true),
