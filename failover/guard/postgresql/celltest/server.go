@@ -139,11 +139,17 @@ func (s *Server) command(name string, args ...string) *exec.Cmd {
 	return c
 }
 
+// writeFile replaces a file atomically, as a guard does, because sessions may be reading it.
 func (s *Server) writeFile(path string, content []byte) error {
-	if err := os.WriteFile(path, content, 0o600); err != nil || s.user == nil {
+	next := path + ".new"
+	err := os.WriteFile(next, content, 0o600)
+	if err == nil && s.user != nil {
+		err = os.Chown(next, int(s.user.Uid), int(s.user.Gid))
+	}
+	if err != nil {
 		return err
 	}
-	return os.Chown(path, int(s.user.Uid), int(s.user.Gid))
+	return os.Rename(next, path)
 }
 
 func (s *Server) must(err error) {
