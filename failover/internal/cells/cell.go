@@ -129,6 +129,10 @@ func (c *cell) whyCannotMove() string {
 		if !fresh || o.State != v1alpha1.StateStreaming && o.State != v1alpha1.StateCatchingUp {
 			return fmt.Sprintf("the replica of cell %s in cluster %s is not streaming, which blocks the move", c.name, cluster)
 		}
+		// A replica streams for a few seconds after its clone before a failover may promote it.
+		if why := replicas.WhyIncomplete(c.Snapshot, c.dataset, cluster); why != "" {
+			return why + ", which blocks the move"
+		}
 	}
 	return ""
 }

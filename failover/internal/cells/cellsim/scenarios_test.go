@@ -113,6 +113,10 @@ func TestMovesThatCannotWorkNeverBlockWrites(t *testing.T) {
 		"the replica of cell c1 in cluster south-1 is not streaming": func(w *world) {
 			delete(w.observed, snapshot.Copy{Dataset: snapshot.Key(w.databases[1].dataset), Cluster: "south-1"})
 		},
+		"cluster south-1 has an incomplete replica": func(w *world) {
+			// Its clone has just ended, so it streams, but a failover would not promote it yet.
+			w.databases[1].dataset.Status.Members = []v1alpha1.DatasetMemberStatus{{Cluster: "south-1", Copy: v1alpha1.CopyPartial}}
+		},
 		"SchemaDrift":                     respond(cellcommand.Inspect, "c1", func(r *cellcommand.Response) { r.Schema = append(r.Schema, "public.accounts: note") }),
 		"cell c1 has 1 MiB of free space": respond(cellcommand.Inspect, "", func(r *cellcommand.Response) { r.FreeBytes, r.Tables[0].Bytes = 1<<20, 1<<20 }),
 		"ManagedIDs":                      respond(cellcommand.Inspect, "c0", func(r *cellcommand.Response) { r.Findings = []cellcommand.Finding{{Rule: "ManagedIDs"}} }),

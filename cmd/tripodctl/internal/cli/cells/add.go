@@ -23,7 +23,7 @@ func newAddCommand(conn *hubconn.Connection) *cobra.Command {
 The command appends the cell to the KeySpace's spec.cells, and the hub creates the cell's objects
 from the template. Without a template, or with --existing, CELL names an Application that you
 have created. An empty database gets the schema, roles and settings of spec.referenceCell, if that
-is set. When the cell has its tables and all its replicas are streaming, the command
+is set. When the cell has its tables and all its replicas can take over, the command
 rebalances the KeySpace. A cell with the role Draining gets the role Keyed again.
 
 If you sync the KeySpace from Git, add the cell there first.`,

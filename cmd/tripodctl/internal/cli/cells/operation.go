@@ -141,8 +141,12 @@ func (o *operation) whyCannotReceive(k *v1alpha1.KeySpace, cell string) (string,
 			return "", err
 		}
 		for _, m := range dataset.Status.Members {
-			if dataset.Spec.Driver == "postgresql" && m.Cluster != dataset.Status.Primary && m.State != v1alpha1.StateStreaming {
+			switch {
+			case dataset.Spec.Driver != "postgresql" || m.Cluster == dataset.Status.Primary:
+			case m.State != v1alpha1.StateStreaming:
 				return fmt.Sprintf("the replica of cell %s in cluster %s is not streaming yet", cell, m.Cluster), nil
+			case m.Copy == v1alpha1.CopyEmpty || m.Copy == v1alpha1.CopyPartial:
+				return fmt.Sprintf("the replica of cell %s in cluster %s has just been cloned, and cannot be promoted yet", cell, m.Cluster), nil
 			}
 		}
 	}
