@@ -64,7 +64,7 @@ func (a *agent) prepare(ctx context.Context, s *Steps) error {
 	if err := a.stop(ctx, s); err != nil {
 		return err
 	}
-	if err := errors.Join(a.releaseServices(ctx, s), a.endPodUpdates(ctx, s), a.endIsolations(ctx, s)); err != nil {
+	if err := errors.Join(a.releaseServices(ctx, s), a.endPodUpdates(ctx, s), a.endIsolations(ctx, s), a.removeStartGates(ctx, s)); err != nil {
 		return err
 	}
 	found, err := a.scan(ctx)
