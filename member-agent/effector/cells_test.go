@@ -154,7 +154,9 @@ func TestCellsKeepOneOwnerAcrossChangesOfPrimary(t *testing.T) {
 	a.failOver("north-2")
 	for _, c := range []guardedCell{a, b} {
 		c.awaitTrue("north-2", "tripod_cell.confirmed()") // a promoted standby does not count as restored
+		c.awaitTrue("north-2", "current_setting('wal_receiver_timeout') = '1min'")
 	}
+	b.awaitTrue("south-1", "current_setting('wal_receiver_timeout') = '5s'")
 	a.comeBack("north-1")
 	b.assign("a")
 	b.until(cellcommand.Close, cellcommand.Refused, "primary of cell b changed")

@@ -77,6 +77,10 @@ func (p *place) writeConfiguration(s *agentv1.DatabaseSettings, replica bool) er
 	}
 	options := s.GetOptions()
 	chosen, _ := userSettings(options) // vet has named what is left out
+	if _, set := options["wal_receiver_timeout"]; !set && !replica {
+		// In a primary it applies only to subscriptions, whose source can be silent while it decodes a large transaction.
+		delete(chosen, "wal_receiver_timeout")
+	}
 	text := "# Written by tripod-guard before every start; edits are lost.\ninclude_if_exists = 'slots.conf'\n" +
 		"include_if_exists = '" + inspectionFile + "'\n" +
 		parameters.Format(chosen) + parameters.Format(own) + least(options[parameters.Commits])

@@ -26,6 +26,7 @@ var cases = map[string]func(*rig){
 	"a comparison waits for a long transaction":                  comparisonWaits,
 	"a failing copy is refused and cleaned up":                   failingCopy,
 	"a large table and a large transaction move":                 largeMove,
+	"a slow target keeps its replication connection":             slowTarget,
 	"unusual tables move without superuser permissions":          unusualTables,
 	"Inspect names what prevents a move":                         inspectProblems,
 	"Sync follows changes of the tables":                         syncFollowsTables,
@@ -234,6 +235,22 @@ func largeMove(r *rig) {
 	for cell := range r.servers {
 		r.client(cell).returns(500000, "SELECT sum(balance)::bigint FROM accounts")
 	}
+}
+
+// A target that lost its connection would begin a large transaction again, and might never finish it.
+func slowTarget(r *rig) {
+	r.skipUnlessSlow()
+	r.createLedger()
+	r.client("b").run(`CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(7); RETURN NEW; END';
+		CREATE TRIGGER slow BEFORE UPDATE ON accounts FOR EACH ROW EXECUTE FUNCTION slow()`)
+	r.beginMove(0, 4, "a", "b")
+	r.copyRows()
+	r.superuser("b").run("SET session_replication_role = replica; ALTER TABLE accounts ENABLE REPLICA TRIGGER slow")
+	r.client("a").run("UPDATE accounts SET balance = 1 WHERE id = 1")
+	if diff := r.compare(); diff != "" {
+		r.Fatal(diff)
+	}
+	r.superuser("b").returns(0, "SELECT apply_error_count FROM pg_stat_subscription_stats")
 }
 
 func unusualTables(r *rig) {

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // TestCells shares two servers among its cases, because starting them takes longer than most cases do.
 func TestCells(t *testing.T) {
-	const guardTimeouts = "wal_sender_timeout = 5s\nwal_receiver_timeout = 5s"
+	const guardTimeouts = "wal_sender_timeout = 5s"
 	servers := map[string]*celltest.Server{"a": celltest.Start(t, guardTimeouts), "b": celltest.Start(t, guardTimeouts)}
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -111,7 +111,7 @@ func (c target) subscribe(ctx context.Context) error {
 	}
 	if password, err := c.cfg.storedPassword(); err != nil {
 		return err
-	} else if password != c.Password || s.Connection != connection+keepalives {
+	} else if password != c.Password || !strings.HasPrefix(s.Connection, connection) {
 		return interrupted("the primary of cell %s changed during the copy", c.Move.From)
 	}
 	if err := c.estimateRows(ctx, s); err != nil {
@@ -177,6 +177,14 @@ const authenticateSource = "sslmode=require channel_binding=require"
 // keepalives are understood by libpq, but not by pgx.
 const keepalives = " keepalives_idle=5 keepalives_interval=2 keepalives_count=3 tcp_user_timeout=10000"
 
+// streamOptions ends the connection string of the subscription, and replaces its earlier options. The source's own wal_sender_timeout
+// is meant for standbys. An apply worker answers only after it has applied everything in its socket, so it would lose its connection
+// in every large transaction. The source sends a keepalive after half of its timeout, which therefore must not exceed the worker's.
+func (c target) streamOptions(ctx context.Context) (string, error) {
+	timeout, err := value[string](ctx, c.db, "SELECT current_setting('wal_receiver_timeout')")
+	return fmt.Sprintf("%s options='%s -c wal_sender_timeout=%s'", keepalives, sourceOptions, timeout), err
+}
+
 // connectionString has an application name that no cluster can have, so the source never counts the target as a standby.
 func (c target) connectionString() (string, error) {
 	server, err := c.sourceServer()
@@ -217,6 +225,10 @@ func (c target) createSubscription(ctx context.Context, connection string) error
 	if err := c.cfg.storePassword(c.Password); err != nil {
 		return err
 	}
+	options, err := c.streamOptions(ctx)
+	if err != nil {
+		return err
+	}
 	c.cfg.Log.forget()
 	return c.beginReplication(ctx, func(all tables) error {
 		if err := c.grantRows(ctx, all.oids()); err != nil {
@@ -227,7 +239,7 @@ func (c target) createSubscription(ctx context.Context, connection string) error
 			return err
 		}
 		name := objectName(c.Move)
-		if err := c.db.exec(ctx, render("subscribe.sql", map[string]any{"Name": name, "Connection": connection + keepalives, "Version": version})); err != nil {
+		if err := c.db.exec(ctx, render("subscribe.sql", map[string]any{"Name": name, "Connection": connection + options, "Version": version})); err != nil {
 			return err
 		}
 		var oid, system int64
