@@ -27,6 +27,7 @@ func inspectReference(p *objectPlan, needed Key) {
 		inspectOwnCertificate(p, needed, original)
 		return
 	}
+	inspectSharedConfig(p, needed, original)
 	if original == nil || presentOrCopied(p, needed) || slices.Contains(madeByClusters, needed) {
 		return
 	}

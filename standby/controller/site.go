@@ -227,7 +227,7 @@ func (s *site) follow(ctx context.Context, api dynamic.Interface, discoverer res
 func (s *site) take(resource string, changes batch, checkpoint string, stands func() error) error {
 	for _, o := range changes.upserts {
 		if !s.selection.Concerns(o) { // The hub keeps no values of other applications' Secrets and ConfigMaps.
-			withoutValues(o)
+			standby.DropValues(o)
 		}
 	}
 	deleted := slices.DeleteFunc(changes.deleted, func(o *unstructured.Unstructured) bool {
@@ -249,18 +249,10 @@ func (s *site) take(resource string, changes batch, checkpoint string, stands fu
 		s.pending[standby.Key{Resource: resource, Name: o.GetName()}] = o
 	}
 	for _, o := range deleted {
-		s.deleted = append(s.deleted, standby.Deletion{Key: standby.Key{Resource: resource, Name: o.GetName()}, Object: withoutValues(o)})
+		standby.DropValues(o)
+		s.deleted = append(s.deleted, standby.Deletion{Key: standby.Key{Resource: resource, Name: o.GetName()}, Object: o})
 	}
 	return nil
-}
-
-func withoutValues(o *unstructured.Unstructured) *unstructured.Unstructured {
-	if o.GetAPIVersion() == "v1" {
-		delete(o.Object, "data")
-		delete(o.Object, "binaryData")
-		unstructured.RemoveNestedField(o.Object, "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
-	}
-	return o
 }
 
 // enter returns the UID of the cluster's namespace, if the hub may read it. It makes a namespace that is missing.
