@@ -7,7 +7,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"tripod.dev/tripod/failover/internal/phases"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -51,8 +50,9 @@ func TestARunEndsAndSaysSoWhenWorkloadsDoNotStart(t *testing.T) {
 	w.plan("north-2", 0)
 	w.at(v1alpha1.DatasetSteady, 2)
 	w.beats(5)
-	w.s.Now = w.s.Now.Add(phases.StartTimeout)
-	if w.beats(2); w.planned().Status.Phase != v1alpha1.RunCompleted || w.planned().Status.Reason != ReasonStarting {
+	w.s.Now = w.s.Now.Add(v1alpha1.DefaultRecoveryTimeout)
+	if w.beats(2); w.planned().Status.Phase != v1alpha1.RunCompleted || w.planned().Status.Reason != ReasonStarting ||
+		w.planned().Status.Serving != v1alpha1.ResultNotServing {
 		t.Errorf("the run is %+v", w.planned().Status)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"tripod.dev/tripod/internal/cronjobs"
 	"tripod.dev/tripod/internal/isolation"
 	"tripod.dev/tripod/internal/readiness/capacity"
+	"tripod.dev/tripod/internal/readiness/history"
 	"tripod.dev/tripod/internal/readiness/inspection"
 	"tripod.dev/tripod/internal/traffic/mcs"
 )
@@ -26,6 +27,7 @@ var components = []component.Component{
 	celltemplate.Component,
 	capacity.Component,
 	cronjobs.Component,
+	history.Component,
 }
 
 func (m *Member) componentMember() component.Member {

@@ -35,6 +35,9 @@ type Measured struct {
 	RTO       float64  `json:"rtoSeconds"`
 	RPO       string   `json:"rpo"`
 	Approvers []string `json:"approvers,omitempty"`
+	// ApplicationRTO is 0 unless Serving says that the application served.
+	Serving        v1alpha1.ServingResult `json:"serving"`
+	ApplicationRTO float64                `json:"applicationRTOSeconds,omitempty"`
 }
 
 // ReadEvidence reads a run's chain and checks it.
@@ -67,9 +70,10 @@ func ReadEvidence(ctx context.Context, api client.Client, run *v1alpha1.Recovery
 	}
 	e.Verified = true
 	if m, err := evidence.Measure(e.Chain); err == nil {
+		serving, took := evidence.MeasureApplication(e.Chain)
 		e.Measured = &Measured{
 			Detect: m.Detect.Seconds(), Fence: m.Fence.Seconds(), Promote: m.Promote.Seconds(),
-			Route: m.Route.Seconds(), RTO: m.RTO.Seconds(), RPO: m.RPO, Approvers: m.Approvers,
+			Route: m.Route.Seconds(), RTO: m.RTO.Seconds(), RPO: m.RPO, Approvers: m.Approvers, Serving: serving, ApplicationRTO: took.Seconds(),
 		}
 	}
 	return e, nil

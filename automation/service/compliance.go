@@ -1,12 +1,14 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -25,6 +27,7 @@ type history struct {
 	// moves and drills are in the order in which they ended.
 	moves, drills map[v1alpha1.ApplicationReference][]*v1alpha1.RecoveryRun
 	lastBackup    map[v1alpha1.ApplicationReference]time.Time
+	records       map[v1alpha1.ApplicationReference]v1alpha1.ApplicationHistorySpec
 }
 
 func (a *audit) ListCompliance(ctx context.Context, asked *hubv1.ListComplianceRequest) (*hubv1.ListComplianceResponse, error) {
@@ -43,9 +46,7 @@ func (a *audit) ListCompliance(ctx context.Context, asked *hubv1.ListComplianceR
 		return nil, err
 	}
 	return page(asked.GetPageSize(), func(limit int64) (*hubv1.ListComplianceResponse, error) {
-		var list v1alpha1.ApplicationList
-		err := a.list(ctx, asked, limit, &list, client.InNamespace(asked.GetNamespace()))
-		return &hubv1.ListComplianceResponse{Applications: each(list.Items, hubv1.View_BASIC, h.compliance), NextPageToken: list.Continue}, err
+		return a.page(ctx, asked, h, int(limit))
 	})
 }
 
@@ -64,6 +65,15 @@ func (h *history) read(ctx context.Context, hub client.Reader, namespace string)
 		return fmt.Errorf("cannot list runs: %w", err)
 	}
 	h.addRuns(runs.Items)
+	var records v1alpha1.ApplicationHistoryList
+	err := hub.List(ctx, &records, client.InNamespace(namespace))
+	if olderHub := meta.IsNoMatchError(err) || apierrors.IsNotFound(err); err != nil && !olderHub {
+		return fmt.Errorf("cannot list application histories: %w", err)
+	}
+	h.records = map[v1alpha1.ApplicationReference]v1alpha1.ApplicationHistorySpec{}
+	for _, r := range records.Items {
+		h.records[v1alpha1.ApplicationReference{Namespace: r.Namespace, Name: r.Name}] = r.Spec
+	}
 	return nil
 }
 
@@ -126,25 +136,57 @@ func (h *history) compliance(app *v1alpha1.Application, _ hubv1.View) *hubv1.Com
 		row.LastDrill = &hubv1.Compliance_Drill{Run: named(runs, run.Name), EndTime: showTime(run.Status.Timeline.FinishedAt),
 			Succeeded: run.Status.Phase == v1alpha1.RunCompleted, EstimatedRto: estimatedRTO(run)}
 	}
+	probed, missed := h.addOutages(row, v1alpha1.MergeOutages(h.records[key].Outages, app.Status.Outages)), false
 	for _, run := range h.moves[key] {
 		addMove(row, run)
+		probed, missed = probed || run.Status.Serving == v1alpha1.ResultServing, missed || applicationMissed(row, run)
 	}
-	switch {
-	case objectives == v1alpha1.Objectives{}:
-		row.Result = "NoObjectives"
-	case row.MoveCount == 0:
-		row.Result = "NotMeasured"
-	case row.MissedCount > 0:
-		row.Result = "Missed"
-	default:
-		row.Result = "Met"
-	}
+	row.Result = verdict(row.MissedCount+row.MissedOutageCount > 0, objectives != v1alpha1.Objectives{}, row.MoveCount > 0)
+	row.ApplicationResult = verdict(missed || row.MissedOutageCount > 0, row.RtoObjective != nil, probed)
 	return row
+}
+
+func verdict(missed, hasObjective, measured bool) string {
+	switch {
+	case missed:
+		return "Missed"
+	case !hasObjective:
+		return "NoObjectives"
+	case !measured:
+		return "NotMeasured"
+	}
+	return "Met"
+}
+
+// addOutages counts the outages that overlap the time range. It returns true if a probe has measured one of them.
+func (h *history) addOutages(row *hubv1.Compliance, outages []v1alpha1.Outage) (probed bool) {
+	for _, o := range outages {
+		if !o.StartedAt.Time.Before(h.end) || o.EndedAt != nil && o.EndedAt.Time.Before(h.start) {
+			continue
+		}
+		lasted := o.Duration(h.end).Truncate(time.Millisecond)
+		row.OutageCount, row.LongestOutage = row.OutageCount+1, durationpb.New(max(lasted, row.LongestOutage.AsDuration()))
+		if exceedsRTO(row, lasted) {
+			row.MissedOutageCount++
+		}
+		probed = probed || o.Source == v1alpha1.OutageOfProbe
+	}
+	return probed
+}
+
+func exceedsRTO(row *hubv1.Compliance, outage time.Duration) bool {
+	return row.RtoObjective != nil && outage > row.RtoObjective.AsDuration()
+}
+
+// applicationMissed is true if the application did not serve after a move, or served later than its objective allows.
+func applicationMissed(row *hubv1.Compliance, run *v1alpha1.RecoveryRun) bool {
+	return run.Status.Serving == v1alpha1.ResultNotServing || exceedsRTO(row, showSeconds(run.Status.Measured.ApplicationRTO()).AsDuration())
 }
 
 func addMove(row *hubv1.Compliance, run *v1alpha1.RecoveryRun) {
 	move := &hubv1.Compliance_Move{Run: named(runs, run.Name), Action: actionOf(run), EndTime: showTime(run.Status.Timeline.RoutedAt),
-		Rto: showSeconds(run.Status.Measured.RTO()), ChangeNumber: run.Spec.ChangeNumber}
+		Rto: showSeconds(run.Status.Measured.RTO()), ChangeNumber: run.Spec.ChangeNumber,
+		Serving: string(cmp.Or(run.Status.Serving, v1alpha1.ResultNotMeasured)), ApplicationRto: showSeconds(run.Status.Measured.ApplicationRTO())}
 	if lost, bounded := run.Status.LossBound(); bounded {
 		move.Rpo = &durationpb.Duration{Seconds: lost}
 	}
@@ -152,7 +194,7 @@ func addMove(row *hubv1.Compliance, run *v1alpha1.RecoveryRun) {
 	if row.LongestRto == nil || move.Rto.AsDuration() > row.LongestRto.AsDuration() {
 		row.LongestRto = move.Rto
 	}
-	if row.RtoObjective != nil && move.Rto.AsDuration() > row.RtoObjective.AsDuration() ||
+	if exceedsRTO(row, move.Rto.AsDuration()) || applicationMissed(row, run) ||
 		row.RpoObjective != nil && run.Status.LostMoreThan(row.RpoObjective.Seconds) {
 		row.MissedCount++
 	}

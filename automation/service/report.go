@@ -12,6 +12,7 @@ import (
 
 	"tripod.dev/tripod/automation/report"
 	"tripod.dev/tripod/failover/evidence"
+	"tripod.dev/tripod/hub/api/v1alpha1"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
@@ -31,6 +32,9 @@ func (r *recovery) GetReport(ctx context.Context, asked *hubv1.GetReportRequest)
 		Problem: e.Problem, Head: e.Head, Signature: e.Signature}
 	if m := e.Measured; m != nil {
 		shown.Rto, shown.Rpo = durationpb.New(time.Duration(m.RTO*float64(time.Second))), m.RPO
+		if shown.Serving = string(m.Serving); m.Serving == v1alpha1.ResultServing {
+			shown.ApplicationRto = durationpb.New(time.Duration(m.ApplicationRTO * float64(time.Second)))
+		}
 		if loss, bounded := evidence.LossBound(m.RPO); bounded {
 			shown.RpoBound = durationpb.New(loss)
 		}

@@ -50,6 +50,14 @@ func estimatedRTO(run *v1alpha1.RecoveryRun) *durationpb.Duration {
 	return showSeconds(run.Status.Measured.EstimatedRTOSeconds)
 }
 
+// servingOf is empty for a run that has moved no application, or that may still measure one.
+func servingOf(run *v1alpha1.RecoveryRun) string {
+	if st := &run.Status; st.Serving != "" || st.Measured.RTO() == "" || !st.Phase.Finished() {
+		return string(st.Serving)
+	}
+	return string(v1alpha1.ResultNotMeasured)
+}
+
 func stateOf(run *v1alpha1.RecoveryRun) hubv1.Run_State {
 	switch {
 	case run.Status.Phase == v1alpha1.RunCompleted:
@@ -69,7 +77,8 @@ func showRun(run *v1alpha1.RecoveryRun, view hubv1.View) *hubv1.Run {
 		Source: spec.From.Name(), Target: run.Destination().Name(), State: stateOf(run), Phase: string(st.Phase), Reason: st.Reason, Message: run.BareMessage(),
 		CreateTime: timestamppb.New(run.CreationTimestamp.Time), EndTime: showTime(st.Timeline.FinishedAt), Object: whole(run, view),
 		Maintenance: showMaintenance(run), RequestReason: spec.Reason, ChangeNumber: spec.ChangeNumber, BreakGlass: spec.Override == v1alpha1.OverrideBreakGlass,
-		Rto: showSeconds(st.Measured.RTO()), EstimatedRto: estimatedRTO(run), ConflictingRun: named(runs, st.ConflictingRun)}
+		Rto: showSeconds(st.Measured.RTO()), EstimatedRto: estimatedRTO(run), ConflictingRun: named(runs, st.ConflictingRun),
+		Serving: servingOf(run), ApplicationRto: showSeconds(st.Measured.ApplicationRTO()), ReturnRun: named(runs, st.ReturnRun)}
 	if spec.Backup != "" {
 		shown.Source = spec.Backup
 	}

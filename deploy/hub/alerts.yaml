@@ -10,6 +10,14 @@ groups:
     annotations:
       summary: Application {{ $labels.namespace }}/{{ $labels.application }} is unavailable to clients.
       runbook: tripodctl apps
+  - alert: TripodApplicationNotServingAfterMove
+    expr: >-
+      max by (namespace, application) (tripod_application_last_move_serving) == 0
+      and on (namespace, application) tripod_application_health{state="Unavailable"} == 1
+    labels: {severity: critical}
+    annotations:
+      summary: Application {{ $labels.namespace }}/{{ $labels.application }} has moved to another cluster, and does not serve there.
+      runbook: tripodctl runs --namespace {{ $labels.namespace }}
   - alert: TripodApplicationAvailabilityUnknown
     expr: >-
       group by (namespace, application) (tripod_application_condition{condition="Ready"})

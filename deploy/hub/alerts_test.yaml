@@ -510,6 +510,16 @@ tests:
     exp_samples: [{labels: '{namespace="pay",application="ledger"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_application_last_move_serving{namespace="pay",application="ledger"}', values: '1+0x4 0+0x15'}
+  - {series: 'tripod_application_health{namespace="pay",application="ledger",state="Unavailable"}', values: '1+0x9 stale'}
+  promql_expr_test:
+  - {eval_time: 4m, expr: 'ALERTS{alertname="TripodApplicationNotServingAfterMove"}', exp_samples: []}
+  - eval_time: 5m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodApplicationNotServingAfterMove", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger"}', value: 1}]
+  - {eval_time: 12m, expr: 'ALERTS{alertname="TripodApplicationNotServingAfterMove"}', exp_samples: []}
+- interval: 1m
+  input_series:
   - {series: 'tripod_run_break_glass_timestamp_seconds{run="urgent",requester="ann"}', values: '_x10 600+0x70'}
   promql_expr_test:
   - {eval_time: 9m, expr: 'ALERTS{alertname="TripodBreakGlassUsed"}', exp_samples: []}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover"
+	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // Measured is what a chain says of its run. The RTO counts from the last moment at which
@@ -53,6 +54,20 @@ func Measure(chain []Record) (Measured, error) {
 	}
 	m.Route = m.RTO - at[failover.MarkPromoted]
 	return m, nil
+}
+
+// MeasureApplication reads from the records whether the application served after the move, and how long after the start
+// of the RTO. The duration is 0 unless the result is Serving.
+func MeasureApplication(chain []Record) (v1alpha1.ServingResult, time.Duration) {
+	for _, r := range chain {
+		if r.Mark == string(failover.MarkApplicationServing) {
+			return v1alpha1.ResultServing, time.Duration(r.SinceHeardMicros) * time.Microsecond
+		}
+		if r.Mark == string(failover.MarkApplicationNotServing) {
+			return v1alpha1.ResultNotServing, 0
+		}
+	}
+	return v1alpha1.ResultNotMeasured, 0
 }
 
 // releasedPause reads a switchover's write pause from a record of formats 1 and 2, whose marks

@@ -111,7 +111,7 @@ func checkRequest(ctx context.Context, c *check, a admission.Attributes, o admis
 			return err
 		}
 		return checkTemplate(ctx, c, a, o)
-	case a.GetSubresource() != "" || slices.Contains([]string{"tombstones", "placementslices", "cronjobhistories"}, resource.Resource):
+	case a.GetSubresource() != "" || slices.Contains([]string{"tombstones", "placementslices", "cronjobhistories", "applicationhistories"}, resource.Resource):
 		checkDecision(ctx, c, a)
 	case resource.Resource == "placements" && !changes(a):
 		return decoded(checkReleaseRequest)(ctx, c, a.GetOldObject(), a.GetObject())

@@ -40,6 +40,9 @@ func (r *Rules) Allows(ctx context.Context, request authorizer.Attributes) bool 
 	case resource == v1alpha1.Resource("terminalsessions/log"):
 		// A member fetches a recording for a user whom it has authorized.
 		return request.GetVerb() == "get" && slices.Contains(p.user.GetGroups(), identity.OrganisationMembers)
+	case resource == v1alpha1.Resource("applicationhistories") && request.IsReadOnly():
+		// The compliance report must keep working for a custom role that predates this kind.
+		return p.may(ctx, onTripod(request.GetVerb(), "applications", request.GetNamespace(), request.GetName()))
 	case runs && request.IsReadOnly():
 		return r.readsRuns(ctx, p, request)
 	case resource == v1alpha1.Resource("approvals") && request.GetVerb() == "create" && r.anywhere(ctx, p, "approve", "releaseorders"):

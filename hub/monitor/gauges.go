@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -41,6 +42,12 @@ var (
 		"namespace", "application")
 	lastRTO = gauge("tripod_application_last_rto_seconds", "Recovery time (RTO) measured in the application's last failover or "+
 		"switchover, in seconds.", "namespace", "application")
+	lastServing = gauge("tripod_application_last_move_serving", "Whether the application served (1) or not (0) after its last failover or switchover. "+
+		"The series is absent if that was not measured.", "namespace", "application")
+	lastTimeToServe = gauge("tripod_application_last_time_to_serve_seconds", "Time from the start of the write outage in the application's last failover or "+
+		"switchover until its probe passed (application RTO), in seconds.", "namespace", "application")
+	lastOutage = gauge("tripod_application_last_outage_seconds", "Length of the application's last outage in seconds. It grows while the outage lasts.",
+		"namespace", "application")
 	lastDrill = gauge("tripod_application_last_drill_timestamp_seconds", "Unix time at which the application's last failover drill ended. "+
 		"The phase label gives the result.",
 		"namespace", "application", "phase")
@@ -122,6 +129,15 @@ func (s scrape) application(app *v1alpha1.Application) {
 		if rto, err := strconv.ParseFloat(st.LastRun.RTOSeconds, 64); err == nil {
 			s.tell(lastRTO, rto, app.Namespace, app.Name)
 		}
+		if rto, err := strconv.ParseFloat(st.LastRun.ApplicationRTOSeconds, 64); err == nil {
+			s.tell(lastTimeToServe, rto, app.Namespace, app.Name)
+		}
+		if result := st.LastRun.Serving; result == v1alpha1.ResultServing || result == v1alpha1.ResultNotServing {
+			s.tell(lastServing, truth(result == v1alpha1.ResultServing), app.Namespace, app.Name)
+		}
+	}
+	if len(st.Outages) > 0 {
+		s.tell(lastOutage, st.Outages[len(st.Outages)-1].Duration(time.Now()).Seconds(), app.Namespace, app.Name)
 	}
 	if drill := st.LastDrill; drill != nil && drill.FinishedAt != nil {
 		s.tell(lastDrill, float64(drill.FinishedAt.Unix()), app.Namespace, app.Name, drill.Phase)

@@ -63,6 +63,7 @@ var (
 		sample{"Tombstone NS/app", "spec: {object: {apiVersion: v1, kind: ConfigMap, name: none}, clusters: [NS]}"},
 		sample{"PlacementSlice NS/app", "spec: {placement: NS/none, placementUID: none}"},
 		sample{"CronJobHistory NS/app", "spec: {cronJob: none}"},
+		sample{"ApplicationHistory NS/app", "spec: {}"},
 		sample{"FleetQuota NS/app", "spec: {hard: {pods: 1000}}"},
 		sample{"ReleaseOrder NS/app", "spec: {applications: [{name: staged, revision: 2}]}"},
 		sample{"FreezeWindow NS", "spec: {reason: none, namespaces: [none]}"},

@@ -21,11 +21,12 @@ import (
 // Decide returns the run that a lost cluster or a failed primary requires, for an application without an
 // active move. If there is an outage but no run, it returns the reason. It creates automatic runs only for
 // outages within one center (invariant I4). Without an outage it may return a failback, if the policy asks
-// for one, or the switchover for an isolated node, poor service or a rollout.
+// for one, or the switchover for an application that does not serve, an isolated node, poor service or a rollout.
 func Decide(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application) (*v1alpha1.RecoveryRun, string) {
 	lost := LostDatasets(s, det, app)
 	if len(lost) == 0 {
-		run := cmp.Or(failback(s, det, app), isolationSwitchover(s, det, app), policySwitchover(s, det, app), rolloutSwitchover(s, det, app))
+		run := cmp.Or(returnSwitchover(s, app), failback(s, det, app), isolationSwitchover(s, det, app), policySwitchover(s, det, app),
+			rolloutSwitchover(s, det, app))
 		return run, whyUnconfirmed(s, det, app)
 	}
 	from := lost[0].Status.Primary

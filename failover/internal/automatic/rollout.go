@@ -75,9 +75,8 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 			}
 		}
 	}
-	if last := outages.LastRun(s, app); last != nil && last.Status.Phase == v1alpha1.RunAborted &&
-		last.Spec.Action == v1alpha1.ActionSwitchover && last.Spec.Requester == "" {
-		return manual(fmt.Sprintf("the automatic switchover in run %s was aborted, and is not repeated", last.Name))
+	if why := whyNotRepeated(outages.LastRun(s, app)); why != "" {
+		return manual(why)
 	}
 	target, why := targets.Choose(s, det, app, moving)
 	if why == "" && s.UnderMaintenance(target.Cluster) {
@@ -104,4 +103,16 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 		}
 	}
 	return target.Cluster, fmt.Sprintf("This replica is the primary, so a switchover to cluster %s must happen first", target.Cluster)
+}
+
+// whyNotRepeated explains why the hub starts no switchover after the last run, which may be nil, or is empty.
+func whyNotRepeated(last *v1alpha1.RecoveryRun) string {
+	switch {
+	case last == nil:
+	case last.Spec.ReturnOf != "":
+		return fmt.Sprintf("the application did not serve after the switchover in run %s, which is not repeated", last.Spec.ReturnOf)
+	case last.Status.Phase == v1alpha1.RunAborted && last.Spec.Action == v1alpha1.ActionSwitchover && last.Spec.Requester == "":
+		return fmt.Sprintf("the automatic switchover in run %s was aborted, and is not repeated", last.Name)
+	}
+	return ""
 }

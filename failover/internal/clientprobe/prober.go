@@ -4,7 +4,6 @@ package clientprobe
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -18,11 +17,12 @@ import (
 )
 
 const (
-	period  = 2 * time.Second
+	// tick is the unit of the intervals between rounds.
+	tick    = 500 * time.Millisecond
 	timeout = 2 * time.Second
-	// failureThreshold is the number of consecutive failures after which an address has failed.
+	// failureThreshold is the number of consecutive failures after which an address, or the application, has failed.
 	failureThreshold = 3
-	maxConcurrent    = 1024
+	maxConcurrent    = 4096
 )
 
 // Prober is safe for concurrent use.
@@ -31,21 +31,14 @@ type Prober struct {
 	Authorize func(cluster string, address netip.AddrPort) error
 
 	mu     sync.Mutex
-	states map[target]state
-}
-
-// state is the history of one target.
-type state struct {
-	succeeded bool
-	failures  int
-	lastError string
+	states map[types.NamespacedName]*state
 }
 
 // Sync sets the targets to those of the applications, and returns the results so far. An
 // application is missing from them until each of its addresses has passed or failed.
 func (p *Prober) Sync(apps []*v1alpha1.Application, services []*v1alpha1.GlobalService) map[types.NamespacedName]failover.ProbeResult {
 	var byName map[types.NamespacedName]*v1alpha1.GlobalService
-	results, states := map[types.NamespacedName]failover.ProbeResult{}, map[target]state{}
+	results, states := map[types.NamespacedName]failover.ProbeResult{}, map[types.NamespacedName]*state{}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, app := range apps {
@@ -55,18 +48,20 @@ func (p *Prober) Sync(apps []*v1alpha1.Application, services []*v1alpha1.GlobalS
 		if byName == nil {
 			byName = indexServices(services)
 		}
+		name := types.NamespacedName{Namespace: app.Namespace, Name: app.Name}
 		targets, skipped := p.targets(app, byName[types.NamespacedName{Namespace: app.Namespace, Name: app.Spec.Probe.Service}])
-		result := failover.ProbeResult{Skipped: skipped}
-		for _, t := range targets {
-			s := p.states[t]
-			if states[t] = s; s.failures >= failureThreshold {
-				result.Failures = append(result.Failures, t.address.String()+": "+s.lastError)
-			} else if s.succeeded {
-				result.Succeeded++
-			}
+		if skipped != "" {
+			results[name] = failover.ProbeResult{Skipped: skipped}
+			continue
 		}
-		if result.Succeeded+len(result.Failures) == len(targets) {
-			results[types.NamespacedName{Namespace: app.Namespace, Name: app.Name}] = result
+		s := p.states[name]
+		if s == nil || s.uid != app.UID || s.probe != *app.Spec.Probe {
+			s = &state{uid: app.UID, probe: *app.Spec.Probe}
+		}
+		s.setTargets(targets)
+		states[name] = s
+		if result, known := s.result(); known {
+			results[name] = result
 		}
 	}
 	p.states = states
@@ -115,13 +110,16 @@ func (p *Prober) targets(app *v1alpha1.Application, g *v1alpha1.GlobalService) (
 
 // Run probes the targets until ctx ends, and then forgets all results.
 func (p *Prober) Run(ctx context.Context) {
-	ticker := time.NewTicker(period)
+	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
+	var attempts errgroup.Group
+	attempts.SetLimit(maxConcurrent)
 	for {
 		select {
 		case <-ticker.C:
-			p.round(ctx)
+			p.startRounds(ctx, &attempts)
 		case <-ctx.Done():
+			_ = attempts.Wait() // The functions return nil.
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			p.states = nil
@@ -130,31 +128,27 @@ func (p *Prober) Run(ctx context.Context) {
 	}
 }
 
-func (p *Prober) round(ctx context.Context) {
+// startRounds starts the rounds that are due at this tick. It does not wait for earlier rounds, because a request that
+// hangs must delay neither the other applications nor the detection of a recovery.
+func (p *Prober) startRounds(ctx context.Context, attempts *errgroup.Group) {
+	var due []*round
 	p.mu.Lock()
-	targets := slices.Collect(maps.Keys(p.states))
-	p.mu.Unlock()
-	var group errgroup.Group
-	group.SetLimit(maxConcurrent)
-	for _, t := range targets {
-		group.Go(func() error {
-			if failure := t.try(ctx); ctx.Err() == nil {
-				p.record(t, failure)
-			}
-			return nil
-		})
+	for _, s := range p.states {
+		if r := s.nextRound(time.Now()); r != nil {
+			due = append(due, r)
+		}
 	}
-	_ = group.Wait() // The functions return nil.
-}
-
-func (p *Prober) record(t target, failure string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	switch s, wanted := p.states[t]; {
-	case !wanted:
-	case failure == "":
-		p.states[t] = state{succeeded: true}
-	default:
-		p.states[t] = state{s.succeeded, s.failures + 1, failure}
+	p.mu.Unlock()
+	for _, r := range due {
+		for _, a := range r.addresses {
+			attempts.Go(func() error {
+				if failure := a.try(ctx); ctx.Err() == nil {
+					p.mu.Lock()
+					defer p.mu.Unlock()
+					r.record(a, failure, time.Now())
+				}
+				return nil
+			})
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -29,7 +30,11 @@ func probe(t *testing.T, p *Prober, server *httptest.Server, spec v1alpha1.Appli
 		Spec: v1alpha1.GlobalServiceSpec{Host: "example.com",
 			Endpoints: []v1alpha1.ServiceEndpoint{{Cluster: "north-1", Address: address.Addr().String(), Port: int32(address.Port())}}}}}
 	for p.Sync(apps, services); rounds > 0; rounds-- {
-		p.round(t.Context())
+		var attempts errgroup.Group
+		for range 4 { // A round is due at every fourth tick, or more often.
+			p.startRounds(t.Context(), &attempts)
+		}
+		_ = attempts.Wait()
 	}
 	result, known := p.Sync(apps, services)[types.NamespacedName{Namespace: "pay", Name: "web"}]
 	return result, known
@@ -84,5 +89,14 @@ func TestOnlyAuthorizedAddressesAreProbed(t *testing.T) {
 		if got, _ := probe(t, p, server, v1alpha1.ApplicationProbe{Protocol: v1alpha1.ProtocolHTTP}, 1); got.Skipped == "" {
 			t.Errorf("the result is %+v", got)
 		}
+	}
+}
+
+func TestARedirectDoesNotVerifyAnApplication(t *testing.T) {
+	server := httptest.NewServer(http.RedirectHandler("/login", http.StatusFound))
+	defer server.Close()
+	spec := v1alpha1.ApplicationProbe{Protocol: v1alpha1.ProtocolHTTP, Verifies: v1alpha1.VerifiesApplication}
+	if got, _ := probe(t, &Prober{Authorize: allowAll}, server, spec, failureThreshold); got.Succeeded != 0 || got.Passing() {
+		t.Errorf("the result is %+v", got)
 	}
 }

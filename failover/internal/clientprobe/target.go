@@ -66,7 +66,11 @@ func (t target) connect(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = response.Body.Close() }() // The body is not read.
-	if response.StatusCode < http.StatusOK || response.StatusCode >= http.StatusBadRequest {
+	firstFailure := http.StatusBadRequest
+	if t.probe.MeasuresApplication() { // A redirect, for example to a sign-in page, does not reach the database.
+		firstFailure = http.StatusMultipleChoices
+	}
+	if response.StatusCode < http.StatusOK || response.StatusCode >= firstFailure {
 		return fmt.Errorf("HTTP status %d", response.StatusCode)
 	}
 	return nil

@@ -2,9 +2,7 @@ package phases
 
 import (
 	"fmt"
-	"time"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/failover/internal/hooks"
@@ -16,7 +14,7 @@ import (
 // verifying is the last phase of a move.
 type verifying struct{ *runstate.Step }
 
-// advance proves with a test write through the driver that the new primary serves.
+// advance proves with a test write through the driver that the new primary serves, and then waits for the application.
 func (x verifying) advance() {
 	reportTooLate(x.Step)
 	if finishRoleChanges(x.Step); !roleChangesFinished(x.Case) { // the datasets were written in parallel with the journal that is already committed
@@ -54,39 +52,37 @@ func (x verifying) advance() {
 	if starting == nil {
 		starting, over = routesUnproven(x.Case)
 	}
-	if !over {
+	if !over && x.Status().Serving == "" {
 		x.Apply(starting)
+		return
+	}
+	if !x.awaitProbe() {
 		return
 	}
 	if h := hooks.Next(x.Case, v1alpha1.RunCompleted); h != nil {
 		hooks.Run(x.Step, h, snapshot.StepHook+h.Name)
 		return
 	}
-	if x.Complete(); starting != nil {
-		x.Apply(starting)
-	}
+	x.Complete()
+	x.reportServing(starting)
 	reportTooLate(x.Step)
 	x.ReportUnknownNames()
 	hooks.ReportFailed(x.Step)
 }
 
-// StartTimeout is how long a run waits for those workloads. It paces what depends on the
-// application, and proves nothing.
-const StartTimeout = 90 * time.Second
-
 // workloadsStarting delays a routed run until a standby application runs at its target. After the timeout
 // the blocker is only reported.
 func workloadsStarting(c *runstate.Case) (o *runstate.Blocker, over bool) {
 	app, st := c.Committed.App, c.Committed.Run.Status
-	if app.Spec.Standby == nil || len(st.Datasets) == 0 || st.Timeline.RoutedAt == nil {
+	if len(st.Datasets) == 0 || st.Timeline.RoutedAt == nil {
 		return nil, true
 	}
-	target, running := st.Datasets[0].Target, meta.FindStatusCondition(app.Status.Conditions, v1alpha1.ConditionRunning)
-	if there := app.Status.Standby != nil && app.Status.Standby.Active == target; there && running != nil &&
-		(running.Status == metav1.ConditionTrue || running.Reason == "NothingSelected") {
+	target := st.Datasets[0].Target
+	if snapshot.WorkloadsRunning(app, target) == metav1.ConditionTrue {
 		return nil, true
 	}
 	message := fmt.Sprintf("the primary has moved, but the workloads are not available in cluster %s yet. "+
 		"For details, see the condition \"Running\" of application %s", target, snapshot.Key(app))
-	return &runstate.Blocker{Action: runstate.Wait, Reason: snapshot.ReasonStarting, Message: message}, c.Now.Sub(st.Timeline.RoutedAt.Time) >= StartTimeout
+	over = c.Now.Sub(st.Timeline.RoutedAt.Time) >= app.Spec.Probe.RecoveryTimeout()
+	return &runstate.Blocker{Action: runstate.Wait, Reason: snapshot.ReasonStarting, Message: message}, over
 }

@@ -227,6 +227,24 @@ func (x *Run) conclude() {
 	}
 	x.Complete()
 	st.Message = x.tracker.summary()
+	x.reportNotServing()
 	x.ReportUnknownNames()
 	hooks.ReportFailed(x.Step)
+}
+
+// reportNotServing passes on the result of the child runs whose applications have moved and do not serve.
+func (x *Run) reportNotServing() {
+	var failed []string
+	for _, r := range x.Runs {
+		if r.Status.Serving == v1alpha1.ResultNotServing && x.Index().ParentOf(r) == x.Committed.Run {
+			failed = append(failed, r.Name)
+		}
+	}
+	if len(failed) == 0 {
+		return
+	}
+	st, fact := x.Status(), "an application did not serve after its move in these runs: "+snapshot.JoinFirst(failed)
+	st.Serving = v1alpha1.ResultNotServing
+	x.Wait(snapshot.ReasonNotServing, st.Message+"; "+fact)
+	x.Milestone(snapshot.MarkApplicationNotServing, snapshot.NoteResult, x.Committed.Run.Name, fact, 0)
 }

@@ -89,7 +89,17 @@ func obsolete(c *runstate.Case) *runstate.Blocker {
 	if c.IsAutomatic() {
 		return runstate.FirstBlocker(runstate.OutageEnded(c, moving), betterTarget(c, moving))
 	}
-	return yieldToOutage(c, moving)
+	return runstate.FirstBlocker(yieldToOutage(c, moving), returnUnneeded(c))
+}
+
+// returnUnneeded ends a switchover that would move an application back, if the application has recovered.
+func returnUnneeded(c *runstate.Case) *runstate.Blocker {
+	run := c.Committed.Run
+	if run.Spec.ReturnOf == "" || !automatic.ServesAgain(c.Snapshot, c.Committed.App, run) {
+		return nil
+	}
+	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonServesAgain,
+		Message: fmt.Sprintf("the application now serves in cluster %s, so it is not moved back and nothing was changed", run.Spec.From.Cluster)}
 }
 
 // Superseded ends a run from before the loss of a region. It must not be applied to a run that is changing a primary.

@@ -28,6 +28,8 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 	st := &app.Status
 	st.ObservedGeneration = app.Generation
 	st.Active = activeClusters(datasets, services, st.Active)
+	log := outageLog{s, app, datasets, run}
+	log.recordProbe()
 	assessReachable(s, app)
 	health := &healthCheck{Snapshot: s, detection: det, app: app}
 	health.checkServing(services)
@@ -82,12 +84,14 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 	st.LastDrill = lastDrill(s, app)
 	assessDrillSchedule(s, app)
 	health.conclude(datasets, run)
+	log.recordDatasets()
 }
 
 func assessLastRun(s *snapshot.Snapshot, app *v1alpha1.Application) {
 	st := &app.Status
 	if last := outages.LastRun(s, app); last != nil {
-		st.LastRun = &v1alpha1.LastRun{Name: last.Name, Phase: string(last.Status.Phase), RTOSeconds: last.Status.Measured.RTO()}
+		st.LastRun = &v1alpha1.LastRun{Name: last.Name, Phase: string(last.Status.Phase), RTOSeconds: last.Status.Measured.RTO(),
+			Serving: last.Status.Serving, ApplicationRTOSeconds: last.Status.Measured.ApplicationRTO()}
 		if m := last.Status.Measured; m != nil {
 			st.LastRun.RPO = m.RPO
 		}

@@ -36,6 +36,9 @@ func evaluateObjectives(s *snapshot.Snapshot, app *v1alpha1.Application, dataset
 		}
 	}
 	run := outages.LastMeasuredMove(s, app)
+	if reason, message := applicationMisses(s, app, run); reason != "" {
+		return metav1.ConditionFalse, reason, message
+	}
 	switch {
 	case run == nil && rto > 0:
 		return metav1.ConditionUnknown, "NotMeasured", fmt.Sprintf("it is unknown whether the application meets its RTO, "+
@@ -53,8 +56,30 @@ func evaluateObjectives(s *snapshot.Snapshot, app *v1alpha1.Application, dataset
 		return metav1.ConditionFalse, "RTOMissed",
 			fmt.Sprintf("the last %s missed the RTO of %d s, because it took %s s. See tripodctl report %s", action, rto, took, run.Name)
 	}
-	return metav1.ConditionTrue, "Met", fmt.Sprintf("the last %s met the recovery objectives. Run %s took %s s, and its data loss was %s",
-		action, run.Name, took, m.RPO)
+	application := "The application's recovery was not measured"
+	if served := m.ApplicationRTO(); served != "" {
+		application = "The application served after " + served + " s"
+	}
+	return metav1.ConditionTrue, "Met", fmt.Sprintf("the last %s met the recovery objectives. Run %s took %s s, and its data loss was %s. %s",
+		action, run.Name, took, m.RPO, application)
+}
+
+// applicationMisses compares the RTO with the application's last move, which may be nil, and with a later outage.
+func applicationMisses(s *snapshot.Snapshot, app *v1alpha1.Application, run *v1alpha1.RecoveryRun) (reason, message string) {
+	rto, outage := time.Duration(app.Spec.Objectives.RTOSeconds)*time.Second, lastOutage(app)
+	switch {
+	case run != nil && run.Status.Serving == v1alpha1.ResultNotServing:
+		return snapshot.ReasonNotServing, "the application did not serve after its last move. See tripodctl report " + run.Name
+	case rto == 0:
+	case run != nil && snapshot.ParseSeconds(run.Status.Measured.ApplicationRTO()) > rto:
+		return "RTOMissed", fmt.Sprintf("the last move missed the RTO of %v, because the application served only after %s s. See tripodctl report %s",
+			rto, run.Status.Measured.ApplicationRTO(), run.Name)
+	case outage == nil || outage.Source != v1alpha1.OutageOfProbe || outage.Duration(s.Now) <= rto:
+	case run == nil || outage.EndedAt == nil || outage.EndedAt.After(run.Status.Timeline.RoutedAt.Time):
+		return snapshot.ReasonOutageTooLong, fmt.Sprintf("the outage that began at %s was longer than the RTO of %v. See tripodctl compliance",
+			outage.StartedAt.UTC().Format(time.RFC3339), rto)
+	}
+	return "", ""
 }
 
 // hasCopyWithin is true if a standby is in the sync set, or lags by at most the given seconds. Only the

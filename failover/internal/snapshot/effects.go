@@ -168,6 +168,12 @@ const (
 // MarkServed corrects the marks before it: the outage began later than they assumed, by this note's SinceHeard.
 const MarkServed Mark = "Served"
 
+// Marks of the application's result. With the first, SinceHeard is the time until the application served.
+const (
+	MarkApplicationServing    Mark = "ApplicationServing"
+	MarkApplicationNotServing Mark = "ApplicationNotServing"
+)
+
 // NoteKind is Observation, Decision, Approval, Command or Result.
 type NoteKind string
 

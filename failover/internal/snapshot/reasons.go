@@ -79,6 +79,18 @@ const ReasonPlanNames = "PlanNames"
 // yet.
 const ReasonStarting = "WorkloadsStarting"
 
+// Reasons that depend on whether an application serves after a move.
+const (
+	// ReasonProbing means that the primary has moved, and the run waits for the application's probe to pass.
+	ReasonProbing = "ProbingApplication"
+	// ReasonNotServing means that the primary has moved, but the application did not serve in time.
+	ReasonNotServing = "ApplicationNotServing"
+	// ReasonServesAgain means that a switchover back to the source was cancelled, because the application serves.
+	ReasonServesAgain = "ApplicationServesAgain"
+	// ReasonOutageTooLong means that the last outage that the application's probe has measured was longer than the RTO.
+	ReasonOutageTooLong = "OutageTooLong"
+)
+
 // Reasons of a plan run and of its applications.
 const (
 	ReasonSomeFailed    = v1alpha1.ReasonSomeFailed

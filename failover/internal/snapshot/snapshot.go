@@ -132,15 +132,6 @@ type Approvers struct {
 	Groups []string
 }
 
-// ProbeResult is the outcome of an application's probe.
-type ProbeResult struct {
-	// Succeeded counts the addresses that pass, and Failures describes each that does not.
-	Succeeded int
-	Failures  []string
-	// Skipped explains why nothing is probed, or is empty.
-	Skipped string
-}
-
 // Differ compares two statuses. They are nearly always equal copies, which reflect.DeepEqual detects
 // without allocating. Only the semantic comparison treats empty and nil as equal.
 func Differ[T any](a, b *T) bool {

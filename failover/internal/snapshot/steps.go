@@ -4,6 +4,9 @@ import "tripod.dev/tripod/hub/api/v1alpha1"
 
 const StepRestore = "restore"
 
+// StepProbe waits for the application's probe after a move.
+const StepProbe = "probe"
+
 // FindStep returns the committed record of a step, or nil.
 func FindStep(st *v1alpha1.RecoveryRunStatus, name, dataset string) *v1alpha1.RunStep {
 	for i := range st.Steps {

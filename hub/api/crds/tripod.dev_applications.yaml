@@ -227,6 +227,14 @@ spec:
                         minimum: 10
                         type: integer
                     type: object
+                  whenNotServing:
+                    description: |-
+                      WhenNotServing set to Return moves the application back, once and as a new switchover, if it does not serve after a
+                      switchover or failback. The default is Stay.
+                    enum:
+                    - Stay
+                    - Return
+                    type: string
                   withinRegion:
                     default: Automatic
                     description: |-
@@ -315,6 +323,60 @@ spec:
                       mounted.
                     maxLength: 253
                     type: string
+                  signIns:
+                    description: SignIns are database accounts of the application.
+                      The prober in each cluster signs in to every replica with them.
+                    items:
+                      description: DatabaseSignIn is an account with which an application
+                        signs in to PostgreSQL, MySQL or MariaDB.
+                      properties:
+                        database:
+                          description: Database is the name of the database on that
+                            server.
+                          maxLength: 64
+                          minLength: 1
+                          type: string
+                        dataset:
+                          description: Dataset is one of spec.datasets.
+                          maxLength: 253
+                          type: string
+                        name:
+                          description: Name identifies the sign-in in results and
+                            metrics.
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        passwordKey:
+                          description: PasswordKey is the key of the password in that
+                            Secret.
+                          maxLength: 253
+                          pattern: ^[-._a-zA-Z0-9]+$
+                          type: string
+                        passwordSecret:
+                          description: PasswordSecret names the Secret that the application's
+                            pods use. Each cluster's prober mounts that cluster's
+                            copy.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                          type: string
+                        user:
+                          description: User is the name of the account.
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                      required:
+                      - database
+                      - dataset
+                      - name
+                      - passwordKey
+                      - passwordSecret
+                      - user
+                      type: object
+                    maxItems: 8
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
                 type: object
               isolation:
                 description: Isolation takes faulty pods out of service and keeps
@@ -551,8 +613,9 @@ spec:
                     minimum: 0
                     type: integer
                   rtoSeconds:
-                    description: RTOSeconds is the longest write outage that a failover
-                      or switchover may cause.
+                    description: |-
+                      RTOSeconds is the longest write outage that a failover or switchover may cause. It also limits the
+                      outages that the application's probe measures.
                     format: int32
                     minimum: 1
                     type: integer
@@ -566,7 +629,8 @@ spec:
                 maxItems: 64
                 type: array
               probe:
-                description: Probe tests whether clients can reach the application.
+                description: Probe tests whether clients can reach the application,
+                  and optionally whether it serves them.
                 properties:
                   caBundle:
                     description: CABundle holds the PEM certificates that HTTPS trusts
@@ -594,11 +658,28 @@ spec:
                     - HTTP
                     - HTTPS
                     type: string
+                  recoveryTimeoutSeconds:
+                    description: |-
+                      RecoveryTimeoutSeconds is how long a run waits after the move for a probe that verifies the application. The
+                      default is 90.
+                    format: int32
+                    maximum: 600
+                    minimum: 5
+                    type: integer
                   service:
                     description: Service is a GlobalService of spec.services. The
                       leader probes each address that it resolves to.
                     maxLength: 253
                     minLength: 1
+                    type: string
+                  verifies:
+                    description: |-
+                      Verifies set to Application declares that the request succeeds only if the application can use its database. The
+                      probe then requires a status from 200 to 299, runs wait for it, and reports measure it. With Endpoint, the default,
+                      the probe affects only the application's health.
+                    enum:
+                    - Endpoint
+                    - Application
                     type: string
                 required:
                 - service
@@ -610,6 +691,10 @@ spec:
                 - message: 'caBundle is only allowed for HTTPS: remove it, or set
                     protocol'
                   rule: self.protocol == 'HTTPS' || !has(self.caBundle)
+                - message: 'a TCP connection does not reach the database: set protocol
+                    to HTTP or HTTPS, or remove verifies'
+                  rule: '!has(self.verifies) || self.verifies != ''Application'' ||
+                    self.protocol != ''TCP'''
               services:
                 description: Services names the GlobalServices whose traffic is routed
                   to the application's active cluster.
@@ -980,8 +1065,8 @@ spec:
                           type: string
                         probe:
                           description: Probe is Prober, Pod, Service, DNS, APIServer,
-                            Clock, Link, Nodes, Gateway, Replication, Dependency or
-                            Egress.
+                            Clock, Link, Nodes, Gateway, Replication, Dependency,
+                            Egress or SignIn.
                           type: string
                         reason:
                           description: Reason is a CamelCase identifier that explains
@@ -1044,6 +1129,10 @@ spec:
               lastRun:
                 description: LastRun summarizes the latest recovery run.
                 properties:
+                  applicationRTOSeconds:
+                    description: ApplicationRTOSeconds is the measured time until
+                      the application's probe passed.
+                    type: string
                   name:
                     description: Name is the name of the RecoveryRun.
                     type: string
@@ -1057,6 +1146,10 @@ spec:
                     description: RTOSeconds is the measured time until the service
                       was restored.
                     type: string
+                  serving:
+                    description: Serving says whether the application served after
+                      the move. If it is absent, that was not measured.
+                    type: string
                 required:
                 - name
                 type: object
@@ -1065,6 +1158,34 @@ spec:
                   status reflects.
                 format: int64
                 type: integer
+              outages:
+                description: Outages lists the last eight outages, the oldest first.
+                  The ApplicationHistory of the same name has the earlier ones.
+                items:
+                  description: Outage is a period in which an application did not
+                    serve its clients.
+                  properties:
+                    endedAt:
+                      description: EndedAt is when it served again. It is absent while
+                        the outage lasts.
+                      format: date-time
+                      type: string
+                    source:
+                      description: |-
+                        Source is Probe if the application's probe failed. Without such a probe, it is Dataset if a primary was
+                        unavailable and no move ended the outage.
+                      type: string
+                    startedAt:
+                      description: StartedAt is when the application was last known
+                        to serve.
+                      format: date-time
+                      type: string
+                  required:
+                  - source
+                  - startedAt
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
               preflight:
                 description: Preflight lists the checks of whether each target cluster
                   is ready to take over.

@@ -188,7 +188,8 @@ spec:
                       type: string
                     probe:
                       description: Probe is Prober, Pod, Service, DNS, APIServer,
-                        Clock, Link, Nodes, Gateway, Replication, Dependency or Egress.
+                        Clock, Link, Nodes, Gateway, Replication, Dependency, Egress
+                        or SignIn.
                       type: string
                     reason:
                       description: Reason is a CamelCase identifier that explains

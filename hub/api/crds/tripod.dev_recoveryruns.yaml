@@ -332,6 +332,12 @@ spec:
                   run. It is empty if the hub started the run automatically.
                 maxLength: 253
                 type: string
+              returnOf:
+                description: |-
+                  ReturnOf names the planned move that this switchover reverses, because the application did not serve after it. Such
+                  a switchover is cancelled if the application serves before it starts, and is never reversed itself.
+                maxLength: 253
+                type: string
               slots:
                 description: |-
                   Slots lists the moves of the action MoveSlots. The application is the source cell of the first move. The fields from
@@ -437,6 +443,9 @@ spec:
               rule: 'self.action == ''Evacuate'' ? !has(self.application) && has(self.from.region)
                 && !has(self.from.center) && !has(self.from.cluster) && has(self.to.region)
                 && self.to.region == self.from.region : !has(self.regionLoss)'
+            - message: 'returnOf is only allowed for the Switchover of one application:
+                remove it'
+              rule: '!has(self.returnOf) || self.action == ''Switchover'' && has(self.application)'
             - message: a break-glass request needs a reason
               rule: '!has(self.override) || has(self.reason) && size(self.reason.trim())
                 > 0'
@@ -951,6 +960,11 @@ spec:
               measured:
                 description: Measured says how long each phase took.
                 properties:
+                  applicationRTOSeconds:
+                    description: |-
+                      ApplicationRTOSeconds has the same start as rtoSeconds, and ends when the application's probe passed after the move.
+                      It is absent unless status.serving is Serving.
+                    type: string
                   detectSeconds:
                     description: |-
                       DetectSeconds is the time from the start of the outage to the decision to fail over. It is 0 if the old primary
@@ -1144,6 +1158,15 @@ spec:
                 type: string
               resumePhase:
                 description: ResumePhase is the phase in which a paused run will resume.
+                type: string
+              returnRun:
+                description: ReturnRun names the switchover that moves the application
+                  back, because it does not serve.
+                type: string
+              serving:
+                description: |-
+                  Serving says whether the application served after the move: Serving, NotServing or NotMeasured. If it is absent,
+                  that was not measured either. A plan run has NotServing if one of its applications has.
                 type: string
               slotMoves:
                 description: SlotMoves holds the state of each move of a run with

@@ -60,7 +60,7 @@ type ApplicationSpec struct {
 	// Failover sets when the application fails over and fails back automatically.
 	// +kubebuilder:default={withinRegion: Automatic, acrossRegions: Approval}
 	Failover FailoverPolicy `json:"failover,omitempty"`
-	// Probe tests whether clients can reach the application.
+	// Probe tests whether clients can reach the application, and optionally whether it serves them.
 	Probe *ApplicationProbe `json:"probe,omitempty"`
 	// Inspection probes DNS, replication ports, gateways and external dependencies from each of the application's
 	// clusters. It requires an InspectionPolicy.
@@ -81,7 +81,8 @@ type ApplicationReference struct {
 
 // Objectives are the recovery time objective (RTO) and the recovery point objective (RPO).
 type Objectives struct {
-	// RTOSeconds is the longest write outage that a failover or switchover may cause.
+	// RTOSeconds is the longest write outage that a failover or switchover may cause. It also limits the
+	// outages that the application's probe measures.
 	// +kubebuilder:validation:Minimum=1
 	RTOSeconds int32 `json:"rtoSeconds,omitempty"`
 	// RPOSeconds is the maximum data loss, in seconds of acknowledged writes. A value of 0 requires a synchronous
@@ -127,6 +128,9 @@ type FailoverPolicy struct {
 	PrimaryFailure PrimaryFailurePolicy `json:"primaryFailure,omitempty,omitzero"`
 	// Switchover sets when the hub moves a working primary that serves its clients badly. By default it never does.
 	Switchover SwitchoverPolicy `json:"switchover,omitempty,omitzero"`
+	// WhenNotServing set to Return moves the application back, once and as a new switchover, if it does not serve after a
+	// switchover or failback. The default is Stay.
+	WhenNotServing NotServingPolicy `json:"whenNotServing,omitempty"`
 }
 
 // SwitchoverPolicy starts an automatic switchover. Its target must be one to which the hub would fail over without an
@@ -195,6 +199,9 @@ type ApplicationStatus struct {
 	Preflight []PreflightCheck `json:"preflight,omitempty"`
 	// LastRun summarizes the latest recovery run.
 	LastRun *LastRun `json:"lastRun,omitempty"`
+	// Outages lists the last eight outages, the oldest first. The ApplicationHistory of the same name has the earlier ones.
+	// +listType=atomic
+	Outages []Outage `json:"outages,omitempty"`
 	// LastDrill summarizes the latest drill.
 	LastDrill *LastDrill `json:"lastDrill,omitempty"`
 	// Drills is set for an application with spec.drills.
@@ -229,4 +236,8 @@ type LastRun struct {
 	RTOSeconds string `json:"rtoSeconds,omitempty"`
 	// RPO describes the maximum data loss of the run.
 	RPO string `json:"rpo,omitempty"`
+	// Serving says whether the application served after the move. If it is absent, that was not measured.
+	Serving ServingResult `json:"serving,omitempty"`
+	// ApplicationRTOSeconds is the measured time until the application's probe passed.
+	ApplicationRTOSeconds string `json:"applicationRTOSeconds,omitempty"`
 }

@@ -2,6 +2,7 @@ package v1alpha1
 
 import (
 	"slices"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -101,11 +102,22 @@ const (
 	ProtocolHTTPS ProbeProtocol = "HTTPS"
 )
 
+// ProbeScope says what a passing probe proves: Endpoint or Application.
+// +kubebuilder:validation:Enum=Endpoint;Application
+type ProbeScope string
+
+// Probe scopes. An empty scope means Endpoint.
+const (
+	VerifiesEndpoint    ProbeScope = "Endpoint"
+	VerifiesApplication ProbeScope = "Application"
+)
+
 // ApplicationProbe makes the hub's leader connect to an application as a client would. The hub's
 // configuration must allow the addresses under probes. A failed probe never starts a failover.
 //
 // +kubebuilder:validation:XValidation:rule="self.protocol != 'TCP' || !has(self.path)",message="path is only allowed for HTTP and HTTPS: remove it, or set protocol"
 // +kubebuilder:validation:XValidation:rule="self.protocol == 'HTTPS' || !has(self.caBundle)",message="caBundle is only allowed for HTTPS: remove it, or set protocol"
+// +kubebuilder:validation:XValidation:rule="!has(self.verifies) || self.verifies != 'Application' || self.protocol != 'TCP'",message="a TCP connection does not reach the database: set protocol to HTTP or HTTPS, or remove verifies"
 type ApplicationProbe struct {
 	// Service is a GlobalService of spec.services. The leader probes each address that it resolves to.
 	// +kubebuilder:validation:MinLength=1
@@ -125,4 +137,29 @@ type ApplicationProbe struct {
 	// CABundle holds the PEM certificates that HTTPS trusts instead of the system's.
 	// +kubebuilder:validation:MaxLength=65536
 	CABundle string `json:"caBundle,omitempty"`
+	// Verifies set to Application declares that the request succeeds only if the application can use its database. The
+	// probe then requires a status from 200 to 299, runs wait for it, and reports measure it. With Endpoint, the default,
+	// the probe affects only the application's health.
+	Verifies ProbeScope `json:"verifies,omitempty"`
+	// RecoveryTimeoutSeconds is how long a run waits after the move for a probe that verifies the application. The
+	// default is 90.
+	// +kubebuilder:validation:Minimum=5
+	// +kubebuilder:validation:Maximum=600
+	RecoveryTimeoutSeconds int32 `json:"recoveryTimeoutSeconds,omitempty"`
+}
+
+// MeasuresApplication is true if the probe decides whether the application serves. p may be nil.
+func (p *ApplicationProbe) MeasuresApplication() bool {
+	return p != nil && p.Verifies == VerifiesApplication
+}
+
+// DefaultRecoveryTimeout is how long a run waits for an application to start.
+const DefaultRecoveryTimeout = 90 * time.Second
+
+// RecoveryTimeout is how long a run waits for the application to start. p may be nil.
+func (p *ApplicationProbe) RecoveryTimeout() time.Duration {
+	if !p.MeasuresApplication() || p.RecoveryTimeoutSeconds == 0 {
+		return DefaultRecoveryTimeout
+	}
+	return time.Duration(p.RecoveryTimeoutSeconds) * time.Second
 }

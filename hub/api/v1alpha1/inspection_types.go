@@ -106,6 +106,11 @@ type ApplicationInspection struct {
 	// +listType=map
 	// +listMapKey=name
 	Dependencies []ExternalDependency `json:"dependencies,omitempty"`
+	// SignIns are database accounts of the application. The prober in each cluster signs in to every replica with them.
+	// +kubebuilder:validation:MaxItems=8
+	// +listType=map
+	// +listMapKey=name
+	SignIns []DatabaseSignIn `json:"signIns,omitempty"`
 	// PodLabels are added to the prober pod, so that the application's NetworkPolicies and egress gateway apply to it.
 	// A pod with such labels never becomes ready, which keeps it out of the application's Services.
 	// +kubebuilder:validation:MaxProperties=16
@@ -114,6 +119,33 @@ type ApplicationInspection struct {
 	// mounted.
 	// +kubebuilder:validation:MaxLength=253
 	ServiceAccountName string `json:"serviceAccountName,omitempty"`
+}
+
+// DatabaseSignIn is an account with which an application signs in to PostgreSQL, MySQL or MariaDB.
+type DatabaseSignIn struct {
+	// Name identifies the sign-in in results and metrics.
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
+	Name string `json:"name"`
+	// Dataset is one of spec.datasets.
+	// +kubebuilder:validation:MaxLength=253
+	Dataset string `json:"dataset"`
+	// Database is the name of the database on that server.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=64
+	Database string `json:"database"`
+	// User is the name of the account.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=128
+	User string `json:"user"`
+	// PasswordSecret names the Secret that the application's pods use. Each cluster's prober mounts that cluster's copy.
+	// +kubebuilder:validation:MaxLength=253
+	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$`
+	PasswordSecret string `json:"passwordSecret"`
+	// PasswordKey is the key of the password in that Secret.
+	// +kubebuilder:validation:MaxLength=253
+	// +kubebuilder:validation:Pattern=`^[-._a-zA-Z0-9]+$`
+	PasswordKey string `json:"passwordKey"`
 }
 
 // ExternalDependency is a service that an application must reach from every cluster.
@@ -178,6 +210,7 @@ const (
 	InspectReplication InspectionProbe = "Replication"
 	InspectDependency  InspectionProbe = "Dependency"
 	InspectEgress      InspectionProbe = "Egress"
+	InspectSignIn      InspectionProbe = "SignIn"
 )
 
 // InspectionState is Passed, Warning, Unknown or Failed.
@@ -195,7 +228,7 @@ const (
 type InspectionResult struct {
 	// Cluster is where the probe ran.
 	Cluster string `json:"cluster"`
-	// Probe is Prober, Pod, Service, DNS, APIServer, Clock, Link, Nodes, Gateway, Replication, Dependency or Egress.
+	// Probe is Prober, Pod, Service, DNS, APIServer, Clock, Link, Nodes, Gateway, Replication, Dependency, Egress or SignIn.
 	Probe InspectionProbe `json:"probe"`
 	// Name distinguishes the probes of one type.
 	Name string `json:"name,omitempty"`

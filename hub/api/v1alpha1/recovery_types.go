@@ -219,6 +219,7 @@ func (p Place) Name() string { return cmp.Or(p.Cluster, p.Center, p.Region) }
 // +kubebuilder:validation:XValidation:rule="self.action != 'Maintenance' || !has(self.application) && !has(self.from.region) && (has(self.from.center) ? !has(self.from.cluster) && !has(self.to.cluster) && has(self.to.center) && self.to.center == self.from.center : has(self.from.cluster) && has(self.to.cluster) && self.to.cluster == self.from.cluster)",message="a Maintenance must name one center or one cluster in both from and to, and no application: use tripodctl maintenance start"
 // +kubebuilder:validation:XValidation:rule="self.action == 'MoveSlots' ? has(self.slots) && has(self.application) && has(self.from.cluster) && has(self.to.cluster) && self.from.cluster == self.to.cluster : !has(self.slots)",message="slots is only allowed for the action MoveSlots, which also needs a cell as its application and the same cluster in from and to: use tripodctl cells move"
 // +kubebuilder:validation:XValidation:rule="self.action == 'Evacuate' ? !has(self.application) && has(self.from.region) && !has(self.from.center) && !has(self.from.cluster) && has(self.to.region) && self.to.region == self.from.region : !has(self.regionLoss)",message="an Evacuate must name one region in both from and to, and only it can have a regionLoss: use tripodctl region"
+// +kubebuilder:validation:XValidation:rule="!has(self.returnOf) || self.action == 'Switchover' && has(self.application)",message="returnOf is only allowed for the Switchover of one application: remove it"
 // +kubebuilder:validation:XValidation:rule="!has(self.override) || has(self.reason) && size(self.reason.trim()) > 0",message="a break-glass request needs a reason"
 // +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a run's spec is immutable: start another run"
 type RecoveryRunSpec struct {
@@ -270,6 +271,10 @@ type RecoveryRunSpec struct {
 	// and is waiting at a later step. That run then ends.
 	// +kubebuilder:validation:MaxLength=253
 	InsteadOf string `json:"insteadOf,omitempty"`
+	// ReturnOf names the planned move that this switchover reverses, because the application did not serve after it. Such
+	// a switchover is cancelled if the application serves before it starts, and is never reversed itself.
+	// +kubebuilder:validation:MaxLength=253
+	ReturnOf string `json:"returnOf,omitempty"`
 	// Reason says why the run was requested. The evidence records it.
 	// +kubebuilder:validation:MaxLength=1024
 	Reason string `json:"reason,omitempty"`

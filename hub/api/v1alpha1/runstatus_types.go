@@ -85,6 +85,11 @@ type RecoveryRunStatus struct {
 	Timeline RunTimeline `json:"timeline,omitempty"`
 	// Measured says how long each phase took.
 	Measured *Measured `json:"measured,omitempty"`
+	// Serving says whether the application served after the move: Serving, NotServing or NotMeasured. If it is absent,
+	// that was not measured either. A plan run has NotServing if one of its applications has.
+	Serving ServingResult `json:"serving,omitempty"`
+	// ReturnRun names the switchover that moves the application back, because it does not serve.
+	ReturnRun string `json:"returnRun,omitempty"`
 	// Evidence is the signed head of the run's hash-chained evidence record.
 	Evidence EvidenceHead `json:"evidence,omitempty"`
 	// Conditions are WaitsForPerson, Finished and Succeeded, and in a maintenance SafeToPowerOff.
@@ -99,7 +104,7 @@ const (
 	ConditionWaitsForPerson = "WaitsForPerson"
 	// ConditionFinished is True once a run is Completed or Aborted.
 	ConditionFinished = "Finished"
-	// ConditionSucceeded is True once a run is Completed.
+	// ConditionSucceeded is True once a run is Completed. See status.serving for whether the application serves.
 	ConditionSucceeded = "Succeeded"
 )
 
@@ -305,6 +310,9 @@ type Measured struct {
 	RouteSeconds string `json:"routeSeconds,omitempty"`
 	// RTOSeconds is the time from the last moment at which writes were possible until they were possible again.
 	RTOSeconds string `json:"rtoSeconds,omitempty"`
+	// ApplicationRTOSeconds has the same start as rtoSeconds, and ends when the application's probe passed after the move.
+	// It is absent unless status.serving is Serving.
+	ApplicationRTOSeconds string `json:"applicationRTOSeconds,omitempty"`
 	// RPO describes the maximum loss of acknowledged writes.
 	RPO string `json:"rpo,omitempty"`
 	// PauseSeconds is the write pause of a switchover, from closingAt to openedAt. It is never shorter than the pause
@@ -326,6 +334,14 @@ func (m *Measured) RTO() string {
 		return m.PauseSeconds
 	}
 	return m.RTOSeconds
+}
+
+// ApplicationRTO returns the time until the application served, or "" if the run has not measured one. m may be nil.
+func (m *Measured) ApplicationRTO() string {
+	if m == nil {
+		return ""
+	}
+	return m.ApplicationRTOSeconds
 }
 
 // EvidenceHead is the head of the run's hash-chained evidence record.

@@ -27,6 +27,8 @@ var Table = []Kind{
 		Namespaced: true, Writers: Teams, Access: Reviewed},
 	{Resource: "applications", Object: &v1alpha1.Application{}, List: &v1alpha1.ApplicationList{},
 		Namespaced: true, Writers: Teams, Access: Reviewed},
+	{Resource: "applicationhistories", Object: &v1alpha1.ApplicationHistory{}, List: &v1alpha1.ApplicationHistoryList{},
+		Namespaced: true, Writers: Hub},
 	{Resource: "cronjobhistories", Object: &v1alpha1.CronJobHistory{}, List: &v1alpha1.CronJobHistoryList{},
 		Namespaced: true, Writers: Hub},
 	{Resource: "globalservices", Object: &v1alpha1.GlobalService{}, List: &v1alpha1.GlobalServiceList{},

@@ -115,7 +115,7 @@ func (x *ListComplianceRequest) GetEndTime() *timestamppb.Timestamp {
 
 type ListComplianceResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One entry for each application on this page.
+	// One entry for each application on this page. Deleted applications that have a move, drill or outage in the range come last.
 	Applications []*Compliance `protobuf:"bytes,1,rep,name=applications,proto3" json:"applications,omitempty"`
 	// Empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
@@ -176,11 +176,11 @@ type Compliance struct {
 	RtoObjective *durationpb.Duration `protobuf:"bytes,2,opt,name=rto_objective,json=rtoObjective,proto3" json:"rto_objective,omitempty"`
 	// The recovery point objective. It is absent if the application declares none.
 	RpoObjective *durationpb.Duration `protobuf:"bytes,3,opt,name=rpo_objective,json=rpoObjective,proto3" json:"rpo_objective,omitempty"`
-	// Met, Missed, NotMeasured or NoObjectives. One move that misses an objective makes it Missed.
+	// Met, Missed, NotMeasured or NoObjectives. One move or outage that misses an objective makes it Missed.
 	Result string `protobuf:"bytes,4,opt,name=result,proto3" json:"result,omitempty"`
 	// The number of measured failovers, switchovers and failbacks in the time range.
 	MoveCount int32 `protobuf:"varint,5,opt,name=move_count,json=moveCount,proto3" json:"move_count,omitempty"`
-	// The number of those moves that missed an objective.
+	// The number of those moves that missed an objective, or after which the application did not serve.
 	MissedCount int32 `protobuf:"varint,6,opt,name=missed_count,json=missedCount,proto3" json:"missed_count,omitempty"`
 	// The longest write outage of those moves.
 	LongestRto *durationpb.Duration `protobuf:"bytes,7,opt,name=longest_rto,json=longestRto,proto3" json:"longest_rto,omitempty"`
@@ -190,12 +190,21 @@ type Compliance struct {
 	LastDrill *Compliance_Drill `protobuf:"bytes,9,opt,name=last_drill,json=lastDrill,proto3" json:"last_drill,omitempty"`
 	// The age, at the end of the range, of the newest verified backup that the hub still lists.
 	BackupAge *durationpb.Duration `protobuf:"bytes,10,opt,name=backup_age,json=backupAge,proto3" json:"backup_age,omitempty"`
-	// The application's current health state, regardless of the time range.
+	// The application's current health state, regardless of the time range. It is Removed if the Application was deleted.
 	Health string `protobuf:"bytes,11,opt,name=health,proto3" json:"health,omitempty"`
 	// The current cron schedule of the application's drills. It is empty if there is none.
 	DrillSchedule string `protobuf:"bytes,12,opt,name=drill_schedule,json=drillSchedule,proto3" json:"drill_schedule,omitempty"`
 	// True if a scheduled drill is overdue now.
-	DrillOverdue  bool `protobuf:"varint,13,opt,name=drill_overdue,json=drillOverdue,proto3" json:"drill_overdue,omitempty"`
+	DrillOverdue bool `protobuf:"varint,13,opt,name=drill_overdue,json=drillOverdue,proto3" json:"drill_overdue,omitempty"`
+	// Met, Missed, NotMeasured or NoObjectives, for the time until the application served. It is Met only if a probe has
+	// measured a move or an outage.
+	ApplicationResult string `protobuf:"bytes,14,opt,name=application_result,json=applicationResult,proto3" json:"application_result,omitempty"`
+	// The number of outages in the time range. With a probe, this includes the outages during moves.
+	OutageCount int32 `protobuf:"varint,15,opt,name=outage_count,json=outageCount,proto3" json:"outage_count,omitempty"`
+	// The number of those outages that were longer than the recovery time objective.
+	MissedOutageCount int32 `protobuf:"varint,16,opt,name=missed_outage_count,json=missedOutageCount,proto3" json:"missed_outage_count,omitempty"`
+	// The longest of those outages.
+	LongestOutage *durationpb.Duration `protobuf:"bytes,17,opt,name=longest_outage,json=longestOutage,proto3" json:"longest_outage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -321,6 +330,34 @@ func (x *Compliance) GetDrillOverdue() bool {
 	return false
 }
 
+func (x *Compliance) GetApplicationResult() string {
+	if x != nil {
+		return x.ApplicationResult
+	}
+	return ""
+}
+
+func (x *Compliance) GetOutageCount() int32 {
+	if x != nil {
+		return x.OutageCount
+	}
+	return 0
+}
+
+func (x *Compliance) GetMissedOutageCount() int32 {
+	if x != nil {
+		return x.MissedOutageCount
+	}
+	return 0
+}
+
+func (x *Compliance) GetLongestOutage() *durationpb.Duration {
+	if x != nil {
+		return x.LongestOutage
+	}
+	return nil
+}
+
 type Compliance_Drill struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// runs/NAME
@@ -406,9 +443,13 @@ type Compliance_Move struct {
 	// The maximum data loss. It is absent if the loss has no known upper bound.
 	Rpo *durationpb.Duration `protobuf:"bytes,5,opt,name=rpo,proto3" json:"rpo,omitempty"`
 	// The change or incident ticket that the requester specified.
-	ChangeNumber  string `protobuf:"bytes,6,opt,name=change_number,json=changeNumber,proto3" json:"change_number,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ChangeNumber string `protobuf:"bytes,6,opt,name=change_number,json=changeNumber,proto3" json:"change_number,omitempty"`
+	// Serving, NotServing or NotMeasured: whether the application served after the move.
+	Serving string `protobuf:"bytes,7,opt,name=serving,proto3" json:"serving,omitempty"`
+	// The time until the application served. It is absent unless serving is Serving.
+	ApplicationRto *durationpb.Duration `protobuf:"bytes,8,opt,name=application_rto,json=applicationRto,proto3" json:"application_rto,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Compliance_Move) Reset() {
@@ -483,6 +524,20 @@ func (x *Compliance_Move) GetChangeNumber() string {
 	return ""
 }
 
+func (x *Compliance_Move) GetServing() string {
+	if x != nil {
+		return x.Serving
+	}
+	return ""
+}
+
+func (x *Compliance_Move) GetApplicationRto() *durationpb.Duration {
+	if x != nil {
+		return x.ApplicationRto
+	}
+	return nil
+}
+
 var File_hub_v1_audit_proto protoreflect.FileDescriptor
 
 const file_hub_v1_audit_proto_rawDesc = "" +
@@ -499,7 +554,8 @@ const file_hub_v1_audit_proto_rawDesc = "" +
 	"\bend_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\"\x7f\n" +
 	"\x16ListComplianceResponse\x12=\n" +
 	"\fapplications\x18\x01 \x03(\v2\x19.tripod.hub.v1.ComplianceR\fapplications\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x94\b\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xb6\n" +
+	"\n" +
 	"\n" +
 	"Compliance\x12 \n" +
 	"\vapplication\x18\x01 \x01(\tR\vapplication\x12>\n" +
@@ -519,19 +575,25 @@ const file_hub_v1_audit_proto_rawDesc = "" +
 	" \x01(\v2\x19.google.protobuf.DurationR\tbackupAge\x12\x16\n" +
 	"\x06health\x18\v \x01(\tR\x06health\x12%\n" +
 	"\x0edrill_schedule\x18\f \x01(\tR\rdrillSchedule\x12#\n" +
-	"\rdrill_overdue\x18\r \x01(\bR\fdrillOverdue\x1a\xae\x01\n" +
+	"\rdrill_overdue\x18\r \x01(\bR\fdrillOverdue\x12-\n" +
+	"\x12application_result\x18\x0e \x01(\tR\x11applicationResult\x12!\n" +
+	"\foutage_count\x18\x0f \x01(\x05R\voutageCount\x12.\n" +
+	"\x13missed_outage_count\x18\x10 \x01(\x05R\x11missedOutageCount\x12@\n" +
+	"\x0elongest_outage\x18\x11 \x01(\v2\x19.google.protobuf.DurationR\rlongestOutage\x1a\xae\x01\n" +
 	"\x05Drill\x12\x10\n" +
 	"\x03run\x18\x01 \x01(\tR\x03run\x125\n" +
 	"\bend_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12\x1c\n" +
 	"\tsucceeded\x18\x03 \x01(\bR\tsucceeded\x12>\n" +
-	"\restimated_rto\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\festimatedRto\x1a\x81\x02\n" +
+	"\restimated_rto\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\festimatedRto\x1a\xdf\x02\n" +
 	"\x04Move\x12\x10\n" +
 	"\x03run\x18\x01 \x01(\tR\x03run\x121\n" +
 	"\x06action\x18\x02 \x01(\x0e2\x19.tripod.hub.v1.Run.ActionR\x06action\x125\n" +
 	"\bend_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12+\n" +
 	"\x03rto\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03rto\x12+\n" +
 	"\x03rpo\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x03rpo\x12#\n" +
-	"\rchange_number\x18\x06 \x01(\tR\fchangeNumber2f\n" +
+	"\rchange_number\x18\x06 \x01(\tR\fchangeNumber\x12\x18\n" +
+	"\aserving\x18\a \x01(\tR\aserving\x12B\n" +
+	"\x0fapplication_rto\x18\b \x01(\v2\x19.google.protobuf.DurationR\x0eapplicationRto2f\n" +
 	"\x05Audit\x12]\n" +
 	"\x0eListCompliance\x12$.tripod.hub.v1.ListComplianceRequest\x1a%.tripod.hub.v1.ListComplianceResponseB&Z$tripod.dev/tripod/proto/hub/v1;hubv1b\x06proto3"
 
@@ -568,19 +630,21 @@ var file_hub_v1_audit_proto_depIdxs = []int32{
 	4,  // 6: tripod.hub.v1.Compliance.last_move:type_name -> tripod.hub.v1.Compliance.Move
 	3,  // 7: tripod.hub.v1.Compliance.last_drill:type_name -> tripod.hub.v1.Compliance.Drill
 	6,  // 8: tripod.hub.v1.Compliance.backup_age:type_name -> google.protobuf.Duration
-	5,  // 9: tripod.hub.v1.Compliance.Drill.end_time:type_name -> google.protobuf.Timestamp
-	6,  // 10: tripod.hub.v1.Compliance.Drill.estimated_rto:type_name -> google.protobuf.Duration
-	7,  // 11: tripod.hub.v1.Compliance.Move.action:type_name -> tripod.hub.v1.Run.Action
-	5,  // 12: tripod.hub.v1.Compliance.Move.end_time:type_name -> google.protobuf.Timestamp
-	6,  // 13: tripod.hub.v1.Compliance.Move.rto:type_name -> google.protobuf.Duration
-	6,  // 14: tripod.hub.v1.Compliance.Move.rpo:type_name -> google.protobuf.Duration
-	0,  // 15: tripod.hub.v1.Audit.ListCompliance:input_type -> tripod.hub.v1.ListComplianceRequest
-	1,  // 16: tripod.hub.v1.Audit.ListCompliance:output_type -> tripod.hub.v1.ListComplianceResponse
-	16, // [16:17] is the sub-list for method output_type
-	15, // [15:16] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	6,  // 9: tripod.hub.v1.Compliance.longest_outage:type_name -> google.protobuf.Duration
+	5,  // 10: tripod.hub.v1.Compliance.Drill.end_time:type_name -> google.protobuf.Timestamp
+	6,  // 11: tripod.hub.v1.Compliance.Drill.estimated_rto:type_name -> google.protobuf.Duration
+	7,  // 12: tripod.hub.v1.Compliance.Move.action:type_name -> tripod.hub.v1.Run.Action
+	5,  // 13: tripod.hub.v1.Compliance.Move.end_time:type_name -> google.protobuf.Timestamp
+	6,  // 14: tripod.hub.v1.Compliance.Move.rto:type_name -> google.protobuf.Duration
+	6,  // 15: tripod.hub.v1.Compliance.Move.rpo:type_name -> google.protobuf.Duration
+	6,  // 16: tripod.hub.v1.Compliance.Move.application_rto:type_name -> google.protobuf.Duration
+	0,  // 17: tripod.hub.v1.Audit.ListCompliance:input_type -> tripod.hub.v1.ListComplianceRequest
+	1,  // 18: tripod.hub.v1.Audit.ListCompliance:output_type -> tripod.hub.v1.ListComplianceResponse
+	18, // [18:19] is the sub-list for method output_type
+	17, // [17:18] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_hub_v1_audit_proto_init() }

@@ -109,7 +109,7 @@ const (
 	Run_RUNNING Run_State = 1
 	// The run is waiting for an approval or an operator's action. The field ways lists who can do what.
 	Run_WAITING_FOR_PERSON Run_State = 2
-	// The move or the drill succeeded.
+	// The move or the drill succeeded. The field serving says whether the application serves afterwards.
 	Run_COMPLETED Run_State = 3
 	// The run ended without completing. A plan run may have moved some of its applications.
 	Run_ABORTED Run_State = 4
@@ -1140,7 +1140,14 @@ type Run struct {
 	// The KeySpace of MOVE_SLOTS, as namespaces/NAMESPACE/keySpaces/NAME.
 	KeySpace string `protobuf:"bytes,28,opt,name=key_space,json=keySpace,proto3" json:"key_space,omitempty"`
 	// The moves of MOVE_SLOTS, in the order of their execution. With validate_only, they are the plan.
-	SlotMoves     []*Run_SlotMove `protobuf:"bytes,29,rep,name=slot_moves,json=slotMoves,proto3" json:"slot_moves,omitempty"`
+	SlotMoves []*Run_SlotMove `protobuf:"bytes,29,rep,name=slot_moves,json=slotMoves,proto3" json:"slot_moves,omitempty"`
+	// Serving, NotServing or NotMeasured: whether the application served after the move. It is empty until the run has
+	// moved an application and has ended. A plan run has only NotServing, if one of its applications has.
+	Serving string `protobuf:"bytes,30,opt,name=serving,proto3" json:"serving,omitempty"`
+	// The time from the start of the write outage until the application's probe passed. It is absent unless serving is Serving.
+	ApplicationRto *durationpb.Duration `protobuf:"bytes,31,opt,name=application_rto,json=applicationRto,proto3" json:"application_rto,omitempty"`
+	// runs/NAME: the switchover that moves the application back, because it does not serve.
+	ReturnRun     string `protobuf:"bytes,32,opt,name=return_run,json=returnRun,proto3" json:"return_run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1376,6 +1383,27 @@ func (x *Run) GetSlotMoves() []*Run_SlotMove {
 		return x.SlotMoves
 	}
 	return nil
+}
+
+func (x *Run) GetServing() string {
+	if x != nil {
+		return x.Serving
+	}
+	return ""
+}
+
+func (x *Run) GetApplicationRto() *durationpb.Duration {
+	if x != nil {
+		return x.ApplicationRto
+	}
+	return nil
+}
+
+func (x *Run) GetReturnRun() string {
+	if x != nil {
+		return x.ReturnRun
+	}
+	return ""
 }
 
 // Loss is a possible data loss, in seconds of acknowledged writes.
@@ -2424,9 +2452,13 @@ type Report struct {
 	// The token that fetches the next page. It is empty on the last page.
 	NextPageToken string `protobuf:"bytes,10,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// The rpo as a duration. It is absent if the loss has no known upper bound.
-	RpoBound      *durationpb.Duration `protobuf:"bytes,11,opt,name=rpo_bound,json=rpoBound,proto3" json:"rpo_bound,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	RpoBound *durationpb.Duration `protobuf:"bytes,11,opt,name=rpo_bound,json=rpoBound,proto3" json:"rpo_bound,omitempty"`
+	// Serving, NotServing or NotMeasured, computed from the records. It is empty if the report has no rto.
+	Serving string `protobuf:"bytes,12,opt,name=serving,proto3" json:"serving,omitempty"`
+	// The time until the application served, computed from the records. It is absent unless serving is Serving.
+	ApplicationRto *durationpb.Duration `protobuf:"bytes,13,opt,name=application_rto,json=applicationRto,proto3" json:"application_rto,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Report) Reset() {
@@ -2532,6 +2564,20 @@ func (x *Report) GetNextPageToken() string {
 func (x *Report) GetRpoBound() *durationpb.Duration {
 	if x != nil {
 		return x.RpoBound
+	}
+	return nil
+}
+
+func (x *Report) GetServing() string {
+	if x != nil {
+		return x.Serving
+	}
+	return ""
+}
+
+func (x *Report) GetApplicationRto() *durationpb.Duration {
+	if x != nil {
+		return x.ApplicationRto
 	}
 	return nil
 }
@@ -3486,7 +3532,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x06action\x18\x02 \x01(\x0e2\x19.tripod.hub.v1.Run.ActionR\x06action\x12\x1b\n" +
 	"\trun_count\x18\x03 \x01(\x05R\brunCount\x121\n" +
 	"\x06median\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x06median\x123\n" +
-	"\alongest\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\alongest\"\x88\x15\n" +
+	"\alongest\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\alongest\"\x85\x16\n" +
 	"\x03Run\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\tR\x03uid\x121\n" +
@@ -3520,7 +3566,11 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x0fconflicting_run\x18\x1b \x01(\tR\x0econflictingRun\x12\x1b\n" +
 	"\tkey_space\x18\x1c \x01(\tR\bkeySpace\x12:\n" +
 	"\n" +
-	"slot_moves\x18\x1d \x03(\v2\x1b.tripod.hub.v1.Run.SlotMoveR\tslotMoves\x1a\xc5\x02\n" +
+	"slot_moves\x18\x1d \x03(\v2\x1b.tripod.hub.v1.Run.SlotMoveR\tslotMoves\x12\x18\n" +
+	"\aserving\x18\x1e \x01(\tR\aserving\x12B\n" +
+	"\x0fapplication_rto\x18\x1f \x01(\v2\x19.google.protobuf.DurationR\x0eapplicationRto\x12\x1d\n" +
+	"\n" +
+	"return_run\x18  \x01(\tR\treturnRun\x1a\xc5\x02\n" +
 	"\x04Step\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x18\n" +
@@ -3673,7 +3723,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x10GetReportRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x02 \x01(\tR\tpageToken\"\xe3\x02\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\"\xc1\x03\n" +
 	"\x06Report\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12$\n" +
 	"\x03run\x18\x02 \x01(\v2\x12.tripod.hub.v1.RunR\x03run\x12\x1a\n" +
@@ -3686,7 +3736,9 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\arecords\x18\t \x03(\tR\arecords\x12&\n" +
 	"\x0fnext_page_token\x18\n" +
 	" \x01(\tR\rnextPageToken\x126\n" +
-	"\trpo_bound\x18\v \x01(\v2\x19.google.protobuf.DurationR\brpoBound2\xc9\t\n" +
+	"\trpo_bound\x18\v \x01(\v2\x19.google.protobuf.DurationR\brpoBound\x12\x18\n" +
+	"\aserving\x18\f \x01(\tR\aserving\x12B\n" +
+	"\x0fapplication_rto\x18\r \x01(\v2\x19.google.protobuf.DurationR\x0eapplicationRto2\xc9\t\n" +
 	"\bRecovery\x12c\n" +
 	"\x10ListApplications\x12&.tripod.hub.v1.ListApplicationsRequest\x1a'.tripod.hub.v1.ListApplicationsResponse\x12R\n" +
 	"\x0eGetApplication\x12$.tripod.hub.v1.GetApplicationRequest\x1a\x1a.tripod.hub.v1.Application\x12N\n" +
@@ -3801,69 +3853,71 @@ var file_hub_v1_recovery_proto_depIdxs = []int32{
 	44, // 29: tripod.hub.v1.Run.rto:type_name -> google.protobuf.Duration
 	44, // 30: tripod.hub.v1.Run.estimated_rto:type_name -> google.protobuf.Duration
 	38, // 31: tripod.hub.v1.Run.slot_moves:type_name -> tripod.hub.v1.Run.SlotMove
-	0,  // 32: tripod.hub.v1.StartRunRequest.action:type_name -> tripod.hub.v1.Run.Action
-	44, // 33: tripod.hub.v1.StartRunRequest.pause_limit:type_name -> google.protobuf.Duration
-	17, // 34: tripod.hub.v1.StartRunRequest.move_slots:type_name -> tripod.hub.v1.MoveSlots
-	43, // 35: tripod.hub.v1.ListRunsRequest.view:type_name -> tripod.hub.v1.View
-	14, // 36: tripod.hub.v1.ListRunsResponse.runs:type_name -> tripod.hub.v1.Run
-	43, // 37: tripod.hub.v1.GetRunRequest.view:type_name -> tripod.hub.v1.View
-	43, // 38: tripod.hub.v1.WatchRunRequest.view:type_name -> tripod.hub.v1.View
-	14, // 39: tripod.hub.v1.WatchRunResponse.run:type_name -> tripod.hub.v1.Run
-	33, // 40: tripod.hub.v1.WatchRunResponse.changed_steps:type_name -> tripod.hub.v1.Run.Step
-	44, // 41: tripod.hub.v1.WaitRunRequest.timeout:type_name -> google.protobuf.Duration
-	15, // 42: tripod.hub.v1.AnswerRunRequest.accept_loss:type_name -> tripod.hub.v1.Loss
-	14, // 43: tripod.hub.v1.Word.run:type_name -> tripod.hub.v1.Run
-	14, // 44: tripod.hub.v1.Report.run:type_name -> tripod.hub.v1.Run
-	44, // 45: tripod.hub.v1.Report.rto:type_name -> google.protobuf.Duration
-	44, // 46: tripod.hub.v1.Report.rpo_bound:type_name -> google.protobuf.Duration
-	0,  // 47: tripod.hub.v1.PreflightResponse.Estimate.action:type_name -> tripod.hub.v1.Run.Action
-	44, // 48: tripod.hub.v1.PreflightResponse.Estimate.median:type_name -> google.protobuf.Duration
-	44, // 49: tripod.hub.v1.PreflightResponse.Estimate.longest:type_name -> google.protobuf.Duration
-	42, // 50: tripod.hub.v1.Run.Step.start_time:type_name -> google.protobuf.Timestamp
-	42, // 51: tripod.hub.v1.Run.Step.end_time:type_name -> google.protobuf.Timestamp
-	15, // 52: tripod.hub.v1.Run.Question.loss:type_name -> tripod.hub.v1.Loss
-	39, // 53: tripod.hub.v1.Run.Maintenance.blockers:type_name -> tripod.hub.v1.Run.Maintenance.Finding
-	39, // 54: tripod.hub.v1.Run.Maintenance.warnings:type_name -> tripod.hub.v1.Run.Maintenance.Finding
-	44, // 55: tripod.hub.v1.Run.SlotMove.pause:type_name -> google.protobuf.Duration
-	5,  // 56: tripod.hub.v1.Recovery.ListApplications:input_type -> tripod.hub.v1.ListApplicationsRequest
-	7,  // 57: tripod.hub.v1.Recovery.GetApplication:input_type -> tripod.hub.v1.GetApplicationRequest
-	9,  // 58: tripod.hub.v1.Recovery.ListPlans:input_type -> tripod.hub.v1.ListPlansRequest
-	11, // 59: tripod.hub.v1.Recovery.GetPlan:input_type -> tripod.hub.v1.GetPlanRequest
-	12, // 60: tripod.hub.v1.Recovery.Preflight:input_type -> tripod.hub.v1.PreflightRequest
-	16, // 61: tripod.hub.v1.Recovery.StartRun:input_type -> tripod.hub.v1.StartRunRequest
-	18, // 62: tripod.hub.v1.Recovery.ListRuns:input_type -> tripod.hub.v1.ListRunsRequest
-	20, // 63: tripod.hub.v1.Recovery.GetRun:input_type -> tripod.hub.v1.GetRunRequest
-	21, // 64: tripod.hub.v1.Recovery.WatchRun:input_type -> tripod.hub.v1.WatchRunRequest
-	23, // 65: tripod.hub.v1.Recovery.WaitRun:input_type -> tripod.hub.v1.WaitRunRequest
-	24, // 66: tripod.hub.v1.Recovery.ApproveRun:input_type -> tripod.hub.v1.AnswerRunRequest
-	24, // 67: tripod.hub.v1.Recovery.RejectRun:input_type -> tripod.hub.v1.AnswerRunRequest
-	25, // 68: tripod.hub.v1.Recovery.PauseRun:input_type -> tripod.hub.v1.SteerRunRequest
-	25, // 69: tripod.hub.v1.Recovery.ResumeRun:input_type -> tripod.hub.v1.SteerRunRequest
-	25, // 70: tripod.hub.v1.Recovery.RetryRun:input_type -> tripod.hub.v1.SteerRunRequest
-	25, // 71: tripod.hub.v1.Recovery.AbortRun:input_type -> tripod.hub.v1.SteerRunRequest
-	27, // 72: tripod.hub.v1.Recovery.GetReport:input_type -> tripod.hub.v1.GetReportRequest
-	6,  // 73: tripod.hub.v1.Recovery.ListApplications:output_type -> tripod.hub.v1.ListApplicationsResponse
-	2,  // 74: tripod.hub.v1.Recovery.GetApplication:output_type -> tripod.hub.v1.Application
-	10, // 75: tripod.hub.v1.Recovery.ListPlans:output_type -> tripod.hub.v1.ListPlansResponse
-	8,  // 76: tripod.hub.v1.Recovery.GetPlan:output_type -> tripod.hub.v1.Plan
-	13, // 77: tripod.hub.v1.Recovery.Preflight:output_type -> tripod.hub.v1.PreflightResponse
-	14, // 78: tripod.hub.v1.Recovery.StartRun:output_type -> tripod.hub.v1.Run
-	19, // 79: tripod.hub.v1.Recovery.ListRuns:output_type -> tripod.hub.v1.ListRunsResponse
-	14, // 80: tripod.hub.v1.Recovery.GetRun:output_type -> tripod.hub.v1.Run
-	22, // 81: tripod.hub.v1.Recovery.WatchRun:output_type -> tripod.hub.v1.WatchRunResponse
-	14, // 82: tripod.hub.v1.Recovery.WaitRun:output_type -> tripod.hub.v1.Run
-	26, // 83: tripod.hub.v1.Recovery.ApproveRun:output_type -> tripod.hub.v1.Word
-	26, // 84: tripod.hub.v1.Recovery.RejectRun:output_type -> tripod.hub.v1.Word
-	26, // 85: tripod.hub.v1.Recovery.PauseRun:output_type -> tripod.hub.v1.Word
-	26, // 86: tripod.hub.v1.Recovery.ResumeRun:output_type -> tripod.hub.v1.Word
-	26, // 87: tripod.hub.v1.Recovery.RetryRun:output_type -> tripod.hub.v1.Word
-	26, // 88: tripod.hub.v1.Recovery.AbortRun:output_type -> tripod.hub.v1.Word
-	28, // 89: tripod.hub.v1.Recovery.GetReport:output_type -> tripod.hub.v1.Report
-	73, // [73:90] is the sub-list for method output_type
-	56, // [56:73] is the sub-list for method input_type
-	56, // [56:56] is the sub-list for extension type_name
-	56, // [56:56] is the sub-list for extension extendee
-	0,  // [0:56] is the sub-list for field type_name
+	44, // 32: tripod.hub.v1.Run.application_rto:type_name -> google.protobuf.Duration
+	0,  // 33: tripod.hub.v1.StartRunRequest.action:type_name -> tripod.hub.v1.Run.Action
+	44, // 34: tripod.hub.v1.StartRunRequest.pause_limit:type_name -> google.protobuf.Duration
+	17, // 35: tripod.hub.v1.StartRunRequest.move_slots:type_name -> tripod.hub.v1.MoveSlots
+	43, // 36: tripod.hub.v1.ListRunsRequest.view:type_name -> tripod.hub.v1.View
+	14, // 37: tripod.hub.v1.ListRunsResponse.runs:type_name -> tripod.hub.v1.Run
+	43, // 38: tripod.hub.v1.GetRunRequest.view:type_name -> tripod.hub.v1.View
+	43, // 39: tripod.hub.v1.WatchRunRequest.view:type_name -> tripod.hub.v1.View
+	14, // 40: tripod.hub.v1.WatchRunResponse.run:type_name -> tripod.hub.v1.Run
+	33, // 41: tripod.hub.v1.WatchRunResponse.changed_steps:type_name -> tripod.hub.v1.Run.Step
+	44, // 42: tripod.hub.v1.WaitRunRequest.timeout:type_name -> google.protobuf.Duration
+	15, // 43: tripod.hub.v1.AnswerRunRequest.accept_loss:type_name -> tripod.hub.v1.Loss
+	14, // 44: tripod.hub.v1.Word.run:type_name -> tripod.hub.v1.Run
+	14, // 45: tripod.hub.v1.Report.run:type_name -> tripod.hub.v1.Run
+	44, // 46: tripod.hub.v1.Report.rto:type_name -> google.protobuf.Duration
+	44, // 47: tripod.hub.v1.Report.rpo_bound:type_name -> google.protobuf.Duration
+	44, // 48: tripod.hub.v1.Report.application_rto:type_name -> google.protobuf.Duration
+	0,  // 49: tripod.hub.v1.PreflightResponse.Estimate.action:type_name -> tripod.hub.v1.Run.Action
+	44, // 50: tripod.hub.v1.PreflightResponse.Estimate.median:type_name -> google.protobuf.Duration
+	44, // 51: tripod.hub.v1.PreflightResponse.Estimate.longest:type_name -> google.protobuf.Duration
+	42, // 52: tripod.hub.v1.Run.Step.start_time:type_name -> google.protobuf.Timestamp
+	42, // 53: tripod.hub.v1.Run.Step.end_time:type_name -> google.protobuf.Timestamp
+	15, // 54: tripod.hub.v1.Run.Question.loss:type_name -> tripod.hub.v1.Loss
+	39, // 55: tripod.hub.v1.Run.Maintenance.blockers:type_name -> tripod.hub.v1.Run.Maintenance.Finding
+	39, // 56: tripod.hub.v1.Run.Maintenance.warnings:type_name -> tripod.hub.v1.Run.Maintenance.Finding
+	44, // 57: tripod.hub.v1.Run.SlotMove.pause:type_name -> google.protobuf.Duration
+	5,  // 58: tripod.hub.v1.Recovery.ListApplications:input_type -> tripod.hub.v1.ListApplicationsRequest
+	7,  // 59: tripod.hub.v1.Recovery.GetApplication:input_type -> tripod.hub.v1.GetApplicationRequest
+	9,  // 60: tripod.hub.v1.Recovery.ListPlans:input_type -> tripod.hub.v1.ListPlansRequest
+	11, // 61: tripod.hub.v1.Recovery.GetPlan:input_type -> tripod.hub.v1.GetPlanRequest
+	12, // 62: tripod.hub.v1.Recovery.Preflight:input_type -> tripod.hub.v1.PreflightRequest
+	16, // 63: tripod.hub.v1.Recovery.StartRun:input_type -> tripod.hub.v1.StartRunRequest
+	18, // 64: tripod.hub.v1.Recovery.ListRuns:input_type -> tripod.hub.v1.ListRunsRequest
+	20, // 65: tripod.hub.v1.Recovery.GetRun:input_type -> tripod.hub.v1.GetRunRequest
+	21, // 66: tripod.hub.v1.Recovery.WatchRun:input_type -> tripod.hub.v1.WatchRunRequest
+	23, // 67: tripod.hub.v1.Recovery.WaitRun:input_type -> tripod.hub.v1.WaitRunRequest
+	24, // 68: tripod.hub.v1.Recovery.ApproveRun:input_type -> tripod.hub.v1.AnswerRunRequest
+	24, // 69: tripod.hub.v1.Recovery.RejectRun:input_type -> tripod.hub.v1.AnswerRunRequest
+	25, // 70: tripod.hub.v1.Recovery.PauseRun:input_type -> tripod.hub.v1.SteerRunRequest
+	25, // 71: tripod.hub.v1.Recovery.ResumeRun:input_type -> tripod.hub.v1.SteerRunRequest
+	25, // 72: tripod.hub.v1.Recovery.RetryRun:input_type -> tripod.hub.v1.SteerRunRequest
+	25, // 73: tripod.hub.v1.Recovery.AbortRun:input_type -> tripod.hub.v1.SteerRunRequest
+	27, // 74: tripod.hub.v1.Recovery.GetReport:input_type -> tripod.hub.v1.GetReportRequest
+	6,  // 75: tripod.hub.v1.Recovery.ListApplications:output_type -> tripod.hub.v1.ListApplicationsResponse
+	2,  // 76: tripod.hub.v1.Recovery.GetApplication:output_type -> tripod.hub.v1.Application
+	10, // 77: tripod.hub.v1.Recovery.ListPlans:output_type -> tripod.hub.v1.ListPlansResponse
+	8,  // 78: tripod.hub.v1.Recovery.GetPlan:output_type -> tripod.hub.v1.Plan
+	13, // 79: tripod.hub.v1.Recovery.Preflight:output_type -> tripod.hub.v1.PreflightResponse
+	14, // 80: tripod.hub.v1.Recovery.StartRun:output_type -> tripod.hub.v1.Run
+	19, // 81: tripod.hub.v1.Recovery.ListRuns:output_type -> tripod.hub.v1.ListRunsResponse
+	14, // 82: tripod.hub.v1.Recovery.GetRun:output_type -> tripod.hub.v1.Run
+	22, // 83: tripod.hub.v1.Recovery.WatchRun:output_type -> tripod.hub.v1.WatchRunResponse
+	14, // 84: tripod.hub.v1.Recovery.WaitRun:output_type -> tripod.hub.v1.Run
+	26, // 85: tripod.hub.v1.Recovery.ApproveRun:output_type -> tripod.hub.v1.Word
+	26, // 86: tripod.hub.v1.Recovery.RejectRun:output_type -> tripod.hub.v1.Word
+	26, // 87: tripod.hub.v1.Recovery.PauseRun:output_type -> tripod.hub.v1.Word
+	26, // 88: tripod.hub.v1.Recovery.ResumeRun:output_type -> tripod.hub.v1.Word
+	26, // 89: tripod.hub.v1.Recovery.RetryRun:output_type -> tripod.hub.v1.Word
+	26, // 90: tripod.hub.v1.Recovery.AbortRun:output_type -> tripod.hub.v1.Word
+	28, // 91: tripod.hub.v1.Recovery.GetReport:output_type -> tripod.hub.v1.Report
+	75, // [75:92] is the sub-list for method output_type
+	58, // [58:75] is the sub-list for method input_type
+	58, // [58:58] is the sub-list for extension type_name
+	58, // [58:58] is the sub-list for extension extendee
+	0,  // [0:58] is the sub-list for field type_name
 }
 
 func init() { file_hub_v1_recovery_proto_init() }

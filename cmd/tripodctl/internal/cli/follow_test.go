@@ -70,6 +70,16 @@ func TestAnOrderWithoutAnAnswerNamesItsKey(t *testing.T) {
 	}
 }
 
+func TestAnApplicationThatDoesNotServeHasItsOwnExitCode(t *testing.T) {
+	for serving, want := range map[v1alpha1.ServingResult]int{"": 0, v1alpha1.ResultServing: 0, v1alpha1.ResultNotServing: exit.CodeNotServing} {
+		h := newLedgerHub(t, v1alpha1.RunCompleted)
+		h.verdict = v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunCompleted, Serving: serving}
+		if _, _, err := h.enter(t, "switchover", "pay/ledger"); exit.Code(err) != want {
+			t.Errorf("with the result %q, the command ends with %v, want the exit code %d", serving, err, want)
+		}
+	}
+}
+
 func TestTheLogOfAJobIsPrintedAsText(t *testing.T) {
 	var out strings.Builder
 	run := &v1alpha1.RecoveryRun{Status: v1alpha1.RecoveryRunStatus{Steps: []v1alpha1.RunStep{{Name: "hook.smoke", Message: "its log: one\n\x1b[2Jtwo"}}}}

@@ -332,3 +332,10 @@ kind: CronJobHistory
 # No cluster has this CronJob, so only the finalizer keeps the hub from removing its history.
 metadata: {name: settle, namespace: shop, finalizers: [example.test/keep]}
 spec: {cronJob: settle}
+---
+apiVersion: tripod.dev/v1alpha1
+kind: ApplicationHistory
+metadata: {name: removed, namespace: shop}
+spec:
+  objectives: {rtoSeconds: 30}
+  outages: [{startedAt: "2026-05-01T00:00:00.000000Z", endedAt: "2026-05-01T00:02:31.000000Z", source: Probe}]

@@ -30,7 +30,8 @@ func NewComplianceCommand(conn *hubconn.Connection) *cobra.Command {
 Times are dates in UTC, or RFC 3339 times. A date in --to includes that whole day. Durations are
 in seconds. The console's page Audit > Compliance has the same table for printing.
 
-Exit code 2 means that a run has missed an objective, or that a scheduled drill is overdue.`,
+Exit code 2 means that a run or an outage has missed an objective, that an application did not
+serve after a move, or that a scheduled drill is overdue.`,
 		Example: "  tripodctl compliance --from 2026-01-01 --to 2026-12-31 -o csv > compliance.csv",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
@@ -54,7 +55,9 @@ Exit code 2 means that a run has missed an objective, or that a scheduled drill 
 			if err := printCompliance(cmd.OutOrStdout(), format, rows); err != nil {
 				return err
 			}
-			if slices.ContainsFunc(rows, func(r *hubv1.Compliance) bool { return r.GetMissedCount() > 0 || r.GetDrillOverdue() }) {
+			if slices.ContainsFunc(rows, func(r *hubv1.Compliance) bool {
+				return r.GetMissedCount()+r.GetMissedOutageCount() > 0 || r.GetDrillOverdue()
+			}) {
 				return exit.ErrNotReady
 			}
 			return nil
@@ -117,6 +120,10 @@ func complianceColumns(r *hubv1.Compliance) []complianceColumn {
 		{"last_drill_time", "LAST-DRILL", instant(drill.GetEndTime())}, {"last_drill_result", "DRILL-RESULT", drilled},
 		{"estimated_rto_seconds", "ESTIMATED-RTO", seconds(drill.GetEstimatedRto())}, {"drill_schedule", "", r.GetDrillSchedule()},
 		{"drill_overdue", "OVERDUE", fmt.Sprint(r.GetDrillOverdue())}, {"backup_age_seconds", "BACKUP-AGE", seconds(r.GetBackupAge())}, {"health", "", r.GetHealth()},
+		{"application_result", "APPLICATION-RESULT", r.GetApplicationResult()}, {"last_move_serving", "", move.GetServing()},
+		{"last_application_rto_seconds", "LAST-APPLICATION-RTO", seconds(move.GetApplicationRto())},
+		{"outages", "", fmt.Sprint(r.GetOutageCount())}, {"missed_outages", "", fmt.Sprint(r.GetMissedOutageCount())},
+		{"longest_outage_seconds", "LONGEST-OUTAGE", seconds(r.GetLongestOutage())},
 	}
 }
 

@@ -73,6 +73,7 @@ func printReport(w io.Writer, run *v1alpha1.RecoveryRun, e report.Evidence) erro
 	case e.Measured != nil:
 		fmt.Fprintf(w, "          verified; the records show: failure detection %.3fs, fencing %.3fs, promotion %.3fs, traffic switch %.3fs, RTO %.3fs, RPO %s\n",
 			e.Measured.Detect, e.Measured.Fence, e.Measured.Promote, e.Measured.Route, e.Measured.RTO, e.Measured.RPO)
+		fmt.Fprintf(w, "          %s\n", runs.DescribeServing(e.Measured.Serving, fmt.Sprintf("%.3f", e.Measured.ApplicationRTO)))
 	default:
 		fmt.Fprintln(w, "          verified; this run did not move a primary itself, so it has no RTO or RPO")
 	}

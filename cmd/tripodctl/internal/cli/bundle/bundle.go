@@ -131,7 +131,7 @@ func (c collector) objects(ctx context.Context) map[string][]string {
 	}
 	for _, resource := range []string{"applications", "globalservices", "keyspaces", "placements", "tombstones", "backuppolicies", "fleetquotas",
 		"recoveryplans", "recoveryruns", "approvals", "isolations", "imagepolicies", "terminalpolicies", "inspectionpolicies", "releaseorders", "freezewindows",
-		"cronjobhistories"} {
+		"cronjobhistories", "applicationhistories"} {
 		c.list(ctx, resource, tripod(resource), "", "")
 	}
 	c.list(ctx, "events", core("events"), "", "")

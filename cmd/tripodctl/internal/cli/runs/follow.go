@@ -28,6 +28,7 @@ const exitCodesHelp = `Exit codes:
   3  The run is waiting for an operator: a hook has paused it, or an approval is pending
      at --timeout or with --until-asked.
   4  --timeout expired or the hub is unreachable. The run may still be in progress.
+  5  The run completed, but an application that it moved does not serve.
 
 Interrupting this command never stops the run.`
 
@@ -116,6 +117,8 @@ func (f *follower) wait(cmd *cobra.Command, api hubconn.API, run *hubv1.Run, wan
 	switch state := run.GetState(); {
 	case err != nil:
 		return run, fmt.Errorf("%w the outcome of run %s: %w. Follow the run with `tripodctl run %[2]s -w`", exit.ErrUnknown, name, err)
+	case state == wanted && run.GetServing() == string(v1alpha1.ResultNotServing) && state == hubv1.Run_COMPLETED:
+		return run, notServing(run)
 	case state == wanted:
 		return run, nil
 	case state == hubv1.Run_RUNNING:
@@ -125,6 +128,14 @@ func (f *follower) wait(cmd *cobra.Command, api hubconn.API, run *hubv1.Run, wan
 		return run, fmt.Errorf("run %s %w. To see which manual action is needed and follow the run, use `tripodctl run %[1]s -w`", name, exit.ErrNeedsUser)
 	}
 	return run, exit.ErrNotReady
+}
+
+func notServing(run *hubv1.Run) error {
+	next := "See `tripodctl apps`"
+	if back := run.GetReturnRun(); back != "" {
+		next = fmt.Sprintf("The hub moves it back. Follow that with `tripodctl run %s -w`", hubconn.ObjectName(back))
+	}
+	return fmt.Errorf("run %s has completed, but %w. %s", hubconn.ObjectName(run.GetName()), exit.ErrNotServing, next)
 }
 
 func (f *follower) retryApplied(run *hubv1.Run) bool {

@@ -39,6 +39,9 @@ func PrintRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 		return err
 	}
 	printMeasured(w, s.Measured)
+	if s.Serving != "" || s.Measured.RTO() != "" && s.Phase.Finished() {
+		fmt.Fprintf(w, "serving   %s\n", DescribeServing(s.Serving, s.Measured.ApplicationRTO()))
+	}
 	for _, d := range s.Datasets {
 		if run.Spec.Action == v1alpha1.ActionDrill {
 			fmt.Fprintf(w, "dataset   %s: a drill does not move the primary\n", d.Name)
@@ -113,7 +116,7 @@ func printMeasured(w io.Writer, m *v1alpha1.Measured) {
 	}
 	var parts []string
 	for _, part := range [][2]string{{"detect", m.DetectSeconds}, {"fence", m.FenceSeconds}, {"promote", m.PromoteSeconds}, {"route", m.RouteSeconds},
-		{"RTO", m.RTO()}, {"estimated RTO", m.EstimatedRTOSeconds}} {
+		{"RTO", m.RTO()}, {"application RTO", m.ApplicationRTOSeconds}, {"estimated RTO", m.EstimatedRTOSeconds}} {
 		if part[1] != "" {
 			parts = append(parts, part[0]+" "+part[1]+"s")
 		}
@@ -127,6 +130,17 @@ func printMeasured(w io.Writer, m *v1alpha1.Measured) {
 	if m.PauseSeconds != "" {
 		fmt.Fprintf(w, "pause     writes were blocked for at most %ss\n", m.PauseSeconds)
 	}
+}
+
+// DescribeServing says whether an application served after its move, and after how many seconds.
+func DescribeServing(result v1alpha1.ServingResult, seconds string) string {
+	if result == v1alpha1.ResultServing {
+		return "the application served " + seconds + "s after the outage began"
+	}
+	if result == v1alpha1.ResultNotServing {
+		return "the application DID NOT SERVE after the move"
+	}
+	return "not measured: the RTO covers only the primary. To measure the application, see spec.probe.verifies"
 }
 
 // subject describes what a run moves.

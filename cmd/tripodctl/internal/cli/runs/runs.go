@@ -39,7 +39,7 @@ func NewRunsCommand(conn *hubconn.Connection) *cobra.Command {
 			}
 			header := []string{"NAME", "ACTION", "APPLICATION", "FROM", "TO", "PHASE", "REASON", "RTO", "AGE"}
 			if format == "wide" {
-				header = append(header, "REQUESTER")
+				header = append(header, "REQUESTER", "APPLICATION-RTO")
 			}
 			var rows [][]string
 			for _, r := range runs {
@@ -50,6 +50,7 @@ func NewRunsCommand(conn *hubconn.Connection) *cobra.Command {
 				rows = append(rows, []string{
 					r.Name, r.Spec.Deed(), subject(&r), from, to, string(r.Status.Phase),
 					r.Status.Reason, r.Status.Measured.RTO(), output.Age(r.CreationTimestamp.Time), output.OneLine(r.Spec.Requester),
+					r.Status.Measured.ApplicationRTO(),
 				}[:len(header)])
 			}
 			return output.Table(cmd.OutOrStdout(), header, rows)

@@ -81,6 +81,7 @@ export function runHealth(run: RecoveryRun): Health {
     return { ...evacuationHealth(phase, run.spec.regionLoss !== undefined, !failed(run, "SafeToPowerOff")), message };
   if (phase === "Drained" && failed(run, "SafeToPowerOff")) return { tone: "warn", label: t("Not safe to switch off", "暂不可断电"), message };
   if (phase === "Drained") return { tone: "held", label: phaseName(phase), message };
+  if (run.status?.serving === "NotServing") return { tone: "bad", label: `${phaseName(phase)} · ${reasonText("ApplicationNotServing")}`, message };
   if (run.status?.reason === "RouteUnproven")
     return { tone: isOpen(run) ? "busy" : "warn", label: `${phaseName(phase)} · ${reasonText("RouteUnproven")}`, message: run.status.message };
   return { tone: phase === "Completed" ? "good" : phase === "Aborted" || phase === "Paused" ? "warn" : "busy", label: phaseName(phase), message };

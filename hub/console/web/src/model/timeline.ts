@@ -49,7 +49,7 @@ export function timelineOf(run: RecoveryRun, now: number): Entry[] {
   }
   for (const order of orders) moment(order.at, `${stepName(order.step)} · ${order.by}`, "ask");
   moment(line.pausedAt, t("The run pauses", "任务暂停"), "held");
-  moment(line.routedAt, t("Clients reach the new primary", "流量已到达新主库"));
+  moment(line.routedAt, t("Traffic is routed to the new primary", "流量已切至新主库"));
   if (run.status?.phase === "Aborted") moment(line.finishedAt, t("The run is aborted", "任务中止"), "warn");
   else moment(line.finishedAt, t("The run is completed", "任务完成"));
   return entries.sort((a, b) => a.start - b.start);

@@ -73,6 +73,7 @@ export const stepName = dictionary({
   route: ["Route traffic to the target", "将流量切至目标"],
   open: ["Allow writes", "开放写入"],
   verify: ["Verify the service", "验证服务"],
+  probe: ["Wait for the application's probe", "等待应用探测通过"],
   resume: ["Resume", "继续执行"],
   "fence-back": ["Fence the target", "重新隔离目标"],
   "promote-back": ["Promote the source again", "重新提升原主库"],
@@ -176,6 +177,7 @@ export const reasonText = dictionary({
   RunInProgress: ["A run is in progress", "正在切换"],
   Application: ["An application is not ready", "有应用未就绪"],
   RouteUnproven: ["The route is not proven", "路由尚未验证"],
+  ApplicationNotServing: ["The application did not serve", "应用未能提供服务"],
   NotActing: ["An outage is not being handled", "故障尚未处置"],
 });
 
@@ -212,6 +214,8 @@ export const problemName = dictionary({
   BackupTooOld: ["No fresh backup", "备份已过期"],
   RecoveryBlocked: ["Recovery is blocked", "暂不能自动恢复"],
   RTOMissed: ["Misses its RTO", "RTO 未达标"],
+  OutageTooLong: ["An outage exceeded its RTO", "中断时长超过 RTO"],
+  ApplicationNotServing: ["Did not serve after its last move", "上次切换后未能提供服务"],
   RPOMissed: ["Misses its RPO", "RPO 未达标"],
   RPOAtRisk: ["RPO at risk", "RPO 存在风险"],
   DrillOverdue: ["A drill is overdue", "演练已逾期"],

@@ -5,7 +5,7 @@ import { may, mayApprove, mayEdit, mayMove } from "../hub/permissions";
 import { request, tripod } from "../hub/request";
 import { duration, moment, t } from "../language";
 import { condition, commitsAlone, copiesOf, holdsNoCopies, movesByRestore, problemHealth, runHealth, type Check } from "../model/health";
-import { rpoOf, rtoOf } from "../model/measured";
+import { rpoOf, rtoOf, secondsOf } from "../model/measured";
 import { applicationOf, groupBy, newestFirst, type ApplicationRow } from "../model/survey";
 import { modeText, phaseName, protectionText, runTitle } from "../model/words";
 import { Readiness } from "../parts/checks";
@@ -110,6 +110,7 @@ function Measures({ row: { app }, history }: { row: ApplicationRow; history: Rec
       <Figure name={t("Write outage (RTO)", "恢复时间（RTO）")} value={rto === undefined ? none : duration(rto)}>
         <Promised measured={rto} promised={app.spec.objectives?.rtoSeconds} />
       </Figure>
+      <ApplicationRTO serving={last?.status?.serving} seconds={last?.status?.measured?.applicationRTOSeconds} app={app} />
       <Figure name={t("Data loss (RPO)", "数据损失（RPO）")} value={last ? lossText(rpo) : none}>
         <Promised measured={last && (rpo ?? Infinity)} promised={app.spec.objectives?.rpoSeconds} />
       </Figure>
@@ -127,6 +128,19 @@ function Measures({ row: { app }, history }: { row: ApplicationRow; history: Rec
 
 export const lossText = (seconds: number | undefined): string =>
   seconds === undefined ? t("Not bounded", "无法确定") : seconds === 0 ? t("None", "零丢失") : `≤ ${duration(seconds)}`;
+
+export const servingText = (serving: string | undefined, seconds: string | undefined): string =>
+  serving === "NotServing" ? t("Did not serve", "未能提供服务") : seconds ? duration(secondsOf(seconds)!) : t("Not measured", "尚未测量");
+
+/** The time until the application's probe passed after a move. */
+export function ApplicationRTO({ serving, seconds, app }: { serving?: string; seconds?: string; app?: Application }) {
+  const measured = serving === "NotServing" ? Infinity : secondsOf(seconds);
+  return (
+    <Figure name={t("Until the application served", "应用恢复时间")} value={servingText(serving, seconds)}>
+      {app && <Promised measured={measured} promised={app.spec.objectives?.rtoSeconds} />}
+    </Figure>
+  );
+}
 
 export function Promised({ measured, promised }: { measured: number | undefined; promised: number | undefined }) {
   if (promised === undefined) return <>{t("No objective set", "未设定目标")}</>;

@@ -14,7 +14,7 @@ import { instant, QueryField, QueryForm } from "../parts/form";
 import { Card, Link, Table, type Column } from "../parts/layout";
 import { State, Waiting } from "../parts/state";
 import { queryOf, route, to, type Query } from "../route";
-import { lossText } from "./application";
+import { lossText, servingText } from "./application";
 
 async function readAll(range: Query, signal: AbortSignal): Promise<v1Compliance[]> {
   const read = async (namespace?: string) => {
@@ -60,6 +60,12 @@ function csvRecord(row: v1Compliance): Record<string, string> {
     drill_overdue: String(row.drillOverdue),
     backup_age_seconds: seconds(row.backupAge),
     health: row.health,
+    application_result: row.applicationResult,
+    last_move_serving: move?.serving ?? "",
+    last_application_rto_seconds: seconds(move?.applicationRto),
+    outages: String(row.outageCount),
+    missed_outages: String(row.missedOutageCount),
+    longest_outage_seconds: seconds(row.longestOutage),
   };
 }
 
@@ -71,7 +77,13 @@ function download(rows: v1Compliance[]) {
 function resultOf({ result, missedCount, moveCount }: v1Compliance): Health {
   const results: Record<string, Health> = {
     Met: { tone: "good", label: t("Met", "达标") },
-    Missed: { tone: "bad", label: t(`Missed in ${missedCount} of ${moveCount}`, `${moveCount} 次中 ${missedCount} 次未达标`) },
+    Missed: {
+      tone: "bad",
+      label:
+        missedCount > 0
+          ? t(`Missed in ${missedCount} of ${moveCount}`, `${moveCount} 次中 ${missedCount} 次未达标`)
+          : t("Missed in an outage", "中断时长未达标"),
+    },
     NotMeasured: { tone: "unknown", label: t("Not measured", "尚未测量") },
   };
   return results[result] ?? { tone: "unknown", label: t("No objectives", "未设定目标") };
@@ -86,12 +98,17 @@ const RunLink = ({ run, endTime }: { run: string; endTime?: string }) => (
 );
 
 const columns = (): Column<v1Compliance>[] => [
-  [t("Application", "应用"), (row) => <Link page="applications" name={keyOf(row)} />],
+  [
+    t("Application", "应用"),
+    (row) => (row.health === "Removed" ? t(`${keyOf(row)} (removed)`, `${keyOf(row)}（已删除）`) : <Link page="applications" name={keyOf(row)} />),
+  ],
   [t("Result", "结果"), (row) => <State of={resultOf(row)} />],
   [t("Objective: RTO / RPO", "目标 RTO / RPO"), (row) => `${span(row.rtoObjective)} / ${span(row.rpoObjective)}`],
   [t("Last move", "最近切换"), ({ lastMove }) => (lastMove ? [<RunLink {...lastMove} />, <div>{lastMove.changeNumber}</div>] : "–")],
   [t("Its RTO / RPO", "实测 RTO / RPO"), ({ lastMove }) => (lastMove ? `${span(lastMove.rto)} / ${lossText(secondsOf(lastMove.rpo))}` : "–")],
+  [t("Until the application served", "应用恢复时间"), ({ lastMove }) => (lastMove ? servingText(lastMove.serving, lastMove.applicationRto) : "–")],
   [t("Longest RTO", "最长 RTO"), (row) => span(row.longestRto)],
+  [t("Longest outage", "最长中断"), (row) => span(row.longestOutage)],
   [
     t("Last drill", "最近演练"),
     ({ lastDrill, drillOverdue }) => [

@@ -16,7 +16,7 @@ import { SlotMoves } from "../parts/slots";
 import { Notice, Said, State, Waiting } from "../parts/state";
 import { Timeline } from "../parts/timeline";
 import { to } from "../route";
-import { lossText, Promised } from "./application";
+import { ApplicationRTO, lossText, Promised } from "./application";
 
 export function Report({ name }: { name: string }) {
   const run = runs.items?.get(name);
@@ -87,7 +87,8 @@ function Sheets({ run, report }: { run: RecoveryRun; report: v1Report }) {
 
 function Measured({ run, report }: { run: RecoveryRun; report: v1Report }) {
   const standards = useRead<{ standards: Standard[] }>("/console/levels").value?.standards ?? [];
-  const objectives = applications.items?.get(applicationOf(run))?.spec.objectives;
+  const app = applications.items?.get(applicationOf(run));
+  const objectives = app?.spec.objectives;
   const title = t("Measured", "实测结果");
   const estimate = secondsOf(report.run?.estimatedRto);
   if (report.verified && estimate !== undefined) {
@@ -117,7 +118,11 @@ function Measured({ run, report }: { run: RecoveryRun; report: v1Report }) {
     return <Card title={title}>{why}</Card>;
   }
   const [rto, rpo] = [parseFloat(report.rto), secondsOf(report.rpoBound)];
-  const rows = standards.map((standard) => ({ standard, level: rpo === undefined ? undefined : levelReached(standard, rto, rpo) }));
+  const recovered = report.serving !== "NotServing" && rpo !== undefined;
+  const rows = standards.map((standard) => ({
+    standard,
+    level: recovered ? levelReached(standard, secondsOf(report.applicationRto) ?? rto, rpo) : undefined,
+  }));
   const bounds = ({ rtoSeconds, rpoSeconds }: Level) =>
     Object.entries({ RTO: rtoSeconds, RPO: rpoSeconds })
       .flatMap(([name, bound]) => (bound === undefined ? [] : `${name} ≤ ${duration(bound)}`))
@@ -128,6 +133,7 @@ function Measured({ run, report }: { run: RecoveryRun; report: v1Report }) {
         <Figure name={t("Recovery time (RTO)", "恢复时间（RTO）")} value={duration(rto)}>
           <Promised measured={rto} promised={objectives?.rtoSeconds} />
         </Figure>
+        <ApplicationRTO serving={report.serving} seconds={report.applicationRto} app={app} />
         <Figure name={t("Data loss (RPO)", "数据损失（RPO）")} value={lossText(rpo)}>
           <Promised measured={rpo ?? Infinity} promised={objectives?.rpoSeconds} />
         </Figure>
@@ -146,8 +152,8 @@ function Measured({ run, report }: { run: RecoveryRun; report: v1Report }) {
       />
       <p class="quiet">
         {t(
-          "The level compares only these two times with the hub's configured table; a standard asks for more. The objectives shown are the current ones.",
-          "等级仅依据以上两项实测指标与 Hub 所配置的等级表比对得出，标准另有其他要求。目标值为当前设定。",
+          "The level compares only the data loss and the application's time, or the RTO if the application was not measured, with the hub's configured table; a standard asks for more. The objectives shown are the current ones.",
+          "等级仅依据数据损失和应用恢复时间（未测量应用时为 RTO）与 Hub 所配置的等级表比对得出，标准另有其他要求。目标值为当前设定。",
         )}
       </p>
     </Card>

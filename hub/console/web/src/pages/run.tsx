@@ -6,7 +6,7 @@ import { person } from "../hub/login";
 import { isOperator, mayApprove, mayMove } from "../hub/permissions";
 import { duration, moment, t } from "../language";
 import { isOpen, outcome, runHealth, worstFirst } from "../model/health";
-import { outageOf, rpoOf, secondsOf } from "../model/measured";
+import { outageOf, rpoOf, rtoOf, secondsOf } from "../model/measured";
 import { applicationOf, newestFirst } from "../model/survey";
 import { columnsOf } from "../model/waves";
 import { keySpaceOf, runTitle, stepName } from "../model/words";
@@ -19,7 +19,7 @@ import { Timeline } from "../parts/timeline";
 import { Waves } from "../parts/waves";
 import { to } from "../route";
 import { Question, SteerDialog } from "./answer";
-import { lossText } from "./application";
+import { ApplicationRTO, lossText } from "./application";
 import { EndDialog, endLabel, MaintenanceFindings } from "./maintenance";
 import { OrderDialog, Ordering } from "./order";
 
@@ -78,6 +78,9 @@ export function RunPage({ name }: { name: string }) {
             value={duration(outageOf(run)!)}
           />
         )}
+        {rtoOf(run) !== undefined && !isOpen(run) && (
+          <ApplicationRTO serving={run.status?.serving} seconds={run.status?.measured?.applicationRTOSeconds} />
+        )}
         {run.status?.measured?.rpo && <Figure name={t("Data loss", "数据损失")} value={lossText(rpoOf(run))} />}
         {estimate !== undefined && <Figure name={t("Estimated RTO", "预计 RTO")} value={duration(estimate)} />}
         {run.status?.progress && (
@@ -100,6 +103,8 @@ export function RunPage({ name }: { name: string }) {
             ["KeySpace", keySpaceOf(run) && <Link page="cells" name={keySpaceOf(run)} />],
             [t("Region", "区域"), run.spec.from.region && <a href="#/regions">{run.spec.from.region}</a>],
             [t("Plan", "预案"), run.spec.plan && <Link page="plans" name={run.spec.plan} />],
+            [t("Moved back by", "回切任务"), run.status?.returnRun && <Link page="runs" name={run.status.returnRun} />],
+            [t("Reverses", "撤销的任务"), run.spec.returnOf && <Link page="runs" name={run.spec.returnOf} />],
             [t("Part of", "上级任务"), run.spec.parent && <Link page="runs" name={run.spec.parent} />],
           ]}
         />
