@@ -13,7 +13,7 @@ import (
 )
 
 func newProberCommand() *cobra.Command {
-	probes := &prober.Server{Timeout: 5 * time.Second}
+	probes := &prober.Server{Timeout: 5 * time.Second, Passwords: prober.PasswordDirectory}
 	command := &cobra.Command{
 		Use: "prober", Short: "Run network probes for the hub, which starts this command in prober pods", Args: cobra.NoArgs, Hidden: true,
 		RunE: func(*cobra.Command, []string) error {

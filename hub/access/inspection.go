@@ -23,6 +23,11 @@ func checkInspection(ctx context.Context, c *check, before, after *v1alpha1.Appl
 	c.strict = true
 	c.require(ctx, permission{Verb: "create", Group: "apps", Resource: "deployments", Namespace: after.Namespace}, "running a prober for spec.inspection")
 	validateInspection(c, after.Spec.Inspection)
+	for _, s := range after.Spec.Inspection.SignIns {
+		if !slices.Contains(after.Spec.Datasets, s.Dataset) {
+			c.refuseAlways("sign-in %s names the dataset %q, which is not in spec.datasets", s.Name, s.Dataset)
+		}
+	}
 	return errors.Join( // checkApplication covers the clusters of spec.standby.
 		requireClustersOf(ctx, c, "datasets", after.Namespace, after.DatasetNames(), membersOf),
 		requireClustersOf(ctx, c, "placements", after.Namespace, after.Spec.Placements, holders),

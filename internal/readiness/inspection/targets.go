@@ -68,7 +68,7 @@ func (a application) targets(cluster string) []prober.Target {
 	for _, g := range a.services {
 		targets = append(targets, gatewayTargets(g)...)
 	}
-	return targets
+	return append(targets, a.signInTargets()...)
 }
 
 // replicationTargets includes the paths between standbys, which carry no traffic until a failover needs them.

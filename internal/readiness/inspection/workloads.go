@@ -110,6 +110,7 @@ func (c *cluster) ensureApplicationProber(ctx context.Context, app *v1alpha1.App
 	if len(spec.PodLabels) > 0 {
 		template.Spec.ReadinessGates = []corev1.PodReadinessGate{{ConditionType: labelProber}} // Nothing sets this condition.
 	}
+	mountPasswords(&template.Spec, spec.SignIns)
 	template.Annotations = map[string]string{annotationDigest: matrix.Digest(template)}
 	deployment, err := ensure(ctx, c.AppsV1().Deployments(app.Namespace), &appsv1.Deployment{
 		TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "Deployment"}, ObjectMeta: objectMeta(app.Namespace, name),

@@ -25,6 +25,10 @@ const (
 	reasonCertificateInvalid = "ServerCertificateInvalid"
 	// reasonBadResponse means that a probed server accepted the connection, but did not respond as expected.
 	reasonBadResponse = "BadResponse"
+	// reasonSignInRejected means that a database has rejected the application's account, or the address that it connects from.
+	reasonSignInRejected = "SignInRejected"
+	// reasonPasswordMissing means that a cluster lacks the Secret or the key that a sign-in names.
+	reasonPasswordMissing = "PasswordMissing"
 	// reasonUnexpectedSource means that connections leave a cluster with a source address outside the expected ranges.
 	reasonUnexpectedSource = "UnexpectedSourceAddress"
 	// reasonCertificateExpiring means that a probed server's certificate expires soon.
@@ -76,6 +80,10 @@ func classify(err error) (_ v1alpha1.InspectionState, reason, advice string) {
 	switch {
 	case errors.Is(err, errDenied):
 		return v1alpha1.InspectionUnknown, reasonDenied, "Ask an administrator to add it to spec.allow"
+	case errors.Is(err, errNoPassword):
+		return v1alpha1.InspectionFailed, reasonPasswordMissing, "Check that this cluster has the sign-in's Secret and key"
+	case isRejection(err):
+		return v1alpha1.InspectionFailed, reasonSignInRejected, "Check this cluster's Secret, and the database's rules for client addresses"
 	case errors.As(err, new(*net.DNSError)):
 		return v1alpha1.InspectionFailed, reasonLookupFailed, "Check the name and the cluster's DNS"
 	case errors.As(err, new(*tls.CertificateVerificationError)):

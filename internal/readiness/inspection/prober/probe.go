@@ -44,9 +44,10 @@ type observation struct {
 // probe probes one address once.
 type probe struct {
 	Target
-	rules    Rules
-	resolver *net.Resolver
-	timeout  time.Duration
+	rules     Rules
+	resolver  *net.Resolver
+	timeout   time.Duration
+	passwords string
 
 	mu       sync.Mutex // http.Transport dials in goroutines that can outlive the request.
 	observed observation
@@ -71,6 +72,9 @@ func (p *probe) contact(ctx context.Context, address string) error {
 	defer cancel()
 	if p.Probe == v1alpha1.InspectDNS {
 		return p.lookup(ctx, address)
+	}
+	if p.Account != nil {
+		return p.signIn(ctx, address)
 	}
 	u, err := ParseURL(address)
 	if err != nil {

@@ -1,4 +1,5 @@
-// Package prober runs network probes inside a pod, on request of the hub's leader. It has no state and no credentials.
+// Package prober runs network probes inside a pod, on request of the hub's leader. It has no state, and its only
+// credentials are the database passwords that its application declares.
 package prober
 
 import (
@@ -48,6 +49,8 @@ type Target struct {
 	MeasureLoss bool `json:"measureLoss,omitempty"`
 	// ExpectedSources are the CIDR ranges that the probe Egress accepts.
 	ExpectedSources []string `json:"expectedSources,omitempty"`
+	// Account is set for the probe SignIn.
+	Account *Account `json:"account,omitempty"`
 }
 
 // Response has one result for each target, in the request's order. Its times are those of the node's clock.

@@ -23,6 +23,8 @@ type Server struct {
 	Resolver *net.Resolver
 	// Timeout limits each probe, including its DNS lookups and redirects.
 	Timeout time.Duration
+	// Passwords is the path of PasswordDirectory.
+	Passwords string
 }
 
 // ServeHTTP implements http.Handler.
@@ -44,7 +46,7 @@ func (s *Server) run(ctx context.Context, request Request, target Target) matrix
 		return matrix.Unknown("", matrix.ReasonNotInspected, "the destination has not reported an address. See `tripodctl clusters`")
 	}
 	return slices.MinFunc(concurrently(target.Addresses, func(address string) matrix.Result {
-		p := &probe{Target: target, rules: request.Allow, resolver: s.Resolver, timeout: s.Timeout}
+		p := &probe{Target: target, rules: request.Allow, resolver: s.Resolver, timeout: s.Timeout, passwords: s.Passwords}
 		return evaluate(target, address, p.run(ctx, address), request.Thresholds, time.Now())
 	}), matrix.BySeverity)
 }
