@@ -7,11 +7,15 @@ WITH_MYSQL = TRIPOD_MYSQL=$${TRIPOD_MYSQL:-$$($(AS_ROOT) test/mysql/programs.sh 
 CORPUS ?= test/arrive/testdata
 corpus = "$(abspath $(or $(FOLDER),$(CORPUS)/$(1)))"
 
-SCENARIO_PROGRAMS = blackbox-exporter cloudnative-pg go-tpc mcs-conformance otlp-receiver velero
+SCENARIO_PROGRAMS = blackbox-exporter cloudnative-pg go-tpc mcs-conformance miniflux otlp-receiver velero
 
 .PHONY: go-tpc
 go-tpc:
 	GOBIN=$(CURDIR)/bin $(GO) install github.com/pingcap/go-tpc/cmd/go-tpc@v1.0.12
+
+.PHONY: miniflux
+miniflux:
+	CGO_ENABLED=0 GOBIN=$(CURDIR)/bin $(GO) install miniflux.app/v2@v2.3.6
 
 .PHONY: otlp-receiver
 otlp-receiver:
@@ -200,9 +204,8 @@ test-cells: toolbox module ## Move slots between real guards with standbys, thro
 	$(GO_TEST) ./failover/guard/postgresql/internal/cell ./member-agent/effector -run '^TestCells' -count 1 -timeout 20m -v -cells
 
 .PHONY: test-cell-schemas
-test-cell-schemas: toolbox build clients go-tpc ## Split pgbench and TPC-C (S191) and Miniflux into cells, and move random schemas on PostgreSQL 15 and 18; SCHEMAS=500; needs micromamba
+test-cell-schemas: toolbox build clients go-tpc miniflux ## Split pgbench and TPC-C (S191) and Miniflux into cells, and move random schemas on PostgreSQL 15 and 18; SCHEMAS=500; needs micromamba
 	@$(MAKE) --no-print-directory deps PACKAGES='default-jdk-headless libpostgresql-jdbc-java'
-	GOBIN=$(CURDIR)/bin $(GO) install miniflux.app/v2@v2.3.6
 	export TRIPOD_EXHAUSTIVE=1; v18=$$($(AS_ROOT) test/postgresql/conda.sh 18.6) && \
 		$(GO_TEST) ./failover/internal/cells/cellsim -count 1 -timeout 2h -v -run 'Schemas$$' -schemas $(or $(SCHEMAS),500) && \
 		POSTGRESQL_PROGRAMS=$$v18 $(GO_TEST) ./failover/internal/cells/cellsim -count 1 -timeout 2h -v -run 'Schemas$$' -schemas $(or $(SCHEMAS),500) && \

@@ -26,6 +26,10 @@ func takeovers() []Scenario {
 		{ID: "S193", Disaster: "A [pipeline](pipelines.md) redeploys a protected database. After a switchover, its protection is removed and added again",
 			Passes: "The redeployment succeeds and restarts nothing. One command protects the database again, and its client keeps every row.",
 			Proofs: []Proof{sometimes("TestS193ADatabaseIsRedeployedAndProtectedAgain")}},
+		{ID: "S195", Disaster: "Miniflux is restarted, switches over with a stale password and with the right one, and loses its center",
+			Passes: "Preflight names the stale Secret and a rule that rejects Miniflux. The failed switchover exits with code 5 and returns. " +
+				"Each [reported outage](compliance.md#application-rto) is within 2 s of a client's.",
+			Proofs: []Proof{sometimes("TestS195ReportsMeasureTheApplication")}},
 		{ID: "S100", Disaster: "A database moves while an unmodified application uses its Services",
 			Passes: "The application moves with the primary, and keeps writing through the same Service names.",
 			Proofs: []Proof{sometimes("TestS100AnUnchangedApplicationFollowsItsDatabase")}},

@@ -84,18 +84,23 @@ func (f *Fleet) enableInspection(t *testing.T, partner netip.AddrPort) {
 		must(t)(f.Kubectl(context.WithoutCancel(t.Context()), nil, "--context", "hub", "-n", ledger.Namespace, "patch", "application", "ledger",
 			"--type", "merge", "-p", `{"spec":{"inspection":`+inspection+`}}`))
 	}
+	network := netip.PrefixFrom(partner.Addr(), 24).Masked()
+	f.allowInspection(t, network)
+	t.Cleanup(func() { setSpec("null") })
+	setSpec(fmt.Sprintf(`{"podLabels":{"egress":"cards"},
+"dependencies":[{"name":"cards","url":"tcp://%s","egress":{"echoURL":"http://%[1]s","expected":["%s"]}}]}`, partner, network))
+}
+
+// allowInspection creates the InspectionPolicy until the test ends.
+func (f *Fleet) allowInspection(t *testing.T, network netip.Prefix) {
 	t.Cleanup(func() {
 		drop(t, f, "hub", "inspectionpolicy/default")
-		setSpec("null")
 		for _, center := range f.Lab.Centers() { // The hub would delete these pods during the next scenario.
 			drop(t, f, "direct-"+center.Name, "deployments,daemonsets", "--all-namespaces", "--selector", "tripod.dev/prober")
 		}
 	})
-	network := netip.PrefixFrom(partner.Addr(), 24).Masked()
 	policy := fmt.Sprintf("apiVersion: tripod.dev/v1alpha1\nkind: InspectionPolicy\nmetadata: {name: default}\nspec: {allow: [{networks: [%s]}]}", network)
 	must(t)(f.Kubectl(t.Context(), strings.NewReader(policy), "--context", "hub", "apply", "-f", "-"))
-	setSpec(fmt.Sprintf(`{"podLabels":{"egress":"cards"},
-"dependencies":[{"name":"cards","url":"tcp://%s","egress":{"echoURL":"http://%[1]s","expected":["%s"]}}]}`, partner, network))
 }
 
 // dropPodTraffic drops the matching packets that a center's node forwards, until repair is called or the test ends.

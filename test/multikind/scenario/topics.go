@@ -30,7 +30,7 @@ var topics = []struct{ title, feature, scenarios string }{
 	{"MySQL", "mysql", "S140 S141 S142 S143 S144"},
 	{"etcd", "etcd", "S24"},
 	{"DNS, Services and gateways", "traffic", "S68 S100 S101 S102 S103 S104 S105 S106"},
-	{"Console, search and monitoring", "console", "S60 S62 S69 S93"},
+	{"Console, search and monitoring", "console", "S60 S62 S69 S93 S195"},
 	{"Access to clusters", "access", "S61 TestGateway"},
 	{"Releases", "releases", "S109 S110 S111 S112 S113 S114 S115 S116 S117 S118 S119"},
 	{"Placement", "placement", "TestAPlacementLeavesDataAndWhatIsNotItsOwn"},
@@ -43,6 +43,7 @@ var programs = []struct{ target, scenarios string }{
 	{"cloudnative-pg", "S146 S147 S150"},
 	{"go-tpc", "S191"},
 	{"mcs-conformance", "S103"},
+	{"miniflux", "S195"},
 	{"otlp-receiver", "S69"},
 	{"velero", "S56 S57 S58 S59 S62 S120 S121"},
 }
