@@ -130,6 +130,19 @@ func TestAnApplicationThatDoesNotServeIsReported(t *testing.T) {
 	}
 }
 
+func TestAMaintenanceWarnsOfAnApplicationThatDoesNotServe(t *testing.T) {
+	p := newProbed(t, v1alpha1.NotServingReturn)
+	p.broken = []string{"north-2"}
+	p.startMaintenance("works", "north-1")
+	p.play(time.Minute)
+	p.wantAt("ledger", "north-2")
+	if m := p.s.FindRun("works").Status.Maintenance; !slices.ContainsFunc(m.Warnings, func(w v1alpha1.MaintenanceFinding) bool {
+		return w.Object == "Application pay/ledger"
+	}) {
+		p.failf("the maintenance has %+v", m)
+	}
+}
+
 func TestAPlannedMoveReturnsOnce(t *testing.T) {
 	for want, broken := range map[v1alpha1.ServingResult][]string{v1alpha1.ResultServing: {"north-2"}, v1alpha1.ResultNotServing: {"north-1", "north-2"}} {
 		p := newProbed(t, v1alpha1.NotServingReturn)

@@ -36,3 +36,18 @@ func TestInspectionRequiresThePermissionToUseEachCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestASignInMustNameOneOfTheApplicationsDatasets(t *testing.T) {
+	rules := &Rules{cfg: Config{Client: fake.NewSimpleDynamicClient(kinds.Scheme())}}
+	administrator := principal{rbac: authorizer.AuthorizerFunc(func(context.Context, authorizer.Attributes) (authorizer.Decision, string, error) {
+		return authorizer.DecisionAllow, "", nil
+	})}
+	for dataset, refusals := range map[string]int{"ledger": 0, "cards": 1} {
+		c := &check{principal: administrator, rules: rules}
+		app := &v1alpha1.Application{Spec: v1alpha1.ApplicationSpec{Datasets: []string{"ledger"},
+			Inspection: &v1alpha1.ApplicationInspection{SignIns: []v1alpha1.DatabaseSignIn{{Name: "web", Dataset: dataset}}}}}
+		if err := checkInspection(t.Context(), c, nil, app); err != nil || len(c.refusals) != refusals {
+			t.Errorf("with the dataset %s, got %v, %v", dataset, c.refusals, err)
+		}
+	}
+}

@@ -241,6 +241,13 @@ func placementFinding(p *v1alpha1.Placement, message string) v1alpha1.Maintenanc
 
 // warnings lists what no step can move, and what loses no data while the power is off.
 func (x *Run) warnings() (found findings) {
+	for _, app := range x.Applications {
+		if move := outages.LastMeasuredMove(x.Snapshot, app); move != nil && move.Status.Serving == v1alpha1.ResultNotServing &&
+			x.inside(move.Status.Datasets[0].PreviousPrimary) && app.CurrentHealth().State == v1alpha1.HealthUnavailable {
+			found = append(found, findingOf("Application", app, "tripodctl run "+move.Name, "has moved to cluster %s, and does not serve there",
+				move.Status.Datasets[0].Target))
+		}
+	}
 	for _, d := range x.Datasets {
 		if (d.Spec.Protection != v1alpha1.ZeroLoss || x.evacuates()) && x.leavesOneReplica(d) {
 			found = append(found, findingOf("Dataset", d, "", "runs on a single replica until %s is back", detection.SiteName(x.site)))

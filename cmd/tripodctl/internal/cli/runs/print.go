@@ -44,7 +44,7 @@ func PrintRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 	}
 	for _, d := range s.Datasets {
 		if run.Spec.Action == v1alpha1.ActionDrill {
-			fmt.Fprintf(w, "dataset   %s: a drill does not move the primary\n", d.Name)
+			fmt.Fprintf(w, "dataset   %s: a drill does not move the primary, and does not start or measure the application\n", d.Name)
 			continue
 		}
 		fmt.Fprintf(w, "dataset   %s: old primary %s; new primary promoted: %t; traffic switched: %t; failover counter (epoch) from %d to %d\n",

@@ -101,8 +101,8 @@ function Measured({ run, report }: { run: RecoveryRun; report: v1Report }) {
         </div>
         <p class="quiet">
           {t(
-            "The estimate is the time until a lost primary's lease expires, plus the promotion that this drill measured. Approvals and hooks would add to it.",
-            "估算值为主库所在中心失联后的租约时长，加上本次演练实测的提升耗时；不含审批和钩子的时间。",
+            "The estimate is the time until a lost primary's lease expires, plus the promotion that this drill measured. Approvals and hooks would add to it. The drill did not start the application.",
+            "估算值为主库所在中心失联后的租约时长，加上本次演练实测的提升耗时；不含审批和钩子的时间。本次演练未启动应用。",
           )}
         </p>
       </Card>
