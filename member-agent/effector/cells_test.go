@@ -118,6 +118,7 @@ func TestCellsKeepOneOwnerAcrossChangesOfPrimary(t *testing.T) {
 	}
 	a.awaitTrue("south-1", "to_regclass('tripod.slots') IS NOT NULL")
 	a.awaitTrue("south-1", "tripod.enter(3) = 3 AND tripod.owner(3) = 'a'")
+	a.awaitTrue("south-1", "current_setting('wal_receiver_timeout') = '5s'")
 
 	t.Log("The slots move under load, and the apply worker does not wait for the target's standby.")
 	var l ledger
@@ -156,7 +157,6 @@ func TestCellsKeepOneOwnerAcrossChangesOfPrimary(t *testing.T) {
 		c.awaitTrue("north-2", "tripod_cell.confirmed()") // a promoted standby does not count as restored
 		c.awaitTrue("north-2", "current_setting('wal_receiver_timeout') = '1min'")
 	}
-	b.awaitTrue("south-1", "current_setting('wal_receiver_timeout') = '5s'")
 	a.comeBack("north-1")
 	b.assign("a")
 	b.until(cellcommand.Close, cellcommand.Refused, "primary of cell b changed")
