@@ -446,6 +446,14 @@ groups:
       summary: Cluster {{ $labels.cluster }} has not proven the current route of GlobalService {{ $labels.namespace }}/{{ $labels.service }}.
       description: Clients that enter this cluster may get errors or reach the previous destination.
       runbook: docs/traffic-shifting.md#fix-a-route-that-is-not-proven
+  - alert: TripodProxyBypassed
+    expr: max by (namespace, service, cluster) (tripod_service_proxy_ready_pods) == 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: The proxy of GlobalService {{ $labels.namespace }}/{{ $labels.service }} has no ready pod in cluster {{ $labels.cluster }}.
+      description: Clients connect directly to the database, so their connections can hang after a failover.
+      runbook: docs/services.md#troubleshooting
 - name: tripod-cells
   rules:
   - alert: TripodSlotsClosedTooLong

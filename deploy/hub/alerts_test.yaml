@@ -338,6 +338,15 @@ tests:
     exp_samples: [{labels: '{namespace="pay",service="web",cluster="a"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_service_proxy_ready_pods{namespace="pay",service="db",cluster="a"}', values: '0+0x7'}
+  - {series: 'tripod_service_proxy_ready_pods{namespace="pay",service="db",cluster="b"}', values: '0 0 1+0x5'}
+  promql_expr_test:
+  - {eval_time: 4m, expr: 'ALERTS{alertname="TripodProxyBypassed", alertstate="firing"}', exp_samples: []}
+  - eval_time: 6m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodProxyBypassed", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",service="db",cluster="a"}', value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'tripod_backup_age_seconds{namespace="pay",application="ledger",policy="daily"}', values: '80000+0x9 90000+0x15'}
   - {series: 'tripod_backup_max_age_seconds{namespace="pay",application="ledger",policy="daily"}', values: '86400+0x9 86400+0x15'}
   promql_expr_test:

@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -24,6 +25,13 @@ func checkService(ctx context.Context, c *check, before, after *v1alpha1.GlobalS
 			c.require(ctx, permission{Verb: "create", Resource: "services", Namespace: service.Namespace}, "creating Services in the clusters")
 		}
 	}
+	if after != nil && after.Spec.Proxy != nil && (before == nil || !sameProxies(before, after)) {
+		for _, r := range []permission{{Group: "apps", Resource: "deployments"}, {Group: "apps", Resource: "daemonsets"},
+			{Group: "networking.k8s.io", Resource: "networkpolicies"}} {
+			r.Verb, r.Namespace = "create", after.Namespace
+			c.require(ctx, r, "running the proxy of spec.proxy")
+		}
+	}
 	if after == nil || before != nil && before.Spec.Host == after.Spec.Host && (before.Spec.HTTP != nil || after.Spec.HTTP == nil) {
 		return nil
 	}
@@ -43,6 +51,11 @@ func checkService(ctx context.Context, c *check, before, after *v1alpha1.GlobalS
 			after.Spec.Host, owner.host, owner.namespace, v1alpha1.AnnotationHosts, after.Namespace))
 	}
 	return nil
+}
+
+// sameProxies compares the proxy's settings, and the clusters in which it runs.
+func sameProxies(a, b *v1alpha1.GlobalService) bool {
+	return reflect.DeepEqual(a.Spec.Proxy, b.Spec.Proxy) && slices.Equal(a.RoutedClusters(), b.RoutedClusters())
 }
 
 // claim is a namespace's claim to a host and its subdomains.

@@ -52,11 +52,11 @@ Services:
 - metadata: {namespace: pay, name: web}
   status: {conditions: [{type: Answering, status: "False"}]}
 - metadata: {namespace: pay, name: api}
-  spec: {drivers: [Gateway], endpoints: [{cluster: a}, {cluster: b}, {cluster: c}]}
+  spec: {proxy: {}, drivers: [Gateway], endpoints: [{cluster: a}, {cluster: b}, {cluster: c}]}
   status:
     sites: [{cluster: c, lost: true}]
     clusters:
-    - {cluster: a, state: Proven, gatewayPods: 2, provenPods: 2, targets: [{match: default, destinations: [{cluster: a, weight: 3}, {cluster: b, weight: 1}]}, {match: default}]}
+    - {cluster: a, state: Proven, proxy: {pods: 3, readyPods: 2}, gatewayPods: 2, provenPods: 2, targets: [{match: default, destinations: [{cluster: a, weight: 3}, {cluster: b, weight: 1}]}, {match: default}]}
     - {cluster: b, state: Proven, epoch: 7, gatewayPods: 1, provenPods: 1}
     - {cluster: c, state: Proven, gatewayPods: 2, provenPods: 2, targets: [{match: default, destinations: [{cluster: c, weight: 1}]}]}
 ReleaseOrders:
@@ -115,6 +115,8 @@ tripod_service_gateway_pods a pay false api 0
 tripod_service_gateway_pods a pay true api 2
 tripod_service_gateway_pods b pay false api 1
 tripod_service_gateway_pods b pay true api 0
+tripod_service_proxy_ready_pods a pay api 2
+tripod_service_proxy_ready_pods b pay api 0
 tripod_service_route_state a pay api Proven 1
 tripod_service_route_state b pay api Pending 1
 tripod_service_route_state c pay api Lost 1

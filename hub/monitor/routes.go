@@ -1,6 +1,8 @@
 package monitor
 
 import (
+	"k8s.io/utils/ptr"
+
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/traffic/routestatus"
 )
@@ -12,6 +14,9 @@ var (
 	gatewayPods = gauge("tripod_service_gateway_pods", "Number of a GlobalService's gateway pods in each reachable cluster, "+
 		"by whether they are confirmed to use the current routing (label proven).",
 		"namespace", "service", "cluster", "proven")
+	proxyPods = gauge("tripod_service_proxy_ready_pods", "Number of ready pods of a GlobalService's database proxy in each reachable cluster. "+
+		"At 0, the cluster's Services connect directly to the database.",
+		"namespace", "service", "cluster")
 	trafficRatio = gauge("tripod_service_traffic_ratio", "Fraction of a GlobalService's traffic that each entry point (a cluster's gateway, "+
 		"or DNS) sends to each cluster. Header and cookie rules are not counted.",
 		"namespace", "service", "entry", "destination")
@@ -21,6 +26,9 @@ func (s scrape) route(g *v1alpha1.GlobalService) {
 	summary := routestatus.Summarize(g)
 	for _, c := range summary.Clusters {
 		s.tell(routeState, 1, g.Namespace, g.Name, c.Cluster, string(c.State))
+		if g.Spec.Proxy != nil && c.State != routestatus.Lost {
+			s.tell(proxyPods, float64(ptr.Deref(c.Proxy, v1alpha1.ProxyStatus{}).ReadyPods), g.Namespace, g.Name, c.Cluster)
+		}
 		if c.Outdated {
 			c.ProvenPods = 0
 		}

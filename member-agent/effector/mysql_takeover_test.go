@@ -179,12 +179,16 @@ func testTakeoverRefusals(t *testing.T, driver string) {
 	original := f.startOriginal("north-1")
 	source := map[string]string{"mysql": "REPLICATION SOURCE TO SOURCE_HOST", "mariadb": "MASTER TO MASTER_HOST"}[driver]
 	must(t, original.root.All(t.Context(), "CREATE TABLE ledger.cache (id int) ENGINE = MEMORY", "CREATE DATABASE tripod", "CREATE USER guest",
+		"CREATE USER near@'10.%' IDENTIFIED BY 'x'",
 		"CREATE USER locked ACCOUNT LOCK", "CREATE USER tripod_monitor IDENTIFIED BY 'x' REQUIRE X509", "CHANGE "+source+" = '127.0.0.1'",
 		"CREATE TABLE ledger.far (id int) DATA DIRECTORY = '"+filepath.Join(f.centers["north-1"].dir, "run")+"'",
 		"SET GLOBAL read_only = ON", "XA START 'x'", "INSERT INTO ledger.far VALUES (1)", "XA END 'x'", "XA PREPARE 'x'"))
 	must(t, os.WriteFile(filepath.Join(f.centers["north-1"].dir, "user.cnf"), []byte("[mysqld]\nmax_conections=5\ninit_file=/x\nskip-grant-tables\n"), 0o644))
 	s, err := original.container().Survey(t.Context())
 	must(t, err)
+	if len(s.RestrictedAccounts) != 1 || s.RestrictedAccounts[0] != "near@10.%" {
+		t.Errorf("the accounts that depend on an address are %q", s.RestrictedAccounts)
+	}
 	problems := strings.Join(s.Problems, "\n")
 	for _, want := range []string{"ledger.cache", "the schema tripod, tripod_monitor@%", "log in as guest@%. ", "client certificates", "is a replica", "far.ibd",
 		"read_only is on", "XA", "binlog must be in the data directory", "max_conections", "grant_tables"} {

@@ -311,6 +311,52 @@ spec:
                 - TCP
                 - None
                 type: string
+              proxy:
+                description: |-
+                  Proxy puts a TCP proxy behind the clusterServices, so that connections to a former primary end at once. The
+                  database then sees the proxy's address instead of the client's.
+                properties:
+                  image:
+                    default: docker.io/library/haproxy:3.0
+                    description: Image has HAProxy 2.6 or later with Lua. Changing
+                      it replaces the pods, which closes their connections.
+                    maxLength: 512
+                    minLength: 1
+                    type: string
+                  imagePullSecrets:
+                    description: ImagePullSecrets names Secrets in the GlobalService's
+                      namespace in each cluster.
+                    items:
+                      maxLength: 253
+                      type: string
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: set
+                  mode:
+                    default: Shared
+                    description: |-
+                      Mode is Shared for two pods in each cluster, or PerNode for one pod on each node. With PerNode and Kubernetes 1.34 or
+                      later, clients use their own node's pod, so the loss of another node does not affect their connections.
+                    enum:
+                    - Shared
+                    - PerNode
+                    type: string
+                  port:
+                    default: 5432
+                    description: |-
+                      Port is where the pods accept connections to the primary. Use the port of the database's container. The pods also
+                      use the next two ports, for reads and for health checks.
+                    format: int32
+                    maximum: 65533
+                    minimum: 1024
+                    type: integer
+                  portName:
+                    description: PortName is the name of that port in the database's
+                      container, if it has one.
+                    maxLength: 15
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                    type: string
+                type: object
               ttlSeconds:
                 default: 1
                 description: TTLSeconds is how long resolvers may cache a DNS answer.
@@ -385,6 +431,28 @@ spec:
                         seen to serve the route.
                       format: int32
                       type: integer
+                    proxy:
+                      description: Proxy is the state of spec.proxy. An agent that
+                        does not support proxies omits it.
+                      properties:
+                        message:
+                          description: Message says what is wrong with the proxy,
+                            and is empty if nothing is.
+                          type: string
+                        pods:
+                          description: Pods is the number of the proxy's pods.
+                          format: int32
+                          type: integer
+                        readyPods:
+                          description: ReadyPods is the number of pods that receive
+                            connections. While it is 0, the Services connect directly
+                            to the database.
+                          format: int32
+                          type: integer
+                      required:
+                      - pods
+                      - readyPods
+                      type: object
                     reason:
                       description: Reason is a CamelCase identifier that explains
                         a state other than Proven.

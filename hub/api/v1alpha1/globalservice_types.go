@@ -84,6 +84,9 @@ type GlobalServiceSpec struct {
 	// +listType=map
 	// +listMapKey=name
 	ClusterServices []ClusterService `json:"clusterServices,omitempty"`
+	// Proxy puts a TCP proxy behind the clusterServices, so that connections to a former primary end at once. The
+	// database then sees the proxy's address instead of the client's.
+	Proxy *ServiceProxy `json:"proxy,omitempty"`
 	// MaxLagSeconds is the highest replication lag at which a replica receives new connections from a Service with the
 	// role Read. The default is 10.
 	// +kubebuilder:validation:Minimum=1

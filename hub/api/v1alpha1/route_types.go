@@ -188,6 +188,8 @@ type ClusterRoute struct {
 	// +kubebuilder:validation:MaxItems=16
 	// +listType=atomic
 	Targets []RouteTarget `json:"targets,omitempty"`
+	// Proxy is the state of spec.proxy. An agent that does not support proxies omits it.
+	Proxy *ProxyStatus `json:"proxy,omitempty"`
 }
 
 // RouteTarget says where one class of traffic goes, and why.

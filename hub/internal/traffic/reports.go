@@ -54,6 +54,9 @@ func sanitize(r *v1alpha1.ClusterRoute) {
 		address, err := netip.ParseAddrPort(text)
 		return err != nil || !address.Addr().IsGlobalUnicast()
 	})
+	if r.Proxy != nil {
+		r.Proxy.Message = fmt.Sprintf("%.1000s", r.Proxy.Message)
+	}
 	r.Targets = r.Targets[:min(len(r.Targets), 16)]
 	for i, t := range r.Targets {
 		r.Targets[i].Destinations = t.Destinations[:min(len(t.Destinations), 64)]

@@ -25,6 +25,8 @@ type Survey struct {
 	Bytes   int64
 	// TLS is true if the user has configured a certificate.
 	TLS bool
+	// RestrictedAccounts can log in from some remote addresses, but not from all.
+	RestrictedAccounts []string
 	// Parameters are the Dataset's.
 	Parameters map[string]string
 	// Problems prevent a takeover, and Notes do not.
@@ -56,6 +58,7 @@ SELECT 'reserved', concat('the schema ', schema_name) FROM information_schema.SC
 SELECT 'reserved', ` + accountName + ` FROM mysql.user WHERE user REGEXP '^tripod_(monitor|replication|guard|standby_.*)$';
 SELECT 'replica', ` + accountName + ` FROM information_schema.PROCESSLIST WHERE command LIKE 'Binlog Dump%';
 SELECT 'hostname', ` + accountName + ` FROM mysql.user WHERE ` + remoteAccount + ` AND host REGEXP '[a-z]' AND host NOT LIKE '%:%' AND NOT @@skip_name_resolve;
+SELECT 'restricted', ` + accountName + ` FROM mysql.user WHERE ` + remoteAccount + ` AND host <> '%' AND host <> @@hostname;
 SELECT 'super', ` + accountName + ` FROM mysql.user WHERE ` + remoteAccount + ` AND super_priv = 'Y';
 SELECT 'x509', ` + accountName + ` FROM mysql.user WHERE ssl_type IN ('X509', 'SPECIFIED');
 SELECT 'semisync', name FROM mysql.plugin WHERE name IN ('rpl_semi_sync_master', 'rpl_semi_sync_slave') AND @@version NOT LIKE '%MariaDB%';`
@@ -127,6 +130,7 @@ func (s *Survey) readFacts(ctx context.Context, c Container) (err error) {
 		return err
 	}
 	s.Bytes, s.Largest = s.facts.number("bytes"), cmp.Or(s.facts.first("largest"), "tripod")
+	s.RestrictedAccounts = s.facts["restricted"]
 	for _, check := range []struct{ query, problem string }{
 		{sources, "the database is a replica, and only a primary can be protected. Specify the primary's StatefulSet, or run STOP REPLICA and RESET REPLICA ALL"},
 		{"XA RECOVER", "the database has prepared XA transactions, which a standby's clone may lack. Commit or roll back those that XA RECOVER lists"},

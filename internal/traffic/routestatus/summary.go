@@ -55,6 +55,8 @@ type ClusterProof struct {
 	Epoch       int64  `json:"epoch"`
 	GatewayPods int32  `json:"gatewayPods"`
 	ProvenPods  int32  `json:"provenPods"`
+	// Proxy is nil unless the GlobalService has a proxy and the cluster's agent has reported on it.
+	Proxy *v1alpha1.ProxyStatus `json:"proxy,omitempty"`
 }
 
 // Share is a cluster's part of a flow, rounded to a tenth of a percent.
@@ -99,12 +101,13 @@ func Summarize(g *v1alpha1.GlobalService) Summary {
 	for _, cluster := range g.RoutedClusters() {
 		report := g.RouteIn(cluster)
 		outdated := report.Cluster != "" && (g.Site(cluster).Lost || !g.IsCurrent(report))
-		s.Clusters = append(s.Clusters, ClusterProof{cluster, ClusterState(g, cluster), outdated, report.Epoch, report.GatewayPods, report.ProvenPods})
+		s.Clusters = append(s.Clusters, ClusterProof{Cluster: cluster, State: ClusterState(g, cluster), Outdated: outdated, Epoch: report.Epoch,
+			GatewayPods: report.GatewayPods, ProvenPods: report.ProvenPods, Proxy: report.Proxy})
 		for _, target := range report.Targets {
 			s.Flows = append(s.Flows, clusterFlow(g, cluster, target, outdated))
 		}
 	}
-	s.Problems = append(s.Problems, flowProblems(g, s.Flows)...)
+	s.Problems = slices.Concat(s.Problems, flowProblems(g, s.Flows), ProxyProblems(g))
 	if c := meta.FindStatusCondition(g.Status.Conditions, v1alpha1.ConditionSwitched); c != nil && c.Status == metav1.ConditionUnknown {
 		s.Problems = append(s.Problems, c.Message)
 	}

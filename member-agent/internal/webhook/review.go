@@ -16,6 +16,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/ownership"
+	"tripod.dev/tripod/internal/traffic/serviceselector"
 )
 
 // ignoredFields may have any value in a manifest. The takeover overrides the first two, and the labels change with every
@@ -50,14 +51,15 @@ func reviewStatefulSet(live, next *appsv1.StatefulSet) (warning string, _ error)
 
 // reviewService saves a selector in the annotation from which the agent restores it, so that the Service keeps following the primary.
 func reviewService(live, next *corev1.Service) (warning string, _ error) {
-	if len(next.Spec.Selector) == 0 {
+	if serviceselector.Own(next) == nil {
 		return "", nil
 	}
-	selector, err := json.Marshal(next.Spec.Selector)
 	keepTripodKeys(&live.ObjectMeta, &next.ObjectMeta)
-	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationOriginalSelector, string(selector))
-	next.Spec.Selector = nil
-	return "", err
+	if serviceselector.Replace(next, nil); serviceselector.SelectsProxy(live) {
+		next.Spec.Selector = map[string]string{v1alpha1.LabelProxy: live.Spec.Selector[v1alpha1.LabelProxy]}
+		next.Spec.TrafficDistribution = live.Spec.TrafficDistribution
+	}
+	return "", nil
 }
 
 // keepTripodKeys restores the labels and annotations that `kubectl replace` or a forced Helm upgrade drops.

@@ -10,6 +10,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/ownership"
 )
 
@@ -48,6 +49,21 @@ func TestOnlyARealChangeOfAProtectedStatefulSetIsRejected(t *testing.T) {
 			} else if diff := cmp.Diff(live, next); !rejected && diff != "" {
 				t.Errorf("%s with %s changes the StatefulSet:\n%s", name, annotation, diff)
 			}
+		}
+	}
+}
+
+func TestARedeployedServiceKeepsSelectingTheProxy(t *testing.T) {
+	live := &corev1.Service{Spec: corev1.ServiceSpec{Selector: map[string]string{v1alpha1.LabelProxy: "db"},
+		TrafficDistribution: new(corev1.ServiceTrafficDistributionPreferSameNode)}}
+	live.Annotations = map[string]string{v1alpha1.AnnotationOriginalSelector: `{"app":"db"}`}
+	merged := live.DeepCopy()
+	merged.Spec.Selector["app"] = "db"
+	for name, next := range map[string]*corev1.Service{
+		"unchanged": live.DeepCopy(), "merged": merged, "replaced": {Spec: corev1.ServiceSpec{Selector: map[string]string{"app": "db"}}},
+	} {
+		if _, err := reviewService(live, next); err != nil || !cmp.Equal(live, next) {
+			t.Errorf("%s: %v: %s", name, err, cmp.Diff(live, next))
 		}
 	}
 }

@@ -96,7 +96,11 @@ func (l *Lab) withImages(ctx context.Context, use func([]image.Archive) error) e
 	if err != nil {
 		return err
 	}
-	archives = append(archives, postgresql, official)
+	haproxy, err := builder.HAProxy(ctx)
+	if err != nil {
+		return err
+	}
+	archives = append(archives, postgresql, official, haproxy)
 	if err := l.templateStore().update(ctx, archives); err != nil {
 		return err
 	}

@@ -26,6 +26,12 @@ func takeovers() []Scenario {
 		{ID: "S193", Disaster: "A [pipeline](pipelines.md) redeploys a protected database. After a switchover, its protection is removed and added again",
 			Passes: "The redeployment succeeds and restarts nothing. One command protects the database again, and its client keeps every row.",
 			Proofs: []Proof{sometimes("TestS193ADatabaseIsRedeployedAndProtectedAgain")}},
+		{ID: "S194", Disaster: "The primary's center loses power while a Java connection pool without timeouts awaits results",
+			Passes: "The [proxy](services.md#the-proxy) ends every connection within 2 s of the promotion, and the pool writes again. No row is lost.",
+			variants: []variant{
+				{"A node with a proxy loses power", "No write of a client on another node fails."},
+			},
+			Proofs: []Proof{sometimes("TestS194AConnectionPoolWithoutTimeoutsRecovers")}},
 		{ID: "S195", Disaster: "Miniflux is restarted, switches over with a stale password and with the right one, and loses its center",
 			Passes: "Preflight names the stale Secret and a rule that rejects Miniflux. The failed switchover exits with code 5 and returns. " +
 				"Each [reported outage](compliance.md#application-rto) is within 2 s of a client's.",

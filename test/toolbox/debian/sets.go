@@ -30,6 +30,9 @@ const (
 	MariaDBImage    Set = "mariadb-image"
 	// NetworkToolsImage has the clients and servers that the MCS conformance suite runs.
 	NetworkToolsImage Set = "network-tools-image"
+	HAProxyImage      Set = "haproxy-image"
+	// JavaImage has a JVM, HikariCP and pgJDBC.
+	JavaImage Set = "java-image"
 	// OfficialLayer and BitnamiLayer are added to PostgreSQLImage, which has their dependencies.
 	OfficialLayer Set = "official-layer"
 	BitnamiLayer  Set = "bitnami-layer"
@@ -70,7 +73,7 @@ var recipes = map[Set]recipe{
 	Lab: {release: debian12, packages: shell + "btrfs-progs conntrack containerd containernetworking-plugins curl diffutils " +
 		"e2fsprogs etcd-client findutils gzip hostname iproute2 iptables jq mawk mount netbase nftables procps runc tar util-linux"},
 	Compiler: {release: debian12, packages: "gcc libc6-dev"},
-	Tests: {release: debian12, packages: "bsdutils gcc git libc6-dev make mariadb-backup mariadb-client mariadb-server-core openssl " +
+	Tests: {release: debian12, packages: "bsdutils gcc git haproxy libc6-dev make mariadb-backup mariadb-client mariadb-server-core openssl " +
 		"patchelf pgbackrest postgresql-15 unbound-host xz-utils"},
 	Peers: {release: debian12, packages: "etcd-server haproxy openssl patroni pg-auto-failover-cli postgresql-15 " +
 		"postgresql-15-auto-failover postgresql-15-repmgr python3-etcd"},
@@ -84,6 +87,8 @@ var recipes = map[Set]recipe{
 	BitnamiLayer:  {release: debian12, packages: "libnss-wrapper locales", alone: true},
 
 	NetworkToolsImage: {release: debian12, packages: shell + "bind9-dnsutils mawk netcat-openbsd socat"},
+	HAProxyImage:      {release: debian13, packages: "haproxy"},
+	JavaImage:         {release: debian12, packages: "libhikaricp-java libpostgresql-jdbc-java openjdk-17-jre-headless"},
 
 	// make test-machines boots a guest, and enters a root of another distribution.
 	Emulator: {release: debian12, architecture: "amd64", packages: "fdisk qemu-system-x86"},

@@ -43,6 +43,8 @@ func unusedFields(driver string, g *v1alpha1.GlobalService) []string {
 	switch {
 	case driver == v1alpha1.TrafficService && len(g.Spec.ClusterServices) > 0:
 		return []string{"spec.clusterServices has no effect unless the traffic driver \"Service\" is enabled: add Service to spec.drivers"}
+	case driver == v1alpha1.TrafficService && g.Spec.Proxy != nil:
+		return []string{"spec.proxy has no effect unless the traffic driver \"Service\" is enabled: add Service to spec.drivers, or remove spec.proxy"}
 	case driver == v1alpha1.TrafficGateway && g.Spec.HTTP != nil && !g.HasDriver(v1alpha1.TrafficIstio):
 		return []string{"spec.http has no effect unless an HTTP traffic driver is enabled: add Gateway or Istio to spec.drivers"}
 	}
@@ -57,6 +59,9 @@ func validateServices(g *v1alpha1.GlobalService) (faults []string) {
 	if g.Spec.Mode == v1alpha1.AllHealthy {
 		faults = append(faults, "spec.mode \"AllHealthy\" splits traffic by weight, which a Kubernetes Service (the traffic driver \"Service\") cannot do. "+
 			"Set spec.mode to ActiveOnly or Nearest")
+	}
+	if g.Spec.Mode == v1alpha1.Nearest && g.Spec.Proxy != nil {
+		faults = append(faults, "spec.proxy follows a single primary, so it requires spec.mode ActiveOnly. Change the mode, or remove spec.proxy")
 	}
 	for _, e := range g.Spec.Endpoints {
 		if _, err := netip.ParseAddr(e.Address); err != nil || e.Port == 0 {

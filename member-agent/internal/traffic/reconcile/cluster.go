@@ -7,9 +7,11 @@ import (
 	"sync"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
 	toolscache "k8s.io/client-go/tools/cache"
@@ -48,7 +50,15 @@ func NewCluster(config *rest.Config, name, agentNamespace string, requeue func(r
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the Kubernetes client for routes: %w", err)
 	}
-	cached, err := cache.New(config, cache.Options{Mapper: direct.RESTMapper(), DefaultTransform: trim})
+	ofProxies, err := labels.Parse(v1alpha1.LabelProxy)
+	if err != nil {
+		return nil, err
+	}
+	filtered := map[client.Object]cache.ByObject{}
+	for _, example := range []client.Object{&corev1.Pod{}, &corev1.ConfigMap{}, &appsv1.Deployment{}, &appsv1.DaemonSet{}} {
+		filtered[example] = cache.ByObject{Label: ofProxies}
+	}
+	cached, err := cache.New(config, cache.Options{Mapper: direct.RESTMapper(), DefaultTransform: trim, ByObject: filtered})
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the cache for routes: %w", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 
@@ -69,6 +70,26 @@ func (p *Pass) PeerAddresses(cluster string) (addresses []netip.AddrPort) {
 // The names of the slices do not depend on the addresses, so that a move from one cluster to
 // another is a single write. hostname may be empty.
 func (p *Pass) ApplyEndpoints(ctx context.Context, service string, port corev1.ServicePort, hostname string, addresses []netip.AddrPort) error {
+	return p.applyEndpoints(ctx, service, port, addresses, func(_ netip.AddrPort, endpoint *discoveryv1.Endpoint) {
+		if hostname != "" {
+			endpoint.Hostname = &hostname
+		}
+	})
+}
+
+// ApplyPodEndpoints is ApplyEndpoints for addresses with the names of their nodes. With preferSameNode, kube-proxy
+// uses an endpoint on its own node if there is one.
+func (p *Pass) ApplyPodEndpoints(ctx context.Context, service string, port corev1.ServicePort, nodes map[netip.AddrPort]string, preferSameNode bool) error {
+	addresses := slices.SortedFunc(maps.Keys(nodes), netip.AddrPort.Compare)
+	return p.applyEndpoints(ctx, service, port, addresses, func(address netip.AddrPort, endpoint *discoveryv1.Endpoint) {
+		if endpoint.NodeName = new(nodes[address]); preferSameNode {
+			endpoint.Hints = &discoveryv1.EndpointHints{ForNodes: []discoveryv1.ForNode{{Name: nodes[address]}}}
+		}
+	})
+}
+
+func (p *Pass) applyEndpoints(ctx context.Context, service string, port corev1.ServicePort, addresses []netip.AddrPort,
+	complete func(netip.AddrPort, *discoveryv1.Endpoint)) error {
 	var wanted []*discoveryv1.EndpointSlice
 	for _, address := range addresses {
 		family, number := discoveryv1.AddressTypeIPv4, int32(address.Port())
@@ -83,9 +104,7 @@ func (p *Pass) ApplyEndpoints(ctx context.Context, service string, port corev1.S
 			wanted = append(wanted, newSlice(service, port, family, number, i))
 		}
 		endpoint := discoveryv1.Endpoint{Addresses: []string{address.Addr().String()}, Conditions: discoveryv1.EndpointConditions{Ready: new(true)}}
-		if hostname != "" {
-			endpoint.Hostname = &hostname
-		}
+		complete(address, &endpoint)
 		wanted[i].Endpoints = append(wanted[i].Endpoints, endpoint)
 	}
 	if len(wanted) == 0 {

@@ -38,7 +38,8 @@ type Pass struct {
 func (p *Pass) Requeue(after time.Duration) { p.Cluster.requeue(p.Key, after) }
 
 // Get reads an object from the cache. A change of that object, or its creation, causes another pass.
-// The cache holds the whole kind, so read Secrets, ConfigMaps and Pods with Cluster.Client instead.
+// Of Pods, ConfigMaps, Deployments and DaemonSets, the cache holds only those of proxies. It holds all objects of
+// other kinds, so read Secrets with Cluster.Client instead.
 func (p *Pass) Get(ctx context.Context, namespace, name string, into client.Object) error {
 	kind, err := p.Cluster.watch(ctx, into)
 	if err != nil {

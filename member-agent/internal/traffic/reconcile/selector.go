@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -15,6 +16,9 @@ const indexName = "selector"
 
 // Selector finds objects through an index, so that a lookup costs the size of its result.
 type Selector string
+
+// AllPolicies selects every NetworkPolicy.
+const AllPolicies Selector = "kind=NetworkPolicy"
 
 // OfRoute selects the objects with the label of a GlobalService.
 func OfRoute(name string) Selector { return Selector("route=" + name) }
@@ -46,6 +50,8 @@ func indexValues(object client.Object) (values []string) {
 				add(WithHostname(host))
 			}
 		}
+	case *networkingv1.NetworkPolicy:
+		add(AllPolicies)
 	case *corev1.Node:
 		for _, a := range o.Status.Addresses {
 			add(WithAddress(a.Address))

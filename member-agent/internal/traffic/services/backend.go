@@ -19,6 +19,8 @@ type backend struct {
 	// services expose those endpoints, and pods are their ready pods.
 	services []string
 	pods     []netip.AddrPort
+	// selector selects those pods, whether or not they are ready.
+	selector map[string]string
 }
 
 // findBackend verifies that this cluster's endpoints belong to Services in the GlobalService's namespace. Without
@@ -43,6 +45,7 @@ func findBackend(ctx context.Context, p *reconcile.Pass) (found backend, problem
 			return backend{}, err
 		}
 		found.services, found.pods = append(found.services, service.Name), append(found.pods, pods...)
+		found.selector = service.Spec.Selector
 		switch known, err := isClusterAddress(ctx, p, service, ip); {
 		case err != nil:
 			return backend{}, err

@@ -2,25 +2,27 @@ package services
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/netip"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/traffic/serviceselector"
 	"tripod.dev/tripod/member-agent/internal/traffic/reconcile"
 )
 
 // kubernetesManagers derive EndpointSlices from a selector and from an Endpoints object.
 var kubernetesManagers = []string{"endpointslice-controller.k8s.io", "endpointslicemirroring-controller.k8s.io"}
 
-func converted(service *corev1.Service) bool {
-	return metav1.HasAnnotation(service.ObjectMeta, v1alpha1.AnnotationOriginalSelector)
+func derived(slice *discoveryv1.EndpointSlice) bool {
+	return slices.Contains(kubernetesManagers, slice.Labels[discoveryv1.LabelManagedBy])
 }
 
 // checkConvertible requires the consent of an existing Service's owner. If the owner has withdrawn it, the
@@ -47,33 +49,45 @@ func checkConvertible(ctx context.Context, p *reconcile.Pass, service *corev1.Se
 		service.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal:
 		return reconcile.Failed("LocalTrafficPolicy",
 			"Service %s cannot forward traffic to another cluster, because it has the traffic policy \"Local\". Set the policy to \"Cluster\"", service.Name)
-	case service.Labels[v1alpha1.LabelManagedBy] != "" && len(service.Spec.Selector) > 0:
+	case service.Labels[v1alpha1.LabelManagedBy] != "" && serviceselector.Own(service) != nil:
 		return reconcile.Failed("NameTaken", "Tripod cannot route Service %s to the primary, "+
 			"because the Service is deployed from the hub with a pod selector. Remove spec.selector from its manifest in the hub", service.Name)
 	}
 	return nil
 }
 
-// removeSelector moves a Service's selector into an annotation. Kubernetes then stops updating the Service's
-// Endpoints and EndpointSlices but does not delete them, so they would keep sending clients to the local pod.
-func removeSelector(ctx context.Context, p *reconcile.Pass, service *corev1.Service) error {
-	if len(service.Spec.Selector) > 0 {
-		selector, err := json.Marshal(service.Spec.Selector)
-		if err != nil {
-			return err
+// replaceSelector moves a Service's selector into an annotation, and sets the proxy's or none.
+func replaceSelector(ctx context.Context, p *reconcile.Pass, service *corev1.Service, selector map[string]string) error {
+	patch := func(preferSameNode bool) error {
+		next := service.DeepCopy()
+		if serviceselector.Replace(next, selector); preferSameNode {
+			next.Spec.TrafficDistribution = new(corev1.ServiceTrafficDistributionPreferSameNode)
 		}
-		patch := client.MergeFromWithOptions(service.DeepCopy(), client.MergeFromWithOptimisticLock{})
-		metav1.SetMetaDataAnnotation(&service.ObjectMeta, v1alpha1.AnnotationOriginalSelector, string(selector))
-		service.Spec.Selector = nil
-		if err := p.Cluster.Client.Patch(ctx, service, patch); err != nil {
-			return fmt.Errorf("cannot remove the selector of Service %s: %w", service.Name, err)
+		if equality.Semantic.DeepEqual(service, next) {
+			return nil
 		}
+		return p.Cluster.Client.Patch(ctx, next, client.MergeFromWithOptions(service, client.MergeFromWithOptimisticLock{}))
 	}
+	err := patch(selector != nil && p.Service.Spec.Proxy.Mode == v1alpha1.ProxyPerNode)
+	if apierrors.IsInvalid(err) { // Kubernetes before 1.34 lacks PreferSameNode.
+		err = patch(false)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot replace the selector of Service %s: %w", service.Name, err)
+	}
+	if selector != nil {
+		return nil
+	}
+	return deleteDerivedEndpoints(ctx, p, service)
+}
+
+// deleteDerivedEndpoints cleans up after a Service has lost its selector. Kubernetes then stops updating the Service's
+// Endpoints and EndpointSlices but does not delete them, so they would keep sending clients to the selected pods.
+func deleteDerivedEndpoints(ctx context.Context, p *reconcile.Pass, service *corev1.Service) error {
 	stale := false
 	err := deleteSlices(ctx, p, service, func(s *discoveryv1.EndpointSlice) bool {
-		derived := slices.Contains(kubernetesManagers, s.Labels[discoveryv1.LabelManagedBy])
-		stale = stale || derived
-		return derived
+		stale = stale || derived(s)
+		return derived(s)
 	})
 	if err != nil || !stale {
 		return err
@@ -114,39 +128,35 @@ func restoreSelectors(ctx context.Context, p *reconcile.Pass, keep []v1alpha1.Cl
 	return err
 }
 
-func restoreSelector(ctx context.Context, p *reconcile.Pass, service *corev1.Service) (err error) {
-	if !converted(service) {
+func restoreSelector(ctx context.Context, p *reconcile.Pass, service *corev1.Service) error {
+	if !serviceselector.Converted(service) {
 		return nil
 	}
 	patch := client.MergeFromWithOptions(service.DeepCopy(), client.MergeFromWithOptimisticLock{})
-	if service.Spec.Selector, err = originalSelector(service); err != nil {
-		return err
+	if serviceselector.Restore(service) != nil {
+		return invalidSelector(service)
 	}
-	delete(service.Annotations, v1alpha1.AnnotationOriginalSelector)
 	if err := p.Cluster.Client.Patch(ctx, service, patch); err != nil {
 		return fmt.Errorf("cannot restore the selector of Service %s: %w", service.Name, err)
 	}
 	return nil
 }
 
-func originalSelector(service *corev1.Service) (selector map[string]string, _ error) {
-	if len(service.Spec.Selector) > 0 || !converted(service) {
-		return service.Spec.Selector, nil
-	}
-	if json.Unmarshal([]byte(service.Annotations[v1alpha1.AnnotationOriginalSelector]), &selector) != nil {
-		return nil, reconcile.Failed("InvalidSelector",
-			"the original pod selector, saved in the annotation %s of Service %s, is not a valid selector in JSON. Correct or remove the annotation",
-			v1alpha1.AnnotationOriginalSelector, service.Name)
-	}
-	return selector, nil
+func invalidSelector(service *corev1.Service) error {
+	return reconcile.Failed("InvalidSelector",
+		"the original pod selector, saved in the annotation %s of Service %s, is not a valid selector in JSON. Correct or remove the annotation",
+		v1alpha1.AnnotationOriginalSelector, service.Name)
 }
 
 // localEndpoints returns the local pods behind a port that does not follow the application, such as a metrics
 // port. A second Service with the original selector makes Kubernetes find them.
 func localEndpoints(ctx context.Context, p *reconcile.Pass, service *corev1.Service, port corev1.ServicePort) ([]netip.AddrPort, error) {
-	selector, err := originalSelector(service)
-	if err != nil || len(selector) == 0 {
-		return nil, err
+	selector, err := serviceselector.Original(service)
+	if err != nil {
+		return nil, invalidSelector(service)
+	}
+	if len(selector) == 0 {
+		return nil, nil
 	}
 	local := &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Name: reconcile.ObjectName(service.Name, "local")},

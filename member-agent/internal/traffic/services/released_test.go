@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/traffic/serviceselector"
 	"tripod.dev/tripod/test/released"
 )
 
@@ -16,7 +17,7 @@ func TestReleasedOriginalSelector(t *testing.T) {
 		return &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "ledger",
 			Annotations: map[string]string{v1alpha1.AnnotationOriginalSelector: `{"app":"ledger"}`}}}
 	}, func(t *testing.T, stored *corev1.Service) {
-		selector, err := originalSelector(stored)
+		selector, err := serviceselector.Original(stored)
 		if err != nil {
 			t.Fatal(err)
 		}

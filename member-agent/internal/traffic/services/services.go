@@ -13,10 +13,11 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/traffic/serviceselector"
+	"tripod.dev/tripod/member-agent/internal/traffic/proxy"
 	"tripod.dev/tripod/member-agent/internal/traffic/reconcile"
 	"tripod.dev/tripod/member-agent/internal/traffic/targets"
 )
@@ -32,17 +33,14 @@ func (Driver) Apply(ctx context.Context, p *reconcile.Pass) error {
 		return backendErr
 	}
 	p.Status.Addresses, p.Status.BackendReady = local.addresses, len(local.pods) > 0
-	view := targets.View{Service: p.Service, Cluster: p.Cluster.Name, BackendReady: p.Status.BackendReady}
+	destinations := chooseDestinations(p, local)
+	var via proxy.State
+	if p.Service.Spec.Proxy != nil {
+		via = proxy.Apply(ctx, p, destinations, proxy.Replica{Selector: local.selector, Addresses: local.pods})
+	}
 	var failed, pending error
 	for _, spec := range p.Service.Spec.ClusterServices {
-		target := view.Default()
-		if spec.Role == v1alpha1.ServiceRead {
-			target = view.Read(p.HubCurrent)
-		}
-		if !slices.ContainsFunc(p.Status.Targets, func(t v1alpha1.RouteTarget) bool { return t.Match == target.Match }) {
-			p.Status.Targets = append(p.Status.Targets, target)
-		}
-		addresses := addressesOf(p, target, local)
+		addresses := destinations[cmp.Or(spec.Role, v1alpha1.ServicePrimary)]
 		if len(addresses) == 0 {
 			pending = reconcile.Pending("NoDestination", "Service %s has no endpoints, because the application has no ready primary at a known address", spec.Name)
 		}
@@ -52,7 +50,7 @@ func (Driver) Apply(ctx context.Context, p *reconcile.Pass) error {
 					"Use another Service name in the GlobalService's spec.clusterServices", spec.Name)
 			continue
 		}
-		failed = cmp.Or(failed, route(ctx, p, spec, addresses))
+		failed = cmp.Or(failed, route(ctx, p, spec, addresses, via))
 	}
 	if failed != nil {
 		return failed
@@ -63,12 +61,32 @@ func (Driver) Apply(ctx context.Context, p *reconcile.Pass) error {
 // Remove implements reconcile.Driver.
 func (Driver) Remove(ctx context.Context, p *reconcile.Pass) error { return release(ctx, p, nil) }
 
+// chooseDestinations returns the addresses for each role, and reports the targets that the Services use.
+func chooseDestinations(p *reconcile.Pass, local backend) proxy.Targets {
+	view := targets.View{Service: p.Service, Cluster: p.Cluster.Name, BackendReady: p.Status.BackendReady}
+	destinations := proxy.Targets{v1alpha1.ServicePrimary: addressesOf(p, view.Default(), local)}
+	for _, spec := range p.Service.Spec.ClusterServices {
+		target := view.Default()
+		if spec.Role == v1alpha1.ServiceRead {
+			target = view.Read(p.HubCurrent)
+			destinations[spec.Role] = addressesOf(p, target, local)
+		}
+		if !slices.ContainsFunc(p.Status.Targets, func(t v1alpha1.RouteTarget) bool { return t.Match == target.Match }) {
+			p.Status.Targets = append(p.Status.Targets, target)
+		}
+	}
+	return destinations
+}
+
 // release gives back the converted Services other than keep, and deletes what this pass has not applied.
 func release(ctx context.Context, p *reconcile.Pass, keep []v1alpha1.ClusterService) error {
 	if err := restoreSelectors(ctx, p, keep); err != nil {
 		return err
 	}
-	return p.Prune(ctx, &discoveryv1.EndpointSlice{}, &corev1.Service{})
+	if err := p.Prune(ctx, &discoveryv1.EndpointSlice{}, &corev1.Service{}); err != nil || len(keep) > 0 && p.Service.Spec.Proxy != nil {
+		return err
+	}
+	return proxy.Remove(ctx, p)
 }
 
 // addressesOf uses pod addresses for the local cluster, because a node translates a connection only once:
@@ -84,10 +102,11 @@ func addressesOf(p *reconcile.Pass, target v1alpha1.RouteTarget, local backend) 
 	return addresses
 }
 
-// route points one Service at addresses. An existing Service loses its selector last, so that it never lacks endpoints.
-func route(ctx context.Context, p *reconcile.Pass, spec v1alpha1.ClusterService, addresses []netip.AddrPort) error {
+// route points one Service at the proxy if that is ready, and otherwise at addresses. An existing Service loses its
+// selector last, so that it never lacks endpoints.
+func route(ctx context.Context, p *reconcile.Pass, spec v1alpha1.ClusterService, addresses []netip.AddrPort, via proxy.State) error {
 	service, err := ensureService(ctx, p, spec)
-	if err != nil || len(service.Spec.Selector) > 0 && len(addresses) == 0 && !converted(service) {
+	if err != nil || len(service.Spec.Selector) > 0 && len(addresses) == 0 && !serviceselector.Converted(service) {
 		return err
 	}
 	follows := func(port corev1.ServicePort) bool {
@@ -97,24 +116,33 @@ func route(ctx context.Context, p *reconcile.Pass, spec v1alpha1.ClusterService,
 		return reconcile.Failed("PortMissing", "Service %s has no TCP port %d. Add the port, or correct it in the GlobalService's spec.clusterServices",
 			spec.Name, spec.Port)
 	}
-	proxied := service
+	withIP := service
 	if service.Spec.ClusterIP == corev1.ClusterIPNone {
-		if proxied, err = routeHeadless(ctx, p, service, spec.Hostname); err != nil {
+		if withIP, err = routeHeadless(ctx, p, service, spec.Hostname); err != nil {
 			return err
 		}
 	}
+	var selector map[string]string
 	for _, port := range service.Spec.Ports {
-		endpoints := addresses
-		if !follows(port) {
-			if endpoints, err = localEndpoints(ctx, p, service, port); err != nil {
-				return err
+		switch {
+		case !follows(port):
+			var local []netip.AddrPort
+			if local, err = localEndpoints(ctx, p, service, port); err == nil {
+				err = p.ApplyEndpoints(ctx, withIP.Name, port, "", local)
 			}
+		case via.Ready():
+			selector, err = routeToProxy(ctx, p, spec, withIP, port, via)
+		default:
+			err = p.ApplyEndpoints(ctx, withIP.Name, port, "", addresses)
 		}
-		if err := p.ApplyEndpoints(ctx, proxied.Name, port, "", endpoints); err != nil {
+		if err != nil {
 			return err
 		}
 	}
-	return removeSelector(ctx, p, service)
+	if err := replaceSelector(ctx, p, withIP, selector); err != nil || withIP == service {
+		return err
+	}
+	return replaceSelector(ctx, p, service, nil)
 }
 
 // ensureService creates the Service, or returns an existing one whose owner has opted it in.
@@ -134,7 +162,7 @@ func ensureService(ctx context.Context, p *reconcile.Pass, spec v1alpha1.Cluster
 	service := &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Name: spec.Name},
 		Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{
-			{Name: "tcp", Protocol: corev1.ProtocolTCP, Port: spec.Port, TargetPort: intstr.FromInt32(spec.Port)},
+			{Name: "tcp", Protocol: corev1.ProtocolTCP, Port: spec.Port, TargetPort: targetPort(p.Service, spec)},
 		}},
 	}
 	if spec.Hostname != "" {
@@ -147,22 +175,24 @@ func ensureService(ctx context.Context, p *reconcile.Pass, spec v1alpha1.Cluster
 // routeHeadless makes the DNS names of a headless Service resolve to the cluster IP of a second Service, which it
 // returns. That IP translates the port, and stays valid for clients that cache DNS answers.
 func routeHeadless(ctx context.Context, p *reconcile.Pass, headless *corev1.Service, hostname string) (*corev1.Service, error) {
-	proxied := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: reconcile.ObjectName(headless.Name, "ip")}}
+	withIP := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: reconcile.ObjectName(headless.Name, "ip")}}
 	for _, port := range headless.Spec.Ports {
-		port.Port = cmp.Or(port.TargetPort.IntVal, port.Port) // Clients of a headless Service connect to the pod's port.
-		proxied.Spec.Ports = append(proxied.Spec.Ports, port)
+		if !p.Created(headless) {
+			port.Port = cmp.Or(port.TargetPort.IntVal, port.Port) // Clients of a headless Service connect to the pod's port.
+		}
+		withIP.Spec.Ports = append(withIP.Spec.Ports, port)
 	}
-	if err := p.Apply(ctx, proxied); err != nil {
+	if err := p.Apply(ctx, withIP); err != nil {
 		return nil, err
 	}
-	ip, err := netip.ParseAddr(proxied.Spec.ClusterIP)
+	ip, err := netip.ParseAddr(withIP.Spec.ClusterIP)
 	if err != nil {
 		return nil, err
 	}
-	for _, port := range proxied.Spec.Ports {
+	for _, port := range withIP.Spec.Ports {
 		if err := p.ApplyEndpoints(ctx, headless.Name, port, hostname, []netip.AddrPort{netip.AddrPortFrom(ip, uint16(port.Port))}); err != nil {
 			return nil, err
 		}
 	}
-	return proxied, nil
+	return withIP, nil
 }

@@ -28,6 +28,9 @@ The database's Services are converted to connect to the primary from every clust
 use them get stopped copies in the other clusters, and move with the primary. To add both to a
 database that was taken over earlier, run the command again; it does not restart the database.
 
+An HAProxy behind the Services closes the clients' connections to a former primary. The command
+refuses if that would change the effect of address rules or NetworkPolicies; see --proxy.
+
 If the database does not start after the restart, or you interrupt the restart, the command rolls
 back to the original StatefulSet. --rollback abandons an unfinished takeover.
 
@@ -127,5 +130,8 @@ func addTakeoverFlags(fs *pflag.FlagSet, r *takeover.Request) {
 	fs.DurationVar(&r.RPO, "rpo", time.Minute, "the application's recovery point objective; applies only if all standbys are asynchronous")
 	fs.StringSliceVar(&r.Workloads, "standby-workloads", nil, "the client workloads that fail over with the database: auto, all, none, "+
 		"or names such as deployment/api. The default, auto, selects the workloads that need no extra setup")
+	fs.StringVar(&r.Proxy, "proxy", takeover.ProxyAuto, "the proxy behind the Services, which closes connections to a former primary: per-node, shared, none, "+
+		"or auto, which chooses by the clusters' sizes and versions and leaves Services that are already converted as they are")
+	fs.StringVar(&r.ProxyImage, "proxy-image", "", "the proxy's HAProxy image, for clusters that cannot pull "+v1alpha1.DefaultProxyImage)
 	fs.BoolVar(&r.Rollback, "rollback", false, "undo an unfinished run of this command, and restore the original StatefulSet")
 }

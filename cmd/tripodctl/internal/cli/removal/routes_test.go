@@ -6,8 +6,10 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -43,6 +45,8 @@ func routedServices() (converted, created *corev1.Service) {
 	converted.Labels = map[string]string{v1alpha1.LabelGlobalService: "db"}
 	converted.Annotations = map[string]string{v1alpha1.AnnotationOriginalSelector: `{"app":"db"}`}
 	created.Labels = map[string]string{v1alpha1.LabelGlobalService: "db", v1alpha1.LabelTrafficDriver: v1alpha1.TrafficService}
+	converted.Spec.Selector = map[string]string{v1alpha1.LabelProxy: "db"}
+	created.Spec.Selector = converted.Spec.Selector
 	created.Spec.Ports = []corev1.ServicePort{{Port: 5432}}
 	created.Spec.ClusterIP, created.Spec.IPFamilies = corev1.ClusterIPNone, []corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}
 	return converted, created
@@ -75,11 +79,15 @@ func TestThePrimarysClusterKeepsOrdinaryServices(t *testing.T) {
 func TestUninstallingTheAgentRestoresSelectors(t *testing.T) {
 	converted, created := routedServices()
 	slice := &discoveryv1.EndpointSlice{ObjectMeta: created.ObjectMeta}
-	a, steps := &agent{api: serving(converted, created, slice), namespace: "tripod-system"}, &Steps{}
+	proxy := &appsv1.DaemonSet{ObjectMeta: created.ObjectMeta}
+	a, steps := &agent{api: serving(converted, created, slice, proxy), namespace: "tripod-system"}, &Steps{}
 	refused(t, a.prepare(t.Context(), steps), "")
 	refused(t, steps.Run(t.Context(), io.Discard, time.Minute), "")
 	refused(t, reload(t, a.api, created), "not found")
 	refused(t, reload(t, a.api, slice), "not found")
+	if err := reload(t, a.api, proxy); !apierrors.IsNotFound(err) {
+		t.Errorf("the proxy was not deleted: %v", err)
+	}
 	if refused(t, reload(t, a.api, converted), ""); converted.Spec.Selector["app"] != "db" {
 		t.Errorf("the Service is %+v", converted)
 	}

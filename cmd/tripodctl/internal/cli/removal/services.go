@@ -11,13 +11,16 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/procedure"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/takeover"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cnpg"
+	"tripod.dev/tripod/internal/traffic/serviceselector"
 )
 
 // otherClusterTimeout limits optional work in a cluster that may be down.
@@ -142,7 +145,7 @@ func (a *agent) releaseServices(ctx context.Context, s *Steps) error {
 		case service.Labels[v1alpha1.LabelTrafficDriver] == v1alpha1.TrafficService:
 			s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, a.api, &service) },
 				"delete Service %s, which the agent created to route clients to a database's primary", key)
-		case metav1.HasAnnotation(service.ObjectMeta, v1alpha1.AnnotationOriginalSelector):
+		case serviceselector.Converted(&service):
 			s.Add(func(ctx context.Context) error {
 				return procedure.Edit(ctx, a.api, &service, func() error { takeover.RestoreSelector(&service); return nil })
 			}, "restore the original selector of Service %s", key)
@@ -156,5 +159,24 @@ func (a *agent) releaseServices(ctx context.Context, s *Steps) error {
 		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, a.api, stale...) }, "delete the EndpointSlices that the agent created "+
 			"to route Services to database primaries")
 	}
-	return err
+	return errors.Join(err, a.deleteProxies(ctx, s))
+}
+
+// deleteProxies must follow the steps that restore the Services' selectors.
+func (a *agent) deleteProxies(ctx context.Context, s *Steps) error {
+	var objects []client.Object
+	for _, list := range []client.ObjectList{&appsv1.DeploymentList{}, &appsv1.DaemonSetList{}, &corev1.ConfigMapList{}, &networkingv1.NetworkPolicyList{}} {
+		if err := a.api.List(ctx, list, client.MatchingLabels{v1alpha1.LabelTrafficDriver: v1alpha1.TrafficService}); err != nil {
+			return err
+		}
+		_ = meta.EachListItem(list, func(o runtime.Object) error { // The function never fails.
+			objects = append(objects, o.(client.Object))
+			return nil
+		})
+	}
+	if len(objects) > 0 {
+		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, a.api, objects...) },
+			"delete the database proxies that the agent created, which closes their connections")
+	}
+	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/procedure"
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -38,7 +39,11 @@ func (t *Takeover) planClients(ctx context.Context, members []v1alpha1.DatasetMe
 	scope := clientScope{t.Request, &t.findings, t.hub, t.clusters, t.guarded, members}
 	t.services, t.workloads = serviceConversion{clientScope: scope}, standbyWorkloads{clientScope: scope}
 	t.services.detached = scope.hasDetachedRoute(ctx)
-	t.services.plan(ctx, t.hubOutdated)
+	rules := t.mysqlRules
+	if len(members) > 0 && !t.layout.isMySQL() {
+		rules.restricted = restrictedHBARules(members[0].Parameters[parameters.Rules])
+	}
+	t.services.plan(ctx, t.hubOutdated, rules)
 	return t.workloads.plan(ctx, t.services.names(), t.primary)
 }
 
@@ -56,7 +61,6 @@ func (t *Takeover) addClientSteps(s *procedure.Steps) {
 			if err == nil || required || errors.Is(ctx.Err(), context.Canceled) {
 				return err
 			}
-			failure = err
 			s.Note("WARNING: The database is protected, but %s. Fix the following problem, and run this command again:\n  %v", consequence, err)
 			return nil
 		}
@@ -65,13 +69,18 @@ func (t *Takeover) addClientSteps(s *procedure.Steps) {
 		s.Add(t.services.attachRoute, "make the existing GlobalService %s follow the primary again", t.Set)
 	}
 	if len(t.services.entries) > 0 {
-		s.Add(optional(t.RequireServices, "its clients may be unable to write after a failover", t.services.apply),
+		route := func(ctx context.Context) error { failure = t.services.apply(ctx); return failure }
+		s.Add(optional(t.RequireServices, "its clients may be unable to write after a failover", route),
 			"route these Services to the database from every cluster, and wait until the agents confirm the route:%s", t.services.describe())
 	}
 	if len(t.workloads.objects) > 0 {
 		s.Add(optional(!t.workloads.automatic(), "the workloads that use it would not be started in another cluster after a failover", t.workloads.apply),
 			"create stopped copies of %s in %s. A later failover or switchover starts these workloads in the new primary's cluster and stops them elsewhere",
 			t.workloads.describe(), strings.Join(t.To, " and "))
+	}
+	if t.services.proxy != nil {
+		s.Add(optional(t.proxyRequired(), "its clients' open connections can hang after a failover", t.services.awaitProxy),
+			"wait until the Services use the proxy %s, which closes the connections to a former primary", t.services.describeProxy())
 	}
 }
 

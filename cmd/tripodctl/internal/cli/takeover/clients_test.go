@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/procedure"
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -34,6 +35,7 @@ func clusterWith(t *testing.T, manifests string) client.Client {
 // cardsCase changes the cards application in cluster a, and adds objects to a and b.
 type cardsCase struct {
 	old, replacement, inA, inB string
+	rules                      string
 	request                    Request
 	hubOutdated                bool
 	want                       string
@@ -49,6 +51,7 @@ func (c cardsCase) plan(t *testing.T) (*Takeover, *procedure.Steps) {
 		"a": clusterWith(t, strings.Replace(join(string(manifests), agentObjects, c.inA), c.old, c.replacement, 1)), "b": clusterWith(t, join(agentObjects, c.inB))}}
 	taken.Set, taken.Cluster, taken.To = client.ObjectKey{Namespace: "cards", Name: "cardsdb"}, "a", []string{"b"}
 	taken.replicas = []v1alpha1.DatasetMember{{Cluster: "a", Address: "192.0.2.1:30432"}, {Cluster: "b", Address: "192.0.2.2:30432"}}
+	taken.replicas[0].Parameters = map[string]string{parameters.Rules: c.rules}
 	noError(t, taken.clusters["a"].Get(t.Context(), taken.Set, taken.guarded))
 	taken.hub = fakeClient(t, taken.manifests(taken.guarded, survey{}, taken.replicas, nil)...)
 	noError(t, taken.planClients(t.Context(), taken.replicas))
@@ -100,7 +103,7 @@ func TestPrintedManifestsIncludeTheClients(t *testing.T) {
 		var out strings.Builder
 		taken.objects, taken.printed = objects, objects
 		noError(t, taken.PrintManifests(&out))
-		for _, want := range []string{drivers, "hostname: cardsdb-0", "role: Read", "services:\n  - cardsdb", "moves-with: cardsdb"} {
+		for _, want := range []string{drivers, "hostname: cardsdb-0", "role: Read", "mode: Shared", "services:\n  - cardsdb", "moves-with: cardsdb"} {
 			if strings.Count(out.String(), want) != 1 {
 				t.Errorf("want %q once in %s", want, &out)
 			}

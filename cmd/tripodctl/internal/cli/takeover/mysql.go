@@ -38,6 +38,7 @@ func (t *Takeover) preflightMySQL(db *database, found inspection) {
 	s := db.mysql
 	db.layout.mysqlLayout = mysqlLayout{driver: db.driver(), programs: s.Programs, binlog: s.Binlog}
 	t.missing, t.notes = append(t.missing, s.Problems...), append(t.notes, s.Notes...)
+	t.mysqlRules.restricted = s.RestrictedAccounts
 	if db.layout.volume == db.layout.data {
 		for _, name := range found["schema"] {
 			t.miss("Tripod needs the name %s in the data directory for its own files. Move the tables of that schema to another, and drop it", name)

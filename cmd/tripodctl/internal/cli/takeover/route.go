@@ -3,7 +3,6 @@ package takeover
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -17,6 +16,7 @@ import (
 
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/procedure"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/traffic/serviceselector"
 )
 
 // globalService routes to the members. Without --host it has no DNS driver, and its host only identifies it.
@@ -93,6 +93,7 @@ func (c *serviceConversion) addEntries(g *v1alpha1.GlobalService) {
 	if !g.HasDriver(v1alpha1.TrafficService) {
 		g.Spec.Drivers = append(g.Spec.Drivers, v1alpha1.TrafficService)
 	}
+	g.Spec.Proxy = c.proxy
 	for _, entry := range c.entries {
 		if !slices.ContainsFunc(g.Spec.ClusterServices, func(e v1alpha1.ClusterService) bool { return e.Name == entry.Name }) {
 			g.Spec.ClusterServices = append(g.Spec.ClusterServices, entry)
@@ -161,17 +162,14 @@ func (c *serviceConversion) checkProven(ctx context.Context) error {
 }
 
 // selectorOf returns a Service's selector, also after the agent has moved it into an annotation.
-func selectorOf(s *corev1.Service) (selector map[string]string) {
-	if len(s.Spec.Selector) > 0 || json.Unmarshal([]byte(s.Annotations[v1alpha1.AnnotationOriginalSelector]), &selector) != nil {
-		return s.Spec.Selector
-	}
+func selectorOf(s *corev1.Service) map[string]string {
+	selector, _ := serviceselector.Original(s) // A malformed selector selects nothing.
 	return selector
 }
 
 // RestoreSelector gives a Service its original selector, if it had one, and withdraws it from the agent's control.
 func RestoreSelector(s *corev1.Service) {
-	s.Spec.Selector = selectorOf(s)
-	delete(s.Annotations, v1alpha1.AnnotationOriginalSelector)
+	_ = serviceselector.Restore(s) // A malformed selector must not prevent the removal.
 	delete(s.Labels, v1alpha1.LabelGlobalService)
 	delete(s.Labels, v1alpha1.LabelTrafficDriver)
 }
@@ -199,7 +197,7 @@ func RemoveServiceDriver(ctx context.Context, hub client.Client, route client.Ob
 	case len(g.Spec.Drivers) > 1:
 		return procedure.Edit(ctx, hub, g, func() error {
 			g.Spec.Drivers = slices.DeleteFunc(g.Spec.Drivers, func(name string) bool { return strings.EqualFold(name, v1alpha1.TrafficService) })
-			g.Spec.ClusterServices, g.Spec.ClientClusters = nil, nil
+			g.Spec.ClusterServices, g.Spec.ClientClusters, g.Spec.Proxy = nil, nil, nil
 			return nil
 		})
 	default:

@@ -26,13 +26,15 @@ type serviceConversion struct {
 	clientScope
 	// entries become spec.clusterServices of the GlobalService.
 	entries []v1alpha1.ClusterService
+	// proxy becomes spec.proxy.
+	proxy *v1alpha1.ServiceProxy
 	// existing holds the namespace's Services by cluster.
 	existing map[string][]corev1.Service
 	// detached is true if an earlier protection has left a GlobalService, whose DNS name clients may still use.
 	detached bool
 }
 
-func (c *serviceConversion) plan(ctx context.Context, hubOutdated bool) {
+func (c *serviceConversion) plan(ctx context.Context, hubOutdated bool, rules addressRules) {
 	if !c.KeepServices {
 		if err := c.checkFleet(ctx, hubOutdated); err != nil {
 			c.warn("The database's Services cannot be set up to follow the primary after a failover: %v.", err)
@@ -40,9 +42,12 @@ func (c *serviceConversion) plan(ctx context.Context, hubOutdated bool) {
 			c.findServices(ctx)
 		}
 	}
+	c.planProxy(ctx, rules)
 	if len(c.entries) > 0 {
-		c.note("`kubectl port-forward` needs a Service with a selector, which these Services lose. "+
-			"To reach the primary, run: kubectl --context %s port-forward service/%s PORT", c.Set, c.service())
+		if c.proxy == nil {
+			c.note("`kubectl port-forward` needs a Service with a selector, which these Services lose. "+
+				"To reach the primary, run: kubectl --context %s port-forward service/%s PORT", c.Set, c.service())
+		}
 		return
 	}
 	target := "list every replica's address and set target_session_attrs=read-write"
@@ -236,7 +241,11 @@ func (c *serviceConversion) checkConsent(ctx context.Context, cluster string, s 
 }
 
 func selectsDatabase(s *corev1.Service, set *appsv1.StatefulSet) bool {
-	return selects(selectorOf(s), labels.Merge(set.Spec.Template.Labels, labels.Set{appsv1.StatefulSetPodNameLabel: set.Name + "-0", appsv1.PodIndexLabel: "0"}))
+	return selects(selectorOf(s), databaseLabels(set))
+}
+
+func databaseLabels(set *appsv1.StatefulSet) labels.Set {
+	return labels.Merge(set.Spec.Template.Labels, labels.Set{appsv1.StatefulSetPodNameLabel: set.Name + "-0", appsv1.PodIndexLabel: "0"})
 }
 
 // databasePorts returns the ports of a Service that forward to the database.

@@ -43,6 +43,8 @@ type Request struct {
 	Rollback bool
 	// KeepServices leaves the database's Services unchanged. RequireServices makes it an error if one cannot be converted.
 	KeepServices, RequireServices bool
+	// Proxy is a value of --proxy, or empty for ProxyAuto. ProxyImage replaces the proxy's image.
+	Proxy, ProxyImage string
 	// Workloads selects the workloads that move with the primary, by keyword or as KIND/NAME. Empty means workloadsAuto.
 	Workloads []string
 	// Terminal is asked if To is empty; nil asks nobody.
@@ -72,6 +74,8 @@ type Takeover struct {
 	printed   []*unstructured.Unstructured
 	services  serviceConversion
 	workloads standbyWorkloads
+	// mysqlRules are read from the original server, because the hub's objects do not hold its accounts.
+	mysqlRules addressRules
 	// hubOutdated is true if the hub lacks the traffic driver Service.
 	hubOutdated bool
 	// replicas are the members of an existing Dataset. primary is set if that Dataset is already in service.
@@ -170,7 +174,7 @@ func (t *Takeover) resume(ctx context.Context) (bool, error) {
 	t.To, t.container = nil, set.Spec.Template.Spec.Containers[0].Name
 	t.guarded, t.layout, t.replicas = &set, layoutOf(&set), d.Spec.Members
 	if d.Status.Phase == v1alpha1.DatasetSteady {
-		t.primary = d.Status.Primary
+		t.primary, t.mysqlRules.unknown = d.Status.Primary, t.layout.isMySQL()
 	}
 	for _, m := range d.Spec.Members[min(1, len(d.Spec.Members)):] {
 		t.To = append(t.To, m.Cluster)

@@ -13,6 +13,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // workload is a Deployment, StatefulSet, DaemonSet or CronJob.
@@ -37,7 +39,9 @@ func listWorkloads(ctx context.Context, api client.Client, database client.Objec
 	err := errors.Join(api.List(ctx, &deployments, in), api.List(ctx, &sets, in), api.List(ctx, &daemons, in), api.List(ctx, &jobs, in))
 	reader := configReader{api, database.Namespace, map[need]map[string]string{}}
 	add := func(o client.Object, apiVersion, kind string, template corev1.PodTemplateSpec, running bool) {
-		all = append(all, workload{o, apiVersion, kind, template, running, reader.configuration(ctx, template.Spec.DeepCopy())})
+		if o.GetLabels()[v1alpha1.LabelProxy] == "" {
+			all = append(all, workload{o, apiVersion, kind, template, running, reader.configuration(ctx, template.Spec.DeepCopy())})
+		}
 	}
 	for _, o := range deployments.Items {
 		add(&o, "apps/v1", "Deployment", o.Spec.Template, ptr.Deref(o.Spec.Replicas, 1) > 0)

@@ -76,9 +76,16 @@ func printDetails(w io.Writer, s routestatus.Summary) error {
 }
 
 func printProofs(w io.Writer, clusters []routestatus.ClusterProof) error {
+	header := []string{"CLUSTER", "ROUTE", "PROVEN-PODS", "EPOCH"}
+	if slices.ContainsFunc(clusters, func(c routestatus.ClusterProof) bool { return c.Proxy != nil }) {
+		header = append(header, "PROXY-PODS")
+	}
 	var rows [][]string
 	for _, c := range clusters {
-		state, pods, epoch := string(c.State), "", ""
+		state, pods, epoch, proxy := string(c.State), "", "", ""
+		if c.Proxy != nil {
+			proxy = fmt.Sprintf("%d/%d", c.Proxy.ReadyPods, c.Proxy.Pods)
+		}
 		if c.Outdated {
 			state += " (outdated report)"
 		}
@@ -88,9 +95,9 @@ func printProofs(w io.Writer, clusters []routestatus.ClusterProof) error {
 		if c.Epoch > 0 {
 			epoch = fmt.Sprint(c.Epoch)
 		}
-		rows = append(rows, []string{c.Cluster, state, pods, epoch})
+		rows = append(rows, []string{c.Cluster, state, pods, epoch, proxy}[:len(header)])
 	}
-	return output.Table(w, []string{"CLUSTER", "ROUTE", "PROVEN-PODS", "EPOCH"}, output.PlainRows(rows))
+	return output.Table(w, header, output.PlainRows(rows))
 }
 
 func printProblems(w io.Writer, all ...routestatus.Summary) {
