@@ -55,6 +55,7 @@ bench-mirror-lab: ## The etcd mirror's switchover in the lab (S24)
 bench-noise: ## False failovers and isolations during disturbances; DURATION=2h
 bench-peers: ## Six disasters beside Patroni, pgbench beside plain PostgreSQL, and MySQL beside Group Replication; ONLY='cut/' or ONLY=mysql/
 bench-placement: ## Objects through hub and agent beside direct writes; ONLY=burst BENCH="--unit 100"
+bench-proxy: ## Throughput through a database's proxy beside a default HAProxy and a direct connection
 bench-region: ## The loss and the evacuation of a region at real distances
 bench-release: ## Release orders beside Deployments and Argo Rollouts; ONLY='overhead|bad-image|lossless|in-place' BENCH="--releases 20"
 bench-state: ## A change of a standby application beside a direct write; ONLY=/10-objects/

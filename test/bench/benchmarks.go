@@ -62,6 +62,8 @@ var benchmarks = []benchmark{
 		build: "toolbox build", sets: "tests", command: scenarios("24"), where: inToolbox, lab: true},
 	{name: "traffic", summary: "Route changes and a lost center",
 		build: "toolbox build traefik", command: measure("traffic"), where: asRootWithPriority, lab: true},
+	{name: "proxy", summary: "Throughput through a database's proxy beside a default HAProxy", build: "toolbox", sets: "tests", where: inToolbox,
+		command: goTest("member-agent/internal/traffic/proxy", "^TestBenchThroughput$", "-proxy.rounds=20").withRounds("-proxy.rounds")},
 	{name: "cells", summary: "Three cells during moves and faults",
 		build: "toolbox build traefik", command: measure("cells"), where: asRootWithPriority, lab: true, followedBy: []string{"cell-check", "cell-simulation"}},
 	{name: "cell-check", summary: "Throughput with and without a cell's ownership check",
