@@ -113,10 +113,6 @@ func TestMovesThatCannotWorkNeverBlockWrites(t *testing.T) {
 		"the replica of cell c1 in cluster south-1 is not streaming": func(w *world) {
 			delete(w.observed, snapshot.Copy{Dataset: snapshot.Key(w.databases[1].dataset), Cluster: "south-1"})
 		},
-		"cluster south-1 has an incomplete replica": func(w *world) {
-			// Its clone has just ended, so it streams, but a failover would not promote it yet.
-			w.databases[1].dataset.Status.Members = []v1alpha1.DatasetMemberStatus{{Cluster: "south-1", Copy: v1alpha1.CopyPartial}}
-		},
 		"SchemaDrift":                     respond(cellcommand.Inspect, "c1", func(r *cellcommand.Response) { r.Schema = append(r.Schema, "public.accounts: note") }),
 		"cell c1 has 1 MiB of free space": respond(cellcommand.Inspect, "", func(r *cellcommand.Response) { r.FreeBytes, r.Tables[0].Bytes = 1<<20, 1<<20 }),
 		"ManagedIDs":                      respond(cellcommand.Inspect, "c0", func(r *cellcommand.Response) { r.Findings = []cellcommand.Finding{{Rule: "ManagedIDs"}} }),
@@ -250,6 +246,17 @@ func TestAMoveWaitsUntilTheTargetCanServe(t *testing.T) {
 	w.services[0].Status.Clusters[0].BackendReady = true
 	w.await(t, "the move waits for the gateway", func() bool { return w.run.Status.Reason == snapshot.ReasonRouteUnproven })
 	w.expectEnd(t, v1alpha1.RunCompleted, "") // The gateway never confirms the route.
+}
+
+// A replica streams as soon as its clone has ended, but a failover would not promote it yet.
+func TestAMoveWaitsUntilTheTargetCanFailOver(t *testing.T) {
+	w := readyWorld(t)
+	target := w.databases[1].dataset
+	target.Status.Members = []v1alpha1.DatasetMemberStatus{{Cluster: "south-1", Copy: v1alpha1.CopyPartial}}
+	w.startRun(firstMove)
+	w.await(t, "the move waits for the replica", func() bool { return w.run.Status.Reason == "CellNotReady" })
+	target.Status.Members[0].Copy = v1alpha1.CopyWhole
+	w.expectEnd(t, v1alpha1.RunCompleted, "")
 }
 
 func TestInvalidRoutingIsReportedButDoesNotBlockMoves(t *testing.T) {

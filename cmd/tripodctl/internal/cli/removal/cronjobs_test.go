@@ -6,6 +6,7 @@ import (
 	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -25,8 +26,9 @@ func TestUninstallingTheAgentReplacesStartGatesWithASuspension(t *testing.T) {
 	var s Steps
 	refused(t, a.prepare(ctx, &s), "")
 	refused(t, s.Run(ctx, io.Discard, time.Minute), "")
-	for object, want := range map[client.Object]string{waiting: "not found", started: ""} {
-		refused(t, a.api.Get(ctx, client.ObjectKeyFromObject(object), object), want)
+	refused(t, a.api.Get(ctx, client.ObjectKeyFromObject(started), started), "")
+	if err := a.api.Get(ctx, client.ObjectKeyFromObject(waiting), waiting); !apierrors.IsNotFound(err) {
+		t.Errorf("the waiting Job was not deleted: %v", err)
 	}
 	for name, suspended := range map[string]bool{"gated": true, "plain": false} {
 		var got batchv1.CronJob
