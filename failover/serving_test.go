@@ -220,6 +220,19 @@ func TestAnOutageOutlastsALeader(t *testing.T) {
 	p.wantOutages(10)
 }
 
+func TestAFailoverDatesAnOutageWhoseStartNoLeaderHasSeen(t *testing.T) {
+	p := newProbed(t, "")
+	p.dark, p.broken, p.times = []string{"north-1"}, []string{"north-1"}, ProbeTimes{}
+	p.s.Probes = nil
+	p.day.play(2 * time.Second) // The new leader has no result yet.
+	p.play(10 * time.Second)
+	p.wantAt("ledger", "north-2")
+	start := p.run().Status.Timeline.OutageStartedAt
+	if all := p.app().Status.Outages; len(all) != 1 || all[0].StartedAt.After(start.Time) || all[0].EndedAt == nil {
+		p.failf("the outages are %v, and the run's began at %v", all, start)
+	}
+}
+
 func TestAProbeThatHasNeverPassedShowsNoOutage(t *testing.T) {
 	p := newProbed(t, "")
 	p.app().Generation++

@@ -34,6 +34,12 @@ func (l outageLog) recordProbe() {
 	seen := result.Outage
 	switch last := lastOutage(l.app); {
 	case last != nil && last.EndedAt == nil:
+		if !seen.AfterPass { // This leader has not seen the start, and a failover may have dated it since.
+			start, source := l.primariesDownSince(last.StartedAt.Time), last.Source
+			l.app.Status.Outages = l.app.Status.Outages[:len(l.app.Status.Outages)-1]
+			l.begin(start, source)
+			last = lastOutage(l.app)
+		}
 		if result.Passing() && seen.End.After(last.StartedAt.Time) {
 			l.end(seen.End)
 		} else if result.Passing() {

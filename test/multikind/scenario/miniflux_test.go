@@ -53,6 +53,7 @@ func TestS195ReportsMeasureTheApplication(t *testing.T) {
 
 	f.awaitReady()
 	noError(t, f.AwaitNoLossBeside(t.Context(), "north-2"))
+	noError(t, f.LeadFrom(t.Context(), "north-2")) // The leader that has seen the last passing probe is lost too.
 	since = time.Now()
 	f.inject(t, fault.Fault{Kind: fault.PowerOff, Center: "north-2"})
 	f.wantOutage("a power loss", since, v1alpha1.ActionFailover)
