@@ -15,9 +15,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/exit"
 	"tripod.dev/tripod/test/multikind/fault"
 )
+
+// These are the documented exit codes of tripodctl.
+const exitNotReady, exitNotServing = 2, 5
 
 // feeds is an unchanged Miniflux with its PostgreSQL.
 type feeds struct {
@@ -38,10 +40,10 @@ func TestS195ReportsMeasureTheApplication(t *testing.T) {
 	f.kubectl(t, "direct-north-1", "label secret/db "+v1alpha1.LabelLocal+"=true")
 	f.awaitReady()
 	since = time.Now()
-	f.exits(exit.CodeNotServing, "switchover", "feeds/db", "--to", "north-2")
+	f.exits(exitNotServing, "switchover", "feeds/db", "--to", "north-2")
 	f.wantReturn()
 	f.wantOutage("a failed switchover and its return", since, "")
-	says(t, f.exits(exit.CodeNotReady, "compliance", "-n", "feeds", "-o", "csv"), "feeds/db,Missed,")
+	says(t, f.exits(exitNotReady, "compliance", "-n", "feeds", "-o", "csv"), "feeds/db,Missed,")
 
 	f.kubectl(t, "hub", `patch secret/db -p {"stringData":{"POSTGRES_PASSWORD":"second-password"}}`)
 	f.kubectl(t, "direct-north-1", "label secret/db "+v1alpha1.LabelLocal+"-")
@@ -61,7 +63,7 @@ func TestS195ReportsMeasureTheApplication(t *testing.T) {
 
 	f.kubectl(t, "hub", "wait tapp/db --for condition=Protected --timeout 2m")
 	f.exits(0, "remove", "protection", "feeds/db", "--yes")
-	says(t, f.exits(exit.CodeNotReady, "compliance", "-n", "feeds", "-o", "csv"), "feeds/db,Missed,", ",Removed,")
+	says(t, f.exits(exitNotReady, "compliance", "-n", "feeds", "-o", "csv"), "feeds/db,Missed,", ",Removed,")
 }
 
 func protectFeeds(t *testing.T) *feeds {
@@ -152,7 +154,7 @@ func (f *feeds) wantSignInToFailPreflight(t *testing.T) {
 	}
 	awaitSignIns(home.PodCIDR.String(), 2, 2)
 	f.kubectl(t, "hub", "wait tapp/db --for jsonpath={.status.health.state}=Degraded --timeout 30s")
-	says(t, f.exits(exit.CodeNotReady, "preflight", "feeds/db"), "SignIn web/north-2", "pg_hba.conf")
+	says(t, f.exits(exitNotReady, "preflight", "feeds/db"), "SignIn web/north-2", "pg_hba.conf")
 	awaitSignIns("all", 4, 0)
 }
 
@@ -171,7 +173,7 @@ func (f *feeds) rotatesPassword() {
 func (f *feeds) wantStaleSecretToFailPreflight() {
 	f.kubectl(f.t, "hub", `wait tapp/db --for jsonpath={.status.conditions[?(@.type=="StandbyReady")].reason}=StandbyReferences --timeout 30s`)
 	f.kubectl(f.t, "hub", "wait tapp/db --for condition=Ready=false --timeout 30s")
-	says(f.t, f.exits(exit.CodeNotReady, "preflight", "feeds/db"), "StandbyReferences", "secrets/db")
+	says(f.t, f.exits(exitNotReady, "preflight", "feeds/db"), "StandbyReferences", "secrets/db")
 }
 
 func (f *feeds) wantReturn() {
