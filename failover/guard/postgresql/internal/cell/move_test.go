@@ -368,6 +368,12 @@ func keepBypassingWrites(r *rig) {
 	rollBackCopy()
 	r.finish("b", cellcommand.Delete)
 	b.returns(0, "SELECT count(*) FROM accounts")
+
+	// This statement makes a replica trigger an ordinary one, which then misses the write.
+	rollBackCopy()
+	b.run("ALTER TABLE accounts ENABLE TRIGGER ALL; INSERT INTO accounts VALUES (1001)")
+	r.awaitRefusal("b", cellcommand.Delete, string(cellcommand.RuleMisplacedRows))
+	b.returns(1, "SELECT count(*) FROM accounts WHERE id = 1001")
 }
 
 func cleanupAfterMigration(r *rig) {

@@ -16,7 +16,7 @@ type table struct {
 	schemarules.Key
 	// OIDs lists the table and then its partitions.
 	OIDs []uint32
-	// CheckVersions has a value for each of the OIDs that changes when its ownership trigger is disabled or replaced, or the partition is attached again.
+	// CheckVersions has a value for each of the OIDs that changes when an ownership trigger is disabled or replaced, or the partition is attached again.
 	CheckVersions map[uint32]string
 	// Columns are sorted by name.
 	Columns     []string
@@ -28,7 +28,7 @@ type table struct {
 // id includes the key column, because another key puts the same rows into other slots.
 func (t table) id() string { return t.Table + "." + t.Column }
 
-// heapID stays the same only while every write to the table or partition passes the ownership check.
+// heapID stays the same only while every write to the table or partition passes the ownership check, or is recorded as a bypass.
 func (t table) heapID(heap uint32) string {
 	return fmt.Sprint(heap, ".", t.Column, ".", t.CheckVersions[heap])
 }

@@ -26,7 +26,8 @@ WITH RECURSIVE described AS (
 )
 SELECT {{keyColumns}},
     ARRAY(SELECT oid FROM tree ORDER BY depth, oid) AS oids,
-    (SELECT jsonb_object_agg(tgrelid, xmin::text) FROM installed WHERE tgname = 'tripod_cell_insert') AS check_versions,
+    (SELECT jsonb_object_agg(tgrelid, versions) FROM (SELECT tgrelid, string_agg(xmin::text, '+' ORDER BY tgname) AS versions
+        FROM installed WHERE tgname IN ('tripod_cell_insert', 'tripod_cell_bypass') GROUP BY tgrelid) AS checks) AS check_versions,
     ARRAY(SELECT quote_ident(attname) FROM pg_attribute WHERE attrelid = described.oid AND attnum > 0 AND NOT attisdropped AND attgenerated <> 'v'
         ORDER BY attname) AS columns,
     EXISTS (SELECT FROM installed WHERE tgname = 'tripod_cell_insert') AS has_triggers,
