@@ -107,7 +107,7 @@ func settingsOf(cronJob *batchv1.CronJob, declared *unstructured.Unstructured) *
 }
 
 func summarize(job *batchv1.Job) plan.Job {
-	s := plan.Job{Name: job.Name, UID: string(job.UID), Deleting: job.DeletionTimestamp != nil, Waiting: gate.IsClosed(job) && ptr.Deref(job.Spec.Suspend, false)}
+	s := plan.Job{Name: job.Name, UID: string(job.UID), Deleting: job.DeletionTimestamp != nil, Waiting: gate.IsWaiting(job)}
 	s.ScheduledTime, _ = time.Parse(time.RFC3339, job.Annotations[batchv1.CronJobScheduledTimestampAnnotation]) // A manual Job has none.
 	for _, c := range job.Status.Conditions {
 		switch {

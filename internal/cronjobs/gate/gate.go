@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"slices"
 
+	batchv1 "k8s.io/api/batch/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/utils/ptr"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -26,6 +28,9 @@ var ErrOtherController = errors.New("another controller decides when its Jobs st
 
 // IsClosed is true for a gated CronJob, and for one of its Jobs that the hub has not resumed.
 func IsClosed(o metav1.Object) bool { return o.GetLabels()[v1alpha1.LabelStartGate] == Closed }
+
+// IsWaiting is true for a Job that neither the hub nor an operator has resumed.
+func IsWaiting(job *batchv1.Job) bool { return IsClosed(job) && ptr.Deref(job.Spec.Suspend, false) }
 
 // Application names the standby application that has gated a CronJob or Job. It is empty for a placed one.
 func Application(o metav1.Object) string {

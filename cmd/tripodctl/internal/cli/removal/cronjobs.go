@@ -6,7 +6,6 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/procedure"
@@ -41,12 +40,11 @@ func (a *agent) removeStartGates(ctx context.Context, s *Steps) error {
 
 var closedGate = client.MatchingLabels{v1alpha1.LabelStartGate: gate.Closed}
 
-// waitingJobs omits a Job that an operator has started by hand.
 func (a *agent) waitingJobs(ctx context.Context) (waiting []*batchv1.Job, _ error) {
 	var jobs batchv1.JobList
 	err := a.api.List(ctx, &jobs, closedGate)
 	for _, job := range jobs.Items {
-		if ptr.Deref(job.Spec.Suspend, false) {
+		if gate.IsWaiting(&job) {
 			waiting = append(waiting, &job)
 		}
 	}
