@@ -2,7 +2,7 @@ package removal
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -12,36 +12,67 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// applications returns the Applications that have the dataset.
-func (db *database) applications(ctx context.Context) ([]v1alpha1.Application, error) {
-	var apps v1alpha1.ApplicationList
-	err := db.hub.api.List(ctx, &apps, client.InNamespace(db.dataset.Namespace))
-	return slices.DeleteFunc(apps.Items, func(app v1alpha1.Application) bool { return !slices.Contains(app.Spec.Datasets, db.dataset.Name) }), err
+// affectedApplication is an Application that has the dataset.
+type affectedApplication struct {
+	v1alpha1.Application
+	// last is true if the Application cannot move without the database.
+	last bool
+}
+
+// affectedApplications reads the Applications that have the dataset.
+func (db *database) affectedApplications(ctx context.Context) ([]affectedApplication, error) {
+	var all v1alpha1.ApplicationList
+	if err := db.hub.api.List(ctx, &all, client.InNamespace(db.dataset.Namespace)); err != nil {
+		return nil, err
+	}
+	var affected []affectedApplication
+	for _, app := range all.Items {
+		if !slices.Contains(app.Spec.Datasets, db.dataset.Name) {
+			continue
+		}
+		last, err := db.isLast(ctx, &app)
+		if err != nil {
+			return nil, err
+		}
+		affected = append(affected, affectedApplication{Application: app, last: last})
+	}
+	return affected, nil
 }
 
 // isLast is true if an Application cannot move without the database. That includes one whose other Datasets are the
 // volumes of the database's clients, because a failover would start those clients where they have no database.
-func (db *database) isLast(ctx context.Context, app *v1alpha1.Application) bool {
+func (db *database) isLast(ctx context.Context, app *v1alpha1.Application) (bool, error) {
 	movesClients := takeover.CreatedByProtect(app) && takeover.MovesWorkloads(app) && app.Name == db.dataset.Name
-	return !slices.ContainsFunc(app.Spec.Datasets, func(name string) bool {
-		var d v1alpha1.Dataset
-		return name != db.dataset.Name &&
-			(!movesClients || db.hub.api.Get(ctx, client.ObjectKey{Namespace: app.Namespace, Name: name}, &d) != nil || len(takeover.ClaimsOf(&d, db.primary)) == 0)
-	})
+	for _, name := range app.Spec.Datasets {
+		if name == db.dataset.Name {
+			continue
+		}
+		if !movesClients {
+			return false, nil
+		}
+		var other v1alpha1.Dataset
+		err := db.hub.api.Get(ctx, client.ObjectKey{Namespace: app.Namespace, Name: name}, &other)
+		if client.IgnoreNotFound(err) != nil {
+			return false, fmt.Errorf("read Dataset %s of Application %s: %w", name, app.Name, err)
+		}
+		if err == nil && len(takeover.ClaimsOf(&other, db.primary)) == 0 {
+			return false, nil
+		}
+	}
+	return true, nil
 }
 
 // pinRoutes keeps the routes that follow the database from moving to a cluster without it. It comes before the
 // restart, so that clients have to reconnect only once.
-func (db *database) pinRoutes(ctx context.Context, s *Steps) error {
+func (db *database) pinRoutes(ctx context.Context, s *Steps, apps []affectedApplication) error {
 	var routes v1alpha1.GlobalServiceList
-	apps, err := db.applications(ctx)
-	err = errors.Join(err, db.hub.api.List(ctx, &routes, client.InNamespace(db.dataset.Namespace)))
+	err := db.hub.api.List(ctx, &routes, client.InNamespace(db.dataset.Namespace))
 	for _, g := range routes.Items {
-		i := slices.IndexFunc(apps, func(app v1alpha1.Application) bool { return slices.Contains(app.Spec.Services, g.Name) })
+		i := slices.IndexFunc(apps, func(app affectedApplication) bool { return slices.Contains(app.Spec.Services, g.Name) })
 		if i < 0 || g.Spec.Mode.ServesEverywhere() {
 			continue
 		}
-		last := db.isLast(ctx, &apps[i])
+		last := apps[i].last
 		direct := slices.ContainsFunc(g.Spec.Endpoints, func(e v1alpha1.ServiceEndpoint) bool { return e.Target() == db.dataset.Member(db.primary).Address })
 		if g.HasDriver(v1alpha1.TrafficService) && (last || direct) {
 			if db.releaseServices(ctx, s, &g); len(g.Spec.Drivers) == 1 {
@@ -55,10 +86,9 @@ func (db *database) pinRoutes(ctx context.Context, s *Steps) error {
 	return err
 }
 
-func (db *database) leaveApplications(ctx context.Context, s *Steps) error {
-	apps, err := db.applications(ctx)
-	for _, app := range apps {
-		last := db.isLast(ctx, &app)
+func (db *database) leaveApplications(s *Steps, apps []affectedApplication) {
+	for _, affected := range apps {
+		app, last := affected.Application, affected.last
 		deleted := last && takeover.CreatedByProtect(&app)
 		pinned := deleted && app.Spec.Standby != nil || last && takeover.MovesWorkloads(&app)
 		if pinned {
@@ -86,7 +116,6 @@ func (db *database) leaveApplications(ctx context.Context, s *Steps) error {
 			})
 		}, "remove the dataset from Application %s", app.Name)
 	}
-	return err
 }
 
 // leaveStandby stops copying workloads to a cluster that loses its replicas of their datasets.

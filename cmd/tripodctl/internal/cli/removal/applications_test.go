@@ -1,6 +1,7 @@
 package removal
 
 import (
+	"context"
 	"io"
 	"slices"
 	"testing"
@@ -8,9 +9,17 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
+
+// failingGet can list objects, but cannot read a single one.
+type failingGet struct{ client.Client }
+
+func (failingGet) Get(context.Context, client.ObjectKey, client.Object, ...client.GetOption) error {
+	return apierrors.NewServiceUnavailable("the hub has no leader")
+}
 
 func TestClientsAndTheirVolumesDoNotFailOverWithoutTheDatabase(t *testing.T) {
 	for claims, wantDeleted := range map[string]bool{"data": true, "": false} {
@@ -23,9 +32,15 @@ func TestClientsAndTheirVolumesDoNotFailOverWithoutTheDatabase(t *testing.T) {
 			Standby: &v1alpha1.Standby{Selector: metav1.LabelSelector{MatchLabels: map[string]string{"tripod.dev/moves-with": "ledger-db"}}}}}
 		app.Annotations = map[string]string{v1alpha1.AnnotationCreatedBy: "protect"}
 		hub := &Hub{api: serving(other, route, app)}
-		db, steps := &database{hub: hub, dataset: *ledgerDataset(), primary: "a"}, &Steps{}
-		refused(t, db.pinRoutes(t.Context(), steps), "")
-		refused(t, db.leaveApplications(t.Context(), steps), "")
+		db, steps := &database{hub: &Hub{api: failingGet{hub.api}}, dataset: *ledgerDataset(), primary: "a"}, &Steps{}
+		if _, err := db.affectedApplications(t.Context()); !apierrors.IsServiceUnavailable(err) {
+			t.Errorf("with claims %q: a failed read of the other Dataset gives %v", claims, err)
+		}
+		db.hub = hub
+		apps, err := db.affectedApplications(t.Context())
+		refused(t, err, "")
+		refused(t, db.pinRoutes(t.Context(), steps, apps), "")
+		db.leaveApplications(steps, apps)
 		refused(t, steps.Run(t.Context(), io.Discard, time.Minute), "")
 
 		refused(t, reload(t, hub.api, other), "")

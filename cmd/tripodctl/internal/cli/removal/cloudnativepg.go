@@ -50,13 +50,18 @@ func (r cnpgRemoval) steps(ctx context.Context) (*Steps, error) {
 			return nil, fmt.Errorf("protection cannot be removed, because the CloudNativePG Cluster %s in cluster %s %w", r.key, member.Cluster, err)
 		}
 	}
+	apps, err := db.affectedApplications(ctx)
+	if err != nil {
+		return nil, err
+	}
 	db.there = members[db.primary].api
 	s := &Steps{}
 	s.Add(members.mark, "annotate each CloudNativePG Cluster %s with %s, so that this command can resume", r.key, annotationRemoving)
 	db.endFailover(s)
-	if err := errors.Join(db.pinRoutes(ctx, s), db.leaveApplications(ctx, s)); err != nil {
+	if err := db.pinRoutes(ctx, s, apps); err != nil {
 		return nil, err
 	}
+	db.leaveApplications(s, apps)
 	s.Add(db.deleteDataset, "delete Dataset %s; the database is not restarted", r.key)
 	members.release(s)
 	return s, nil

@@ -82,6 +82,10 @@ func (db *database) guardedSteps(ctx context.Context, key client.ObjectKey) (*St
 	if err := db.askGuard(ctx); err != nil {
 		return nil, err
 	}
+	apps, err := db.affectedApplications(ctx)
+	if err != nil {
+		return nil, err
+	}
 	s := &Steps{}
 	db.endFailover(s)
 	if db.placement != nil {
@@ -89,15 +93,16 @@ func (db *database) guardedSteps(ctx context.Context, key client.ObjectKey) (*St
 	} else {
 		s.Note("The hub does not manage the standbys' StatefulSets, so scale them to 0 yourself.")
 	}
-	if err := db.pinRoutes(ctx, s); err != nil {
+	if err := db.pinRoutes(ctx, s, apps); err != nil {
 		return nil, err
 	}
 	s.Add(db.restartPlain, "restart pod %s as a plain database, and remove the roles, replication slots and files that Tripod added; "+
 		"clients must reconnect", db.pod().Name)
 	s.Add(db.dropGuard, "remove tripod-guard, which supervised the database, from StatefulSet %s, without another restart", db.set.Name)
-	if err := errors.Join(db.removeBudget(ctx, s), db.leaveApplications(ctx, s)); err != nil {
+	if err := db.removeBudget(ctx, s); err != nil {
 		return nil, err
 	}
+	db.leaveApplications(s, apps)
 	s.Add(db.deleteDataset, "delete Dataset %s and the Secrets with the certificates that Tripod issued for its pods", key)
 	if db.placement != nil && takeover.IsOwnPlacement(db.placement) {
 		db.hub.handBack(s, key)

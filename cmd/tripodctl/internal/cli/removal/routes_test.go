@@ -63,7 +63,9 @@ func TestThePrimarysClusterKeepsOrdinaryServices(t *testing.T) {
 	unreachable := &rest.Config{Host: "https://127.0.0.1", TLSClientConfig: rest.TLSClientConfig{CAFile: t.TempDir() + "/missing"}}
 	hub := &Hub{api: serving(g, app), config: unreachable}
 	db, steps := &database{hub: hub, dataset: *ledgerDataset(), primary: "a", there: serving(converted, created, backend)}, &Steps{}
-	refused(t, db.pinRoutes(t.Context(), steps), "")
+	apps, err := db.affectedApplications(t.Context())
+	refused(t, err, "")
+	refused(t, db.pinRoutes(t.Context(), steps, apps), "")
 	for range 2 {
 		refused(t, steps.Run(t.Context(), io.Discard, time.Minute), "")
 	}
