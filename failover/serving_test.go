@@ -223,6 +223,21 @@ func TestAnOutageWithoutARunIsRecorded(t *testing.T) {
 	p.wantOutages(5, 25, 1)
 }
 
+func TestAMoveThatTheProbeHasMissedIsRecordedOnce(t *testing.T) {
+	p := newProbed(t, "")
+	p.move("one", v1alpha1.ActionSwitchover, "north-2", "")
+	for range 100 { // Every request passes, as it does if it only waits for the new primary.
+		p.times.PassedAt = p.s.Now
+		p.report(ProbeResult{Succeeded: 1, ProbeTimes: p.times})
+		p.day.play(100 * time.Millisecond)
+	}
+	p.wantServing("one", v1alpha1.ResultServing, "")
+	want := snapshot.ParseSeconds(p.s.FindRun("one").Status.Measured.ApplicationRTO())
+	if all := p.app().Status.Outages; want == 0 || len(all) != 1 || all[0].Duration(p.s.Now) != want {
+		p.failf("the outages are %v, want one of %v", all, want)
+	}
+}
+
 func TestAnOutageOutlastsALeader(t *testing.T) {
 	p := newProbed(t, "")
 	p.broken = []string{"north-1"}

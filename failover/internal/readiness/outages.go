@@ -55,6 +55,20 @@ func (l outageLog) recordProbe() {
 	}
 }
 
+// recordMove records the pause of a move that was too short for the probe to fail. It must follow recordProbe, whose
+// measurement takes precedence.
+func (l outageLog) recordMove() {
+	move := outages.LastMeasuredMove(l.Snapshot, l.app)
+	if move == nil || move.Status.Serving != v1alpha1.ResultServing {
+		return
+	}
+	start := timestamp(move.Status.Timeline.RoutedAt.Add(-snapshot.ParseSeconds(move.Status.Measured.RTO()))).Time
+	if last := lastOutage(l.app); last == nil || last.EndedAt != nil && !last.EndedAt.After(start) {
+		l.begin(start, v1alpha1.OutageOfProbe)
+		l.end(start.Add(snapshot.ParseSeconds(move.Status.Measured.ApplicationRTO())))
+	}
+}
+
 // passedBefore is true if the stored status says that this probe passes.
 func (l outageLog) passedBefore() bool {
 	c := meta.FindStatusCondition(l.app.Status.Conditions, v1alpha1.ConditionReachable)
