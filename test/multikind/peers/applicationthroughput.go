@@ -30,7 +30,7 @@ func (c *applicationComparison) measureThroughput(ctx context.Context) error {
 	for round := range throughputRounds {
 		for turn := range paths {
 			i := (turn + round) % len(paths)
-			out, err := c.runTool(ctx, "SELECT 1;", "pgbench", "--no-vacuum", "--protocol=prepared", "--client=16", "--time=1", "--file=-",
+			out, err := c.runTool(ctx, "SELECT 1;", "pgbench", "--no-vacuum", "--protocol=prepared", "--client=16", "--time=2", "--file=-",
 				"--host", paths[i].host, "--port", paths[i].port, shop)
 			if err != nil {
 				return err

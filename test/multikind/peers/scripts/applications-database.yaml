@@ -28,6 +28,8 @@ spec:
       - name: postgres
         image: tripod.dev/postgres:15
         envFrom: [{secretRef: {name: postgres}}]
+        # Without a request, the pod would get the lowest CPU weight, while Patroni's PostgreSQL has a raised priority.
+        resources: {requests: {cpu: 500m}}
         readinessProbe: {tcpSocket: {port: 5432}, periodSeconds: 2}
         volumeMounts: [{name: data, mountPath: /var/lib/postgresql/data}]
   volumeClaimTemplates:
