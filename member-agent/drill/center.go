@@ -23,6 +23,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"tripod.dev/tripod/internal/drill/drillrequest"
+	"tripod.dev/tripod/internal/podconfig"
 )
 
 // interval is how often the cluster is looked at.
@@ -116,7 +117,7 @@ func (c *Center) begin(ctx context.Context, o Order) (*appsv1.StatefulSet, *core
 		return nil, nil, err
 	}
 	config := configuration{secrets: []*corev1.Secret{secretOf(o, secret)}}
-	if err := config.read(ctx, c.client, o.Namespace, referencesOf(&corev1.PodSpec{ImagePullSecrets: pod.Spec.ImagePullSecrets})); err != nil {
+	if err := config.read(ctx, c.client, o.Namespace, podconfig.Of(&corev1.PodSpec{ImagePullSecrets: pod.Spec.ImagePullSecrets})); err != nil {
 		return nil, nil, err
 	}
 	if _, over := c.stopped.Load(o.Place()); over {

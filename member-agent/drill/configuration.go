@@ -11,58 +11,10 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/utils/ptr"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/podconfig"
 )
-
-const kindSecret, kindConfigMap = "Secret", "ConfigMap"
-
-// reference names a Secret or ConfigMap that a pod uses.
-type reference struct {
-	kind, name string
-	optional   bool
-}
-
-func referencesOf(pod *corev1.PodSpec) (all []reference) {
-	add := func(kind, name string, optional *bool) {
-		all = append(all, reference{kind, name, ptr.Deref(optional, false)})
-	}
-	for _, secret := range pod.ImagePullSecrets {
-		add(kindSecret, secret.Name, new(true)) // The kubelet tries to pull without a missing Secret.
-	}
-	for _, v := range pod.Volumes {
-		if v.Secret != nil {
-			add(kindSecret, v.Secret.SecretName, v.Secret.Optional)
-		} else if v.ConfigMap != nil {
-			add(kindConfigMap, v.ConfigMap.Name, v.ConfigMap.Optional)
-		}
-		for _, source := range ptr.Deref(v.Projected, corev1.ProjectedVolumeSource{}).Sources {
-			if source.Secret != nil {
-				add(kindSecret, source.Secret.Name, source.Secret.Optional)
-			} else if source.ConfigMap != nil {
-				add(kindConfigMap, source.ConfigMap.Name, source.ConfigMap.Optional)
-			}
-		}
-	}
-	for _, container := range slices.Concat(pod.InitContainers, pod.Containers) {
-		for _, from := range container.EnvFrom {
-			if from.SecretRef != nil {
-				add(kindSecret, from.SecretRef.Name, from.SecretRef.Optional)
-			} else if from.ConfigMapRef != nil {
-				add(kindConfigMap, from.ConfigMapRef.Name, from.ConfigMapRef.Optional)
-			}
-		}
-		for _, variable := range container.Env {
-			if from := ptr.Deref(variable.ValueFrom, corev1.EnvVarSource{}); from.SecretKeyRef != nil {
-				add(kindSecret, from.SecretKeyRef.Name, from.SecretKeyRef.Optional)
-			} else if from.ConfigMapKeyRef != nil {
-				add(kindConfigMap, from.ConfigMapKeyRef.Name, from.ConfigMapKeyRef.Optional)
-			}
-		}
-	}
-	return all
-}
 
 // pullSecrets returns those of the pod's service account if the pod lists none, as Kubernetes does.
 func pullSecrets(ctx context.Context, client kubernetes.Interface, namespace string, pod *corev1.PodSpec) ([]corev1.LocalObjectReference, error) {
@@ -86,16 +38,16 @@ type configuration struct {
 	configMaps []*corev1.ConfigMap
 }
 
-func (c *configuration) read(ctx context.Context, client kubernetes.Interface, namespace string, references []reference) error {
+func (c *configuration) read(ctx context.Context, client kubernetes.Interface, namespace string, references []podconfig.Reference) error {
 	for _, ref := range references {
 		var err error
-		if ref.kind == kindSecret {
-			err = c.readSecret(ctx, client, namespace, ref.name)
+		if ref.Kind == podconfig.KindSecret {
+			err = c.readSecret(ctx, client, namespace, ref.Name)
 		} else {
-			err = c.readConfigMap(ctx, client, namespace, ref.name)
+			err = c.readConfigMap(ctx, client, namespace, ref.Name)
 		}
-		if err != nil && (!ref.optional || !apierrors.IsNotFound(err)) {
-			return readError(err, ref.kind, namespace, ref.name)
+		if err != nil && (!ref.Optional || !apierrors.IsNotFound(err)) {
+			return readError(err, ref.Kind, namespace, ref.Name)
 		}
 	}
 	return nil

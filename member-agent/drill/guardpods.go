@@ -9,6 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"tripod.dev/tripod/internal/podconfig"
 )
 
 // certificateDirectory is the default of tripod-guard's --tls.
@@ -41,7 +43,7 @@ func (d *applicationDrill) guardPod(role string, container corev1.Container) *co
 // servingPod drills the database in an init container, proves its own isolation, and then serves the promoted copy. The
 // database needs that proof too, because a trigger or a foreign table can open connections. The references name the
 // standby's server certificate.
-func (d *applicationDrill) servingPod() (*corev1.Pod, []reference) {
+func (d *applicationDrill) servingPod() (*corev1.Pod, []podconfig.Reference) {
 	pod := d.database.DeepCopy()
 	pod.Labels[roleLabel], pod.Spec.TerminationGracePeriodSeconds = roleIsolated, new(int64(1))
 	pod.Spec.InitContainers = append(pod.Spec.InitContainers, *pod.Spec.Containers[0].DeepCopy(), d.gate)
@@ -61,7 +63,7 @@ func (d *applicationDrill) servingPod() (*corev1.Pod, []reference) {
 		}
 	}
 	pod.Spec.Volumes = append(pod.Spec.Volumes, certificate.Volumes...)
-	return pod, referencesOf(&certificate)
+	return pod, podconfig.Of(&certificate)
 }
 
 // literal keeps Kubernetes from expanding $(NAME) in arguments.

@@ -12,6 +12,7 @@ import (
 	"k8s.io/pod-security-admission/policy"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/podconfig"
 )
 
 // workloads are the objects of the application, as the drill creates them.
@@ -40,7 +41,7 @@ func (d *applicationDrill) readWorkloads(ctx context.Context, production []corev
 		if err != nil {
 			return nil, err
 		}
-		if err := w.config.read(ctx, d.client, d.Namespace, referencesOf(&pod.Spec)); err != nil {
+		if err := w.config.read(ctx, d.client, d.Namespace, podconfig.Of(&pod.Spec)); err != nil {
 			return nil, err
 		}
 		w.pods = append(w.pods, pod)

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/podconfig"
 	"tripod.dev/tripod/internal/sharedconfig"
 )
 
@@ -24,42 +25,16 @@ type need struct{ kind, name string }
 // needsOf lists what a pod names, without the Secrets that the takeover brings.
 func needsOf(pod *corev1.PodSpec) []need {
 	all := []need{{"ServiceAccount", pod.ServiceAccountName}}
-	add := func(kind, name string) { all = append(all, need{kind, name}) }
-	for _, s := range pod.ImagePullSecrets {
-		add("Secret", s.Name)
+	own := *pod
+	own.Volumes = slices.DeleteFunc(slices.Clone(pod.Volumes), func(v corev1.Volume) bool {
+		return v.Secret != nil && (v.Name == volumeCredentials || v.Name == volumeGuard)
+	})
+	for _, ref := range podconfig.Of(&own) {
+		all = append(all, need{ref.Kind, ref.Name})
 	}
 	for _, v := range pod.Volumes {
-		switch {
-		case v.Secret != nil && v.Name != volumeCredentials && v.Name != volumeGuard:
-			add("Secret", v.Secret.SecretName)
-		case v.ConfigMap != nil:
-			add("ConfigMap", v.ConfigMap.Name)
-		case v.PersistentVolumeClaim != nil:
-			add("PersistentVolumeClaim", v.PersistentVolumeClaim.ClaimName)
-		case v.Projected != nil:
-			for _, source := range v.Projected.Sources {
-				if source.Secret != nil {
-					add("Secret", source.Secret.Name)
-				} else if source.ConfigMap != nil {
-					add("ConfigMap", source.ConfigMap.Name)
-				}
-			}
-		}
-	}
-	for _, c := range slices.Concat(pod.InitContainers, pod.Containers) {
-		for _, e := range c.EnvFrom {
-			if e.SecretRef != nil {
-				add("Secret", e.SecretRef.Name)
-			} else if e.ConfigMapRef != nil {
-				add("ConfigMap", e.ConfigMapRef.Name)
-			}
-		}
-		for _, e := range c.Env {
-			if from := e.ValueFrom; from != nil && from.SecretKeyRef != nil {
-				add("Secret", from.SecretKeyRef.Name)
-			} else if from != nil && from.ConfigMapKeyRef != nil {
-				add("ConfigMap", from.ConfigMapKeyRef.Name)
-			}
+		if v.PersistentVolumeClaim != nil {
+			all = append(all, need{"PersistentVolumeClaim", v.PersistentVolumeClaim.ClaimName})
 		}
 	}
 	slices.SortFunc(all, func(a, b need) int { return strings.Compare(a.kind+a.name, b.kind+b.name) })
