@@ -79,7 +79,7 @@ spec:
                       type: string
                     source:
                       description: |-
-                        Source is Probe if the application's probe failed. Without such a probe, it is Dataset if a primary was
+                        Source is Probe if the application's probe measured the outage. Without such a probe, it is Dataset if a primary was
                         unavailable and no move ended the outage.
                       type: string
                     startedAt:

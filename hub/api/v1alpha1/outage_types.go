@@ -42,7 +42,7 @@ type Outage struct {
 	StartedAt metav1.MicroTime `json:"startedAt"`
 	// EndedAt is when it served again. It is absent while the outage lasts.
 	EndedAt *metav1.MicroTime `json:"endedAt,omitempty"`
-	// Source is Probe if the application's probe failed. Without such a probe, it is Dataset if a primary was
+	// Source is Probe if the application's probe measured the outage. Without such a probe, it is Dataset if a primary was
 	// unavailable and no move ended the outage.
 	Source OutageSource `json:"source"`
 }
