@@ -41,12 +41,16 @@ type typedValues struct {
 	Architectures      []string                      `json:"architectures"`
 	NodeSelector       map[string]string             `json:"nodeSelector"`
 	Tolerations        []corev1.Toleration           `json:"tolerations"`
+	PodLabels          map[string]string             `json:"podLabels"`
+	PodAnnotations     map[string]string             `json:"podAnnotations"`
 	Resources          corev1.ResourceRequirements   `json:"resources"`
 	PriorityClassName  string                        `json:"priorityClassName"`
 	PriorityQuota      bool                          `json:"priorityQuota"`
 	PodSecurityContext corev1.PodSecurityContext     `json:"podSecurityContext"`
 	PodSecurity        string                        `json:"podSecurity"`
 }
+
+const selectorLabel = "app.kubernetes.io/name"
 
 var secondDocument = regexp.MustCompile(`(?ms)^\w.*^---.*^\w`)
 
@@ -145,6 +149,9 @@ func (v Values) Validate() error {
 	}
 	if !slices.Contains([]string{"", "privileged", "baseline", "restricted"}, t.PodSecurity) {
 		bad("podSecurity is %q, which is not a Pod Security level. Use restricted, baseline or privileged", t.PodSecurity)
+	}
+	if _, set := t.PodLabels[selectorLabel]; set {
+		bad("podLabels has the label %s, which selects the agent's pods. Remove that label", selectorLabel)
 	}
 	for name, limit := range t.Resources.Limits {
 		if request := t.Resources.Requests[name]; request.Cmp(limit) > 0 {

@@ -13,18 +13,19 @@ import (
 
 func TestBadValuesAreNamed(t *testing.T) {
 	for text, want := range map[string]string{
-		"nodeselector: {a: b}":                 `unknown field "nodeselector"`,
-		"tolerations: [{kye: a}]":              "tolerations[0].kye",
-		"resources: {limits: {memory: 2 GB}}":  "value resources",
-		"resources: {requests: {memory: 2Gi}}": "raise resources.limits.memory",
-		"replicas: 0":                          "Use 2",
-		"logLevel: loud":                       "value logLevel",
-		"registry: https://example.test":       "HOST/PATH",
-		"proxy: proxy:3128":                    "http://HOST:PORT",
-		"podSecurity: strict":                  "Use restricted",
-		"replicas: 1\n---\nwithout: [gateway]": "several YAML documents",
-		"replicas: 1\nreplicas: 2":             "line 2",
-		"hello":                                "NAME: VALUE",
+		"nodeselector: {a: b}":                   `unknown field "nodeselector"`,
+		"tolerations: [{kye: a}]":                "tolerations[0].kye",
+		"resources: {limits: {memory: 2 GB}}":    "value resources",
+		"resources: {requests: {memory: 2Gi}}":   "raise resources.limits.memory",
+		"podLabels: {app.kubernetes.io/name: a}": "podLabels",
+		"replicas: 0":                            "Use 2",
+		"logLevel: loud":                         "value logLevel",
+		"registry: https://example.test":         "HOST/PATH",
+		"proxy: proxy:3128":                      "http://HOST:PORT",
+		"podSecurity: strict":                    "Use restricted",
+		"replicas: 1\n---\nwithout: [gateway]":   "several YAML documents",
+		"replicas: 1\nreplicas: 2":               "line 2",
+		"hello":                                  "NAME: VALUE",
 	} {
 		values, err := ParseValues([]byte(text))
 		if err == nil {

@@ -88,6 +88,23 @@ func TestTheKustomizeExampleSetsWhatValuesSet(t *testing.T) {
 	}
 }
 
+func TestBothChartsAddLabelsAndAnnotationsToTheirPods(t *testing.T) {
+	const marks = "podLabels: {sidecar.istio.io/inject: 'false'}\npodAnnotations: {note: 'a: {b}'}\n"
+	p := newPerson(t)
+	p.write("agent.yaml", joining+marks+"proxy: http://proxy.example.test:3128")
+	p.write("hub.yaml", marks)
+	for name, pod := range map[string]*corev1.Pod{
+		"tripodctl":   podOf(t, render(joining+marks), "Deployment/tripod-agent"),
+		"agent chart": podOf(t, p.run(templateAgent+"-f agent.yaml"), "Deployment/tripod-agent"),
+		"hub chart":   podOf(t, p.run(templateHub+"-f hub.yaml"), "StatefulSet/tripod-hub"),
+	} {
+		if pod.Labels["sidecar.istio.io/inject"] != "false" || pod.Labels["app.kubernetes.io/name"] == "" || pod.Annotations["note"] != "a: {b}" {
+			t.Errorf("%s: the pod has the labels %v and the annotations %v", name, pod.Labels, pod.Annotations)
+		}
+	}
+	p.refused(templateHub+`--set 'podLabels.app\.kubernetes\.io/name=a'`, "app.kubernetes.io/name")
+}
+
 func TestTheChartsNameMistakes(t *testing.T) {
 	p := newPerson(t)
 	p.write("values.yaml", joining)

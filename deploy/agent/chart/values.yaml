@@ -30,6 +30,8 @@ proxy: ""
 architectures: [amd64, arm64]
 nodeSelector: {kubernetes.io/os: linux}
 tolerations: []  # added to the agent's own
+podLabels: {}  # for example, {sidecar.istio.io/inject: "false"}
+podAnnotations: {}
 resources:
   requests: {cpu: 50m, memory: 64Mi}
   limits: {memory: 1Gi}

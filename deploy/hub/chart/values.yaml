@@ -30,6 +30,8 @@ image: ""
 imagePullSecrets: []
 nodeSelector: {kubernetes.io/os: linux}
 tolerations: []
+podLabels: {}  # for example, {sidecar.istio.io/inject: "false"}
+podAnnotations: {}
 priorityClassName: ""
 resources:
   requests: {cpu: 500m, memory: 1Gi}

@@ -112,9 +112,15 @@ spec:
     matchLabels: {app.kubernetes.io/name: tripod-agent}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: tripod-agent}
+      labels: {app.kubernetes.io/name: tripod-agent{{range $name, $value := .Values.podLabels}}, {{toJson $name}}: {{toJson $value}}{{end}}}
+{{- if or .Values.proxy .Values.podAnnotations}}
+      annotations:
 {{- with .Values.proxy}}
-      annotations: {tripod.dev/proxy-digest: {{toJson (sha256sum .)}}}
+        tripod.dev/proxy-digest: {{toJson (sha256sum .)}}
+{{- end}}
+{{- range $name, $value := .Values.podAnnotations}}
+        {{toJson $name}}: {{toJson $value}}
+{{- end}}
 {{- end}}
     spec:
       serviceAccountName: tripod-agent

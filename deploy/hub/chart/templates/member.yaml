@@ -49,8 +49,8 @@ spec:
   selector: {matchLabels: {{$labels}}}
   template:
     metadata:
-      labels: {{$labels}}
-      annotations: {tripod.dev/config-digest: {{toYaml $config | sha256sum | quote}}}
+      labels: {{toJson (merge (fromJson $labels) (default dict .Values.podLabels))}}
+      annotations: {{toJson (merge (dict "tripod.dev/config-digest" (toYaml $config | sha256sum)) (default dict .Values.podAnnotations))}}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
