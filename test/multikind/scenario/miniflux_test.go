@@ -72,7 +72,11 @@ func protectFeeds(t *testing.T) *feeds {
 	f := &feeds{shop: &shop{Fleet: fleet(t), namespace: "feeds"}, t: t}
 	f.clearsAway(t, f.namespace)
 	f.follows(t, "protect-an-application", "1. Deploy Miniflux", "make miniflux", "")
+	f.kubectl(t, "direct-north-1", "label namespace/feeds pod-security.kubernetes.io/enforce=baseline")
+	f.apply(t, "direct-north-1", `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: reports, namespace: feeds},
+		spec: {podSelector: {matchLabels: {app: reports}}}}`)
 	f.follows(t, "protect-an-application", "2. Protect it", ",south-1", "")
+	says(t, f.kubectl(t, "direct-north-2", "get namespace/feeds networkpolicy/reports --show-labels"), "enforce=baseline", "app=reports")
 	f.kubectl(t, "hub", `patch tapp/db --type merge -p {"spec":{"probe":{"recoveryTimeoutSeconds":35}}}`)
 	f.follows(t, "runs", "When the application does not serve", "-n pay", "-n feeds", "ledger", "db")
 	f.client = f.newWebClient("web.feeds.example.test", "31280")

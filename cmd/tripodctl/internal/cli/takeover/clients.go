@@ -39,6 +39,9 @@ func (t *Takeover) planClients(ctx context.Context, members []v1alpha1.DatasetMe
 	scope := clientScope{t.Request, &t.findings, t.hub, t.clusters, t.guarded, members}
 	t.services, t.workloads = serviceConversion{clientScope: scope}, standbyWorkloads{clientScope: scope}
 	t.services.detached = scope.hasDetachedRoute(ctx)
+	if t.replicas == nil {
+		t.services.restrictions = scope.planStandbyNamespaces(ctx)
+	}
 	rules := t.mysqlRules
 	if len(members) > 0 && !t.layout.isMySQL() {
 		rules.restricted = restrictedHBARules(members[0].Parameters[parameters.Rules])

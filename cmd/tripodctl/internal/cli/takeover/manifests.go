@@ -145,6 +145,11 @@ func (t *Takeover) PrintManifests(out io.Writer) error {
 		return fmt.Errorf("the manifests would conflict with what an earlier protection of %s has left. Run the command with --yes first, "+
 			"and then with -o yaml", t.Set)
 	}
+	comment, err := t.restrictionsComment()
+	if err != nil {
+		return err
+	}
+	fmt.Fprint(out, comment)
 	return printYAML(out, t.printed)
 }
 

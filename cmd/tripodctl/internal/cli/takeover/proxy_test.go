@@ -75,8 +75,9 @@ func TestANodePortThatWouldBypassRestrictionsIsRefused(t *testing.T) {
 		"the same without Services":  {cardsCase{inA: ingress, inB: ingress, request: Request{KeepServices: true}}, 1, true},
 		"an address rule":            {cardsCase{rules: "host all all 10.1.0.0/16 md5", request: Request{Proxy: proxyNone}}, 1, true},
 		"a firewall":                 {cardsCase{inA: ingress, inB: ingress, request: Request{NodePortFirewalled: true}}, 0, false},
-		"a standby without a policy": {cardsCase{inA: ingress, request: Request{NodePortFirewalled: true}}, 1, false},
-		"that one without a proxy":   {cardsCase{inA: ingress, request: Request{NodePortFirewalled: true, Proxy: proxyNone}}, 1, false},
+		"a standby that gets a copy": {cardsCase{inA: ingress, request: Request{NodePortFirewalled: true}}, 0, false},
+		"a standby without a policy": {cardsCase{inA: ingress, inB: otherPod, request: Request{NodePortFirewalled: true}}, 1, false},
+		"that one without a proxy":   {cardsCase{inA: ingress, inB: otherPod, request: Request{NodePortFirewalled: true, Proxy: proxyNone}}, 1, false},
 	} {
 		taken, _ := c.plan(t)
 		members := taken.replicas

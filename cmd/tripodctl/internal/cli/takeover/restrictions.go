@@ -84,11 +84,11 @@ func (c *serviceConversion) checkProxy(ctx context.Context, rules addressRules) 
 	}
 }
 
-// checkIngressPolicies names the NetworkPolicies that restrict the database's clients, and refuses a standby's cluster that has none.
+// checkIngressPolicies names the NetworkPolicies that restrict the database's clients, and refuses a standby's cluster that will have none.
 func (c *serviceConversion) checkIngressPolicies(ctx context.Context) (restricting []string) {
 	for _, cluster := range c.all() {
 		policies, err := listPolicies(ctx, c.clusters[cluster], c.Set.Namespace)
-		switch names := c.restrictingPolicies(policies); {
+		switch names := c.restrictingPolicies(append(policies, c.restrictions[cluster].policies...)); {
 		case err != nil:
 			c.miss("the NetworkPolicies of cluster %s cannot be read, so they could lose their effect: %v", cluster, err)
 		case cluster == c.Cluster:

@@ -30,6 +30,8 @@ type serviceConversion struct {
 	proxy *v1alpha1.ServiceProxy
 	// existing holds the namespace's Services by cluster.
 	existing map[string][]corev1.Service
+	// restrictions holds what the standbys' namespaces will get from the original's, by cluster.
+	restrictions map[string]namespaceRestrictions
 	// detached is true if an earlier protection has left a GlobalService, whose DNS name clients may still use.
 	detached bool
 }

@@ -41,6 +41,7 @@ func (t *Takeover) Steps() *procedure.Steps {
 }
 
 func (t *Takeover) addDatabaseSteps(s *procedure.Steps) {
+	t.addRestrictionSteps(s)
 	s.Add(t.optIn, "label namespace %s in %s, so that the hub may manage objects in it", t.Set.Namespace, strings.Join(t.all(), ", "))
 	t.addCleanupSteps(s)
 	if len(t.objects) > 0 {
