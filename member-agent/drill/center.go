@@ -150,6 +150,9 @@ func (c *Center) prepare(ctx context.Context, o Order, standby netip.AddrPort, c
 			return err
 		}
 	}
+	if err := c.admitToStandby(ctx, o, standby, space); err != nil {
+		return err
+	}
 	return config.create(ctx, c.client, o.Place())
 }
 

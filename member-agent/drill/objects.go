@@ -12,13 +12,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/internal/traffic/netpolicy"
 )
 
 const (
 	podName       = "drill"
 	runAnnotation = "tripod.dev/run"
 	uidAnnotation = "tripod.dev/run-uid"
-	drillLabel    = "tripod.dev/drill"
+	drillLabel    = netpolicy.LabelDrill
 	programs      = "/tripod"
 	// shortest is the least time after which a pod is ended that nobody asks for.
 	shortest = 15 * time.Minute

@@ -54,7 +54,7 @@ keys:
   tripod.dev/config-revision: On a pod template in a cluster, the revision that last changed a ConfigMap or Secret of the pods. A new value replaces the pods.
   tripod.dev/credentials-changed: The agent sets it on a pod, so that the kubelet refreshes the pod's mounted Secrets immediately.
   tripod.dev/dataset: Marks a dataset's volume claims, so that its consistency group selects them, and the data that was set aside from it.
-  tripod.dev/drill: Marks the namespace that a drill has created.
+  tripod.dev/drill: Marks the namespace that a drill has created, its copy of the database, and the NetworkPolicy that admits that copy to the standby.
   tripod.dev/drill-command: On a pod template, the command that checks the restored volume in a drill, as a JSON array.
   tripod.dev/drill-role: On the pods of a drill that starts the application, selects their NetworkPolicy.
   tripod.dev/expendable: On a Velero Backup, records that the backup has failed or that a newer good one exists.

@@ -14,11 +14,15 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
+// LabelDrill marks the namespace of a drill, its copy of the database, and the policy that admits that copy to the standby.
+const LabelDrill = "tripod.dev/drill"
+
 // Isolating returns those of a namespace's policies that restrict a pod in one direction. It omits the policies that the
-// agent has derived for a proxy.
+// agent has added for a proxy or a drill.
 func Isolating(policies []*networkingv1.NetworkPolicy, pod map[string]string, direction networkingv1.PolicyType) []*networkingv1.NetworkPolicy {
 	return slices.DeleteFunc(slices.Clone(policies), func(p *networkingv1.NetworkPolicy) bool {
-		return p.Labels[v1alpha1.LabelTrafficDriver] != "" || !slices.Contains(p.Spec.PolicyTypes, direction) || !Matches(&p.Spec.PodSelector, pod)
+		return p.Labels[v1alpha1.LabelTrafficDriver] != "" || p.Labels[LabelDrill] != "" ||
+			!slices.Contains(p.Spec.PolicyTypes, direction) || !Matches(&p.Spec.PodSelector, pod)
 	})
 }
 

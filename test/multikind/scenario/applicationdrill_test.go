@@ -54,6 +54,12 @@ func TestS200ADrillStartsTheApplicationOnlyInIsolation(t *testing.T) {
 
 	f.wantWorkerToPayOutsideADrill()
 	t.Run("the proxy keeps the effect of a NetworkPolicy", f.wantProxyToDenyAClient)
+
+	// That policy isolates the standby, and does not admit the drill.
+	f.kubectl(t, "hub", `patch tapp/db --type merge -p {"spec":{"applicationDrill":null}}`)
+	f.awaitReady()
+	f.exits(0, "drill", "feeds/db", "--in", "north-2")
+	f.kubectl(t, "direct-north-2", "wait networkpolicy --selector tripod.dev/drill --for delete --timeout 1m")
 }
 
 func (f *drilledFeeds) startPartner() netip.AddrPort {
