@@ -30,8 +30,9 @@ func takeovers() []Scenario {
 			Passes: "The [proxy](services.md#the-proxy) ends every connection within 2 s of the promotion, and the pool writes again. No row is lost.",
 			variants: []variant{
 				{"A node with a proxy loses power", "No write of a client on another node fails."},
+				{"The proxy is `Shared`, and the node of one pod loses power", "New connections avoid that node before Kubernetes notices the loss."},
 			},
-			Proofs: []Proof{sometimes("TestS194AConnectionPoolWithoutTimeoutsRecovers")}},
+			Proofs: []Proof{sometimes("TestS194AConnectionPoolWithoutTimeoutsRecovers"), sometimes("TestS194ASharedProxySurvivesTheLossOfANode")}},
 		{ID: "S195", Disaster: "Miniflux is restarted, switches over with a stale password and with the right one, and loses its center",
 			Passes: "The Secret follows the active cluster. Preflight names a stale one, and a rule that rejects Miniflux. " +
 				"The failed switchover exits with code 5 and returns. Each [reported outage](compliance.md#application-rto) is within 2 s of a client's.",

@@ -80,7 +80,7 @@ func (s *shop) awaitThreads(t *testing.T, pool, result string, since time.Time) 
 }
 
 // deployJavaClient protects a database in north-2, and starts its client in north-1.
-func (f *Fleet) deployJavaClient(t *testing.T) *shop {
+func (f *Fleet) deployJavaClient(t *testing.T, proxyMode string) *shop {
 	s := &shop{Fleet: f, namespace: "pooled", port: 30620}
 	plain, err := os.ReadFile(folder + "/deploy/postgresql/plain.yaml")
 	noError(t, err)
@@ -99,8 +99,8 @@ func (f *Fleet) deployJavaClient(t *testing.T) *shop {
 	s.apply(t, "direct-north-2", rename.Replace(string(plain)))
 	s.kubectl(t, "direct-north-2", "rollout status statefulset/postgres --timeout 3m")
 	cards{s}.awaitKubectl(t, "north-2", []string{"exec", "postgres-0", "--", "psql", "-U", "shop", "-c", "CREATE TABLE orders (key text PRIMARY KEY)"})
-	cards{s}.tripodctl(t, fmt.Sprintf("protect pooled/postgres --cluster north-2 --to north-1,south-1 --port %d --yes --address north-1=%s,north-2=%s",
-		s.port, f.address("north-1"), f.address("north-2")))
+	cards{s}.tripodctl(t, fmt.Sprintf("protect pooled/postgres --cluster north-2 --to north-1,south-1 --port %d --yes --address north-1=%s,north-2=%s --proxy %s",
+		s.port, f.address("north-1"), f.address("north-2"), proxyMode))
 	s.kubectl(t, "hub", "wait tapp/postgres --for condition=Ready --timeout 3m")
 	s.kubectl(t, "direct-north-1", "create configmap writer --from-file testdata/Writer.java")
 	s.apply(t, "direct-north-1", fmt.Sprintf(javaClient, f.address("north-2")))
@@ -110,7 +110,7 @@ func (f *Fleet) deployJavaClient(t *testing.T) *shop {
 
 // S194: HikariCP and pgJDBC run with their default settings, which include no timeout for a result.
 func TestS194AConnectionPoolWithoutTimeoutsRecovers(t *testing.T) {
-	s, ctx := fleetWithWorkers(t).deployJavaClient(t), t.Context()
+	s, ctx := fleetWithWorkers(t).deployJavaClient(t, "auto"), t.Context()
 	started := s.awaitThreads(t, "service", "ok", time.Time{})
 	s.awaitThreads(t, "direct", "ok", time.Time{})
 	s.forwardsToPrimary(t)
@@ -121,10 +121,40 @@ func TestS194AConnectionPoolWithoutTimeoutsRecovers(t *testing.T) {
 	if slices.ContainsFunc(s.javaWrites(t), func(w javaWrite) bool { return w.result != "ok" && w.at.After(started) }) {
 		t.Error("a write failed although only another node was lost")
 	}
+	s.wantPoolToSurviveAFailover(t)
+}
+
+// S194: clusters that are old or large get two proxy pods instead of one on each node.
+func TestS194ASharedProxySurvivesTheLossOfANode(t *testing.T) {
+	s, ctx := fleetWithWorkers(t).deployJavaClient(t, "shared"), t.Context()
+	s.awaitThreads(t, "service", "ok", time.Time{})
+	s.kubectl(t, "direct-north-1", "wait deployment --selector tripod.dev/proxy --for jsonpath={.status.readyReplicas}=2 --timeout 1m")
+	nodes := strings.Fields(s.kubectl(t, "direct-north-1", "get pods --selector tripod.dev/proxy -o jsonpath={.items[*].spec.nodeName}"))
+	if slices.Sort(nodes); len(nodes) != 2 || nodes[0] == nodes[1] {
+		t.Fatalf("the proxy runs on the nodes %v", nodes)
+	}
+	service := strings.TrimSpace(s.kubectl(t, "direct-north-1", "get service/postgres -o jsonpath={.spec.clusterIP}"))
+
+	loss, err := s.Inject(ctx, fault.Fault{Kind: fault.PowerOffNode, Node: nodes[1]})
+	noError(t, err)
+	// The deadline precedes Kubernetes' own reaction to a lost node. Ten connections would hardly all avoid a dead endpoint by chance.
+	noError(t, s.await(ctx, 25*time.Second, "ten new connections in a row succeed", func(ctx context.Context) (string, error) {
+		_, err := s.Kubectl(ctx, nil, "--context", "direct-north-1", "-n", s.namespace, "exec", "postgres-0", "--", "sh", "-ec",
+			"for i in 0 1 2 3 4 5 6 7 8 9; do psql 'postgresql://shop:shop-demo-only@"+service+"/shop?connect_timeout=2' -c 'SELECT 1'; done")
+		return "", err
+	}))
+	t.Logf("new connections have avoided the lost node after %v", time.Since(loss.Wall))
+	s.wantPoolToSurviveAFailover(t)
+}
+
+// wantPoolToSurviveAFailover repairs the lab, and then cuts the power of the primary's center.
+func (s *shop) wantPoolToSurviveAFailover(t *testing.T) {
+	ctx := t.Context()
 	noError(t, s.Repair(ctx))
 	noError(t, s.AwaitClusters(ctx))
 	noError(t, s.AwaitApplication(ctx, 3*time.Minute))
 	s.kubectl(t, "hub", "wait tapp/postgres --for condition=Ready --timeout 3m")
+	s.awaitThreads(t, "service", "ok", time.Now())
 	s.awaitThreads(t, "direct", "ok", time.Now())
 
 	loss, err := s.Inject(ctx, fault.Fault{Kind: fault.PowerOff, Center: "north-2"})
