@@ -54,7 +54,7 @@ func admitOrder(ctx context.Context, c *check, old runtime.Object, object *unstr
 
 func usableClustersOfOrder(ctx context.Context, c *check, order *v1alpha1.ReleaseOrder) string {
 	usable := releaseorder.UsableClusters{}
-	for _, namespace := range namespacesOf(order) {
+	for _, namespace := range releaseorder.Namespaces(order) {
 		everywhere := &v1alpha1.Placement{ObjectMeta: metav1.ObjectMeta{Namespace: namespace}}
 		usable[namespace] = strings.Split(usableClusters(ctx, c, nil, everywhere), ",")
 	}
@@ -96,7 +96,7 @@ func checkReleaseOrder(ctx context.Context, c *check, before, order *v1alpha1.Re
 	}
 	requireOrderSupport(c, "a ReleaseOrder")
 	if order.Spec.Override != "" {
-		for _, namespace := range append(namespacesOf(order), order.Namespace) { // It lifts the freezes of all these namespaces.
+		for _, namespace := range append(releaseorder.Namespaces(order), order.Namespace) { // It lifts the freezes of all these namespaces.
 			c.require(ctx, onTripod(v1alpha1.VerbBreakGlass, "releaseorders", namespace, order.Name), "setting spec.override")
 		}
 	}

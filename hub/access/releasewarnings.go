@@ -7,28 +7,18 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/release/freeze"
 	"tripod.dev/tripod/internal/release/releaseorder"
 )
 
-// namespacesOf returns the sorted namespaces of an order's Placements.
-func namespacesOf(order *v1alpha1.ReleaseOrder) []string {
-	names := sets.New[string]()
-	for _, app := range order.Spec.Applications {
-		names.Insert(releaseorder.PlacementOf(order, app).Namespace)
-	}
-	return sets.List(names)
-}
-
 func warnAboutFreezes(ctx context.Context, c *check, order *v1alpha1.ReleaseOrder) error {
 	if order.Spec.Override == v1alpha1.OverrideBreakGlass {
 		return nil
 	}
 	windows, err := list[v1alpha1.FreezeWindow](ctx, c.rules, tripod("freezewindows"))
-	for _, namespace := range namespacesOf(order) {
+	for _, namespace := range releaseorder.Namespaces(order) {
 		for _, window := range windows {
 			if active, _ := freeze.Active(window.Spec, namespace, time.Now()); active {
 				c.warn(fmt.Sprintf("the order will wait until FreezeWindow %s ends, which blocks releases in namespace %s (%q)",
@@ -42,7 +32,7 @@ func warnAboutFreezes(ctx context.Context, c *check, order *v1alpha1.ReleaseOrde
 // warnAboutDependencies compares the order of spec.applications with dependsOn of the Applications that the user can list.
 func warnAboutDependencies(ctx context.Context, c *check, order *v1alpha1.ReleaseOrder) error {
 	owners := map[types.NamespacedName]*v1alpha1.Application{} // by Placement
-	for _, namespace := range namespacesOf(order) {
+	for _, namespace := range releaseorder.Namespaces(order) {
 		if !c.may(ctx, onTripod("list", "applications", namespace, "")) {
 			continue
 		}

@@ -68,12 +68,12 @@ func (s *stamp) validateReleaseApproval(ctx context.Context, a admission.Attribu
 	}
 	name := a.GetUserInfo().GetName()
 	requester := name == order.Spec.Requester || name == order.Spec.Impersonator
-	switch {
+	switch denied := s.namespaceWithoutApprove(ctx, a.GetUserInfo(), key, order); {
 	case requester && approval.Spec.Decision == v1alpha1.DecisionApprove:
 		return admission.NewForbidden(a, fmt.Errorf("user %q requested ReleaseOrder %s and therefore cannot approve it. A different user must approve it", name, key))
-	case !requester && !s.mayApproveRelease(ctx, a.GetUserInfo(), key):
+	case !requester && denied != "":
 		return admission.NewForbidden(a, fmt.Errorf("user %q may not approve or reject ReleaseOrder %s. "+
-			`That requires the RBAC verb "approve" on releaseorders in its namespace, which the role tripod:approver grants`, name, key))
+			`That requires the RBAC verb "approve" on releaseorders in namespace %s, which the role tripod:approver grants`, name, key, denied))
 	case order.UID == "":
 		return admission.NewForbidden(a, fmt.Errorf("ReleaseOrder %s does not exist. `tripodctl release list` lists the orders", key))
 	}
@@ -93,12 +93,22 @@ func (s *stamp) validateReleaseApproval(ctx context.Context, a admission.Attribu
 	}}
 }
 
-func (s *stamp) mayApproveRelease(ctx context.Context, who user.Info, key types.NamespacedName) bool {
-	decision, _, _ := s.authorizer.Authorize(ctx, authorizer.AttributesRecord{
-		User: who, Verb: "approve", APIGroup: releaseOrderResource.Group, APIVersion: releaseOrderResource.Version,
-		Resource: releaseOrderResource.Resource, Namespace: key.Namespace, Name: key.Name, ResourceRequest: true,
-	})
-	return decision == authorizer.DecisionAllow
+// namespaceWithoutApprove returns a namespace of the order or of its Placements in which a user lacks the verb approve,
+// or an empty string.
+func (s *stamp) namespaceWithoutApprove(ctx context.Context, who user.Info, key types.NamespacedName, order *v1alpha1.ReleaseOrder) string {
+	for _, namespace := range append([]string{key.Namespace}, releaseorder.Namespaces(order)...) {
+		request := authorizer.AttributesRecord{
+			User: who, Verb: "approve", APIGroup: releaseOrderResource.Group, APIVersion: releaseOrderResource.Version,
+			Resource: releaseOrderResource.Resource, Namespace: namespace, ResourceRequest: true,
+		}
+		if namespace == key.Namespace { // In another namespace, the same name means another order.
+			request.Name = key.Name
+		}
+		if decision, _, _ := s.authorizer.Authorize(ctx, request); decision != authorizer.DecisionAllow {
+			return namespace
+		}
+	}
+	return ""
 }
 
 // checkReleaseApproval returns why an Approval would not count. The error continues a sentence whose subject is the order.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -34,6 +35,15 @@ func ParseResourceName(text string) (types.NamespacedName, bool) {
 // PlacementOf returns the Placement that an application of the order names.
 func PlacementOf(o *v1alpha1.ReleaseOrder, app v1alpha1.ReleaseApplication) types.NamespacedName {
 	return types.NamespacedName{Namespace: cmp.Or(app.Namespace, o.Namespace), Name: cmp.Or(app.Placement, app.Name)}
+}
+
+// Namespaces returns the sorted namespaces of an order's Placements.
+func Namespaces(o *v1alpha1.ReleaseOrder) []string {
+	names := sets.New[string]()
+	for _, app := range o.Spec.Applications {
+		names.Insert(PlacementOf(o, app).Namespace)
+	}
+	return sets.List(names)
 }
 
 // Stages returns the stages of the spec, followed by the implicit last stage.
