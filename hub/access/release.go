@@ -16,6 +16,7 @@ import (
 	"k8s.io/apiserver/pkg/audit"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/release/releaseorder"
 	"tripod.dev/tripod/internal/release/revision"
 	"tripod.dev/tripod/placement"
 	"tripod.dev/tripod/placement/podsecurity"
@@ -110,7 +111,9 @@ func checkReleasePolicyChange(c *check, before, after *v1alpha1.Placement) {
 
 // checkUnreleased checks the change of a placement that has unreleased changes.
 func checkUnreleased(c *check, before, after *v1alpha1.Placement) {
-	switch {
+	switch rejected := releaseorder.CheckNotRejected(before, before.Status.Release.LatestRevision); {
+	case after.Spec.Release == nil && rejected != nil:
+		c.refuseAlways("spec.release cannot be removed, because %v", rejected)
 	case after.Spec.Release == nil && after.Annotations[revision.AnnotationDeployUnreleased] != "true":
 		c.refuseAlways("spec.release cannot be removed, because the Placement's unreleased changes would reach all clusters at once. "+
 			"Revert those changes, or release them with `tripodctl release start %s/%s`. To deploy them at once, annotate the Placement with %s=true",
@@ -165,6 +168,10 @@ func checkReleaseRequest(ctx context.Context, c *check, before, after *v1alpha1.
 	if release := before.Status.Release; release != nil && request.Revision > 0 && request.Revision < release.MinRevision {
 		c.refuseAlways("revision %d is incompatible with a migration that has already started. Release revision %d or a later one",
 			request.Revision, release.MinRevision)
+	}
+	// The controller checks a request for the current templates, because the status may not show the user's last edit yet.
+	if err := releaseorder.CheckNotRejected(before, request.Revision); err != nil {
+		c.refuseAlways("%v", err)
 	}
 	return requireRelease(ctx, c, before, after, request.Revision)
 }

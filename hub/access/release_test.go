@@ -19,6 +19,7 @@ func TestStagingIsRefusedUntilAllMembersAreUpgraded(t *testing.T) {
 
 func TestChangingSelectorsWithUnreleasedEditsWarns(t *testing.T) {
 	before := &v1alpha1.Placement{Spec: v1alpha1.PlacementSpec{Release: &v1alpha1.ReleasePolicy{}, Resources: []v1alpha1.ResourceSelector{{Name: "moved"}}}}
+	before.Status.Release = &v1alpha1.ReleaseStatus{}
 	after, c := before.DeepCopy(), &check{}
 	after.Spec.Resources = nil
 	if checkUnreleased(c, before, after); len(c.warnings) != 1 || len(c.refusals) != 0 {

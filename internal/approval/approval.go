@@ -55,7 +55,9 @@ func (q Request) Count(approvals []*v1alpha1.Approval, now time.Time, answers fu
 			continue
 		}
 		if a.Spec.Decision == v1alpha1.DecisionReject {
-			out.Rejected, out.Comments[a.Spec.Approver] = a.Spec.Approver, a.Spec.Comment
+			if out.Comments[a.Spec.Approver] = a.Spec.Comment; out.Rejected == "" || !q.IsRequester(a.Spec.Approver) {
+				out.Rejected = a.Spec.Approver // An approver's rejection takes precedence over the requester's.
+			}
 			continue
 		}
 		out.Comments[a.Spec.Approver] = cmp.Or(out.Comments[a.Spec.Approver], a.Spec.Comment)

@@ -21,7 +21,8 @@ import (
 // enqueueOrderLocked wakes the Placements of an order when something has changed that they copy.
 func (t *term) enqueueOrderLocked(o *v1alpha1.ReleaseOrder, e catalog.Event) {
 	before, _ := e.Before.(*v1alpha1.ReleaseOrder)
-	urgent := before == nil || before.Status.Phase != o.Status.Phase || !slices.EqualFunc(before.Status.Applications, o.Status.Applications, sameAssignments)
+	urgent := before == nil || before.Status.Phase != o.Status.Phase || before.Status.RejectedBy != o.Status.RejectedBy ||
+		!slices.EqualFunc(before.Status.Applications, o.Status.Applications, sameAssignments)
 	if !urgent && before.Status.Message == o.Status.Message {
 		return
 	}

@@ -145,6 +145,9 @@ func (n *namespace) checkRelease(b *placementState, step release.Step, number in
 	if number < step.MinRevision {
 		return fmt.Errorf("it is incompatible with a migration that has already started. Release revision %d or a later one", step.MinRevision)
 	}
+	if err := releaseorder.CheckNotRejected(b.withNextRelease(), number); err != nil {
+		return err
+	}
 	if step.Pods == nil || number == step.StableRevision || step.InProgress() && number == step.TargetRevision {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/release/releaseorder"
 	"tripod.dev/tripod/internal/release/revision"
 	"tripod.dev/tripod/placement/mirror"
 	"tripod.dev/tripod/proto/agent/delta"
@@ -58,6 +59,8 @@ func (b *placementState) releasedCondition(recorded bool) metav1.Condition {
 		return condition(reasonAwaitingImages, "%v", b.staging.unapproved)
 	case s.LatestRevision == s.StableRevision:
 		return condition(reasonReleased, "revision %d is released to all clusters", s.StableRevision)
+	case s.Revision(s.LatestRevision).RejectedBy != "":
+		return condition(v1alpha1.ReasonApprovalRejected, "%v", releaseorder.CheckNotRejected(b.withNextRelease(), s.LatestRevision))
 	case s.Revision(s.LatestRevision).Phase == v1alpha1.ReleasePending:
 		return condition(reasonAwaitingRelease, "revision %d is not released yet. To release it, run `tripodctl release start %s`", s.LatestRevision, b.key())
 	case s.Phase == v1alpha1.ReleaseFailed:
@@ -70,7 +73,10 @@ func (b *placementState) releasedCondition(recorded bool) metav1.Condition {
 
 // stalled reports whether the current templates will not be released unless a user intervenes.
 func (s *staging) stalled() bool {
-	reasons := []string{reasonReleaseFailed, reasonReleaseHalted, reasonReleaseRolledBack, v1alpha1.ReasonRevisionRefused, revision.ReasonReleaseBlocked}
+	reasons := []string{
+		reasonReleaseFailed, reasonReleaseHalted, reasonReleaseRolledBack, v1alpha1.ReasonRevisionRefused, v1alpha1.ReasonApprovalRejected,
+		revision.ReasonReleaseBlocked,
+	}
 	return slices.Contains(reasons, s.released.Reason)
 }
 
@@ -98,11 +104,17 @@ func (n *namespace) describeRelease(b *placementState, p *v1alpha1.Placement) {
 	}
 }
 
+// releasedEventTypes lists the reasons of the condition Released that cause an Event, although no release changes its phase.
+var releasedEventTypes = map[string]string{
+	v1alpha1.ReasonRevisionRefused:  corev1.EventTypeWarning,
+	v1alpha1.ReasonApprovalRejected: corev1.EventTypeWarning,
+}
+
 // recordReleaseEvents writes an Event for each new revision, stage and phase.
 func (t *term) recordReleaseEvents(before, p *v1alpha1.Placement) {
-	if now := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionReleased); now != nil && now.Reason == v1alpha1.ReasonRevisionRefused {
+	if now := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionReleased); now != nil && releasedEventTypes[now.Reason] != "" {
 		if had := meta.FindStatusCondition(before.Status.Conditions, now.Type); had == nil || had.Reason != now.Reason {
-			t.recordEvent(p, corev1.EventTypeWarning, v1alpha1.ReasonRevisionRefused, now.Message)
+			t.recordEvent(p, releasedEventTypes[now.Reason], now.Reason, now.Message)
 		}
 	}
 	had, now := before.Status.Release, p.Status.Release

@@ -58,11 +58,22 @@ func (n *namespace) recordDraft(ctx context.Context, b *placementState) bool {
 		s.next.LatestRevision = s.next.StableRevision
 	case n.storeDraft(ctx, b):
 		s.stored.Changes, s.stored.Warning = describeChanges(stable, cmp.Or(n.catalog.Content(n.name, s.stored), &s.draft))
+		s.stored.RejectedBy = n.rejectionOfDraft(b)
 		release.Record(s.next, *s.stored, n.orderedRevisions(b)...)
 	default:
 		return false
 	}
 	return true
+}
+
+// rejectionOfDraft returns the user who has rejected a stored revision with the draft's content, or an empty string.
+func (n *namespace) rejectionOfDraft(b *placementState) string {
+	for _, r := range b.staging.next.Revisions {
+		if r.RejectedBy != "" && sameContent(&b.staging.draft, n.catalog.Content(n.name, &r)) {
+			return r.RejectedBy
+		}
+	}
+	return ""
 }
 
 // recordFirst stages a running placement immediately. A new placement first waits for all of its templates.

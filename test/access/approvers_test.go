@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/rand"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 const approvalStage = "stages: [{name: all, soakSeconds: 0, approval: {required: 1}}]"
@@ -55,4 +56,44 @@ func (f *fleet) approversNeedEveryNamespace(t *testing.T) {
 	f.root.rightsHold(t)
 	colleague.creates(t, decision(order, v1alpha1.DecisionApprove))
 	f.north.awaits(t, "ConfigMap prod/staged", `"a":"b"`)
+}
+
+func releaseRequest(revision int64) string {
+	return fmt.Sprintf(`metadata: {annotations: {tripod.dev/release-request: '{"id":%q,"revision":%d}'}}`, rand.String(8), revision)
+}
+
+func (f *fleet) rejectionsBind(t *testing.T) {
+	exhaustive.Only(t)
+	const name, placement, template = "ReleaseOrder vetoed/first", "Placement vetoed/staged", "ConfigMap vetoed/staged"
+	team, ctx := f.team(t, "vetoed"), t.Context()
+	order := func(revision int, more string) string {
+		return manifest(name, fmt.Sprintf("spec: {applications: [{name: staged, revision: %d}], %s}", revision, more))
+	}
+	f.stageForOrders(t, "vetoed")
+	team.creates(t, order(2, approvalStage))
+	f.holder(t, "vera", "tripod:approver").creates(t, decision(f.awaitApprovalRequest(t, name), v1alpha1.DecisionReject))
+	f.awaitDeletable(t, name, "Aborted")
+	must(t, team.delete(ctx, name))
+	team.awaits(t, placement, `"reason":"`+v1alpha1.ReasonApprovalRejected)
+	team.awaits(t, "Event vetoed/", `"reason":"`+v1alpha1.ReasonApprovalRejected)
+	contains(t, team.tripodctl(t, 0, "release history vetoed/staged"), "vera")
+	contains(t, team.tripodctl(t, 1, "release start vetoed/staged"), `"vera"`)
+	refused(t, team.patch(ctx, placement, releaseRequest(2)), `"vera"`)
+	refused(t, team.create(ctx, order(2, "")), `"vera"`)
+	refused(t, team.patch(ctx, placement, "{metadata: {annotations: {tripod.dev/deploy-unreleased: 'true'}}, spec: {release: null}}"), `"vera"`)
+
+	// The same content under a new number stays rejected, also with the trigger Automatic.
+	must(t, team.patch(ctx, template, "data: {a: c}"))
+	team.awaits(t, placement, `"latestRevision":3`)
+	must(t, team.patch(ctx, template, "data: {a: b}"))
+	team.awaits(t, placement, `"latestRevision":4`)
+	must(t, team.patch(ctx, placement, "spec: {release: {trigger: Automatic}}"))
+	team.awaits(t, placement, `"number":4,"phase":"Failed","rejectedBy":"vera"`)
+	if text := f.north.awaits(t, template, there); strings.Contains(text, `"data"`) {
+		t.Errorf("the cluster has the rejected content: %s", text)
+	}
+
+	must(t, team.patch(ctx, placement, "spec: {release: {trigger: Manual}}"))
+	f.root.creates(t, order(4, "override: BreakGlass, reason: INC-1"))
+	f.north.awaits(t, template, `"a":"b"`)
 }

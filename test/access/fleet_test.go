@@ -54,6 +54,7 @@ func TestAccess(t *testing.T) {
 	t.Run("revisions are checked for new clusters", f.revisionsAreCheckedForNewClusters)
 	t.Run("release orders grant no permission", f.releaseOrdersGrantNothing)
 	t.Run("an approver needs every released namespace", f.approversNeedEveryNamespace)
+	t.Run("a rejected revision stays rejected", f.rejectionsBind)
 	t.Run("a namespace must be lent", f.namespaceMustBeLent)
 	t.Run("bindings mean what was judged", f.bindingsMeanWhatWasJudged)
 	t.Run("a forged revision holds nothing", f.forgedRevision)

@@ -11,7 +11,7 @@ import (
 
 func versionOf(kind string) string {
 	switch kind {
-	case "ConfigMap", "Secret", "Namespace", "ServiceAccount", "Pod", "Service", "PersistentVolumeClaim":
+	case "ConfigMap", "Secret", "Namespace", "Event", "ServiceAccount", "Pod", "Service", "PersistentVolumeClaim":
 		return "v1"
 	case "PriorityClass":
 		return "scheduling.k8s.io/v1"

@@ -111,7 +111,7 @@ reasons:
   Applied: The placement's objects are applied in the selected clusters, or a KeySpace's template is applied to its cells.
   ApplyFailed: The cluster's API server did not accept an object of the route, or the hub did not accept an object of a cell template. The write is retried.
   ApprovalNeeded: The run waits for an approval, or a failover of the application would.
-  ApprovalRejected: A user rejected a stage, which aborts the ReleaseOrder.
+  ApprovalRejected: A user rejected a stage, which aborts the ReleaseOrder. On a Placement, an approver has rejected the latest revision.
   ApprovalRequired: A stage of the ReleaseOrder waits for approvals.
   AsDeclared: The datasets or backups are as their specs declare.
   AvailabilityUnknown: The hub cannot tell whether an application serves clients. In the condition Running, a custom resource owns no workload and reports no ready replicas.

@@ -1365,6 +1365,11 @@ spec:
                           description: Phase is the phase of the revision's last release,
                             or Pending if it has had none.
                           type: string
+                        rejectedBy:
+                          description: |-
+                            RejectedBy is the approver who rejected a ReleaseOrder for this revision, or for an earlier one with the same content.
+                            Only an order with the override BreakGlass can release a rejected revision.
+                          type: string
                         warning:
                           description: Warning describes a change that the health
                             checks of a release cannot verify.

@@ -472,8 +472,8 @@ spec:
                 type: string
               override:
                 description: |-
-                  Override is BreakGlass to ignore freeze windows, and to allow a revision from before a point of no return. It
-                  requires the RBAC verb break-glass on releaseorders.
+                  Override is BreakGlass to ignore freeze windows and the approvals that a namespace requires, and to allow a rejected
+                  revision or one from before a point of no return. It requires the RBAC verb break-glass on releaseorders.
                 enum:
                 - BreakGlass
                 type: string
@@ -1144,6 +1144,10 @@ spec:
               reason:
                 description: Reason is a CamelCase identifier that explains a phase
                   other than Progressing and Succeeded.
+                type: string
+              rejectedBy:
+                description: RejectedBy is the approver who rejected the order, and
+                  with it the order's revisions.
                 type: string
               resumeToken:
                 description: ResumeToken is set during a pause that a user can end

@@ -33,6 +33,9 @@ const (
 	// AnnotationHosts on a hub namespace reserves DNS names, with their subdomains, for the GlobalServices of that
 	// namespace. The names are separated by commas.
 	AnnotationHosts = "tripod.dev/hosts"
+	// AnnotationRequiredApprovals on a hub namespace is the number of users, from 1 to 16, who must approve each release
+	// in that namespace. Changing it requires the cluster-wide verb mandate on releaseorders.
+	AnnotationRequiredApprovals = "tripod.dev/required-approvals"
 	// LabelHubNamespace on a cluster's namespace opts it in to being managed from the hub namespace of the same name.
 	// The value is the UID of the hub namespace, or "true" to accept any UID.
 	LabelHubNamespace = "tripod.dev/hub-namespace"

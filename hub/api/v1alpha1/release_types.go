@@ -179,6 +179,9 @@ type PlacementRevision struct {
 	Changes string `json:"changes,omitempty"`
 	// Warning describes a change that the health checks of a release cannot verify.
 	Warning string `json:"warning,omitempty"`
+	// RejectedBy is the approver who rejected a ReleaseOrder for this revision, or for an earlier one with the same content.
+	// Only an order with the override BreakGlass can release a rejected revision.
+	RejectedBy string `json:"rejectedBy,omitempty"`
 }
 
 // InProgress reports whether a release has started and has not ended. It accepts a nil receiver.

@@ -60,8 +60,8 @@ type ReleaseOrderSpec struct {
 	// Reason describes the change for approvers and auditors, for example with a ticket number.
 	// +kubebuilder:validation:MaxLength=1024
 	Reason string `json:"reason,omitempty"`
-	// Override is BreakGlass to ignore freeze windows, and to allow a revision from before a point of no return. It
-	// requires the RBAC verb break-glass on releaseorders.
+	// Override is BreakGlass to ignore freeze windows and the approvals that a namespace requires, and to allow a rejected
+	// revision or one from before a point of no return. It requires the RBAC verb break-glass on releaseorders.
 	Override RunOverride `json:"override,omitempty"`
 	// Control pauses, resumes or aborts the release.
 	Control ReleaseControl `json:"control,omitempty,omitzero"`

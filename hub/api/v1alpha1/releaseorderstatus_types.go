@@ -47,6 +47,8 @@ type ReleaseOrderStatus struct {
 	ResumeToken string `json:"resumeToken,omitempty"`
 	// PointOfNoReturn names the migration step since whose start the order cannot be rolled back.
 	PointOfNoReturn string `json:"pointOfNoReturn,omitempty"`
+	// RejectedBy is the approver who rejected the order, and with it the order's revisions.
+	RejectedBy string `json:"rejectedBy,omitempty"`
 	// StartedAt is when the order left the phase Pending.
 	StartedAt *metav1.MicroTime `json:"startedAt,omitempty"`
 	// RollbackStartedAt is when the hub decided to roll back.

@@ -125,11 +125,13 @@ func CheckPlacement(o *v1alpha1.ReleaseOrder, app v1alpha1.ReleaseApplication, p
 		return fmt.Errorf("Placement %s has no revision %d. `tripodctl release history %[1]s` lists its revisions", key, app.Revision)
 	case revision.Digest != app.Digest:
 		return fmt.Errorf("revision %d of Placement %s does not have the digest in the order. Review the revision, and create another order", app.Revision, key)
-	case app.Revision < p.Status.Release.MinRevision && o.Spec.Override != v1alpha1.OverrideBreakGlass:
+	case o.Spec.Override == v1alpha1.OverrideBreakGlass:
+		return nil
+	case app.Revision < p.Status.Release.MinRevision:
 		return fmt.Errorf("revision %d of Placement %s is incompatible with a migration that has already started. Release revision %d or a later one",
 			app.Revision, key, p.Status.Release.MinRevision)
 	}
-	return nil
+	return CheckNotRejected(p, app.Revision)
 }
 
 // CheckAgent returns an error unless a cluster's agent supports spec.release.pods.

@@ -35,6 +35,12 @@ func NeedsOrder(s *v1alpha1.ReleaseStatus) bool {
 	return s.Order != nil || s.Phase == v1alpha1.ReleaseHalted
 }
 
+// LacksRejection reports whether a Placement that is reserved for an order has yet to record the order's rejection.
+// The stable revision is never marked, because a rollback must be able to return to it.
+func LacksRejection(s *v1alpha1.ReleaseStatus, o *v1alpha1.ReleaseOrder) bool {
+	return o.Status.RejectedBy != "" && s.TargetRevision != s.StableRevision && s.Revision(s.TargetRevision).RejectedBy == ""
+}
+
 // Follow reserves the Placement p for an order, copies the order's assignments, and frees the Placement when the order
 // has finished. If the Placement is reserved, o must be that order, or nil if the order was deleted. It must not be
 // older than in any earlier call. Call Assign afterwards.
@@ -52,6 +58,9 @@ func (s Step) Follow(o *v1alpha1.ReleaseOrder, p *v1alpha1.Placement) {
 		}
 		s.Order = &v1alpha1.ReleaseOrderReference{Namespace: o.Namespace, Name: o.Name, UID: o.UID}
 		s.TargetRevision, s.Stages, s.SkipUnavailable = app.Revision, nil, false
+	}
+	if LacksRejection(s.ReleaseStatus, o) {
+		s.Revision(s.TargetRevision).RejectedBy = o.Status.RejectedBy
 	}
 	if planned != nil {
 		s.MinRevision, s.Clusters = max(s.MinRevision, planned.MinRevision), nil

@@ -46,9 +46,13 @@ func (apps applications) named(name string) *application {
 	return apps[slices.IndexFunc(apps, func(a *application) bool { return a.spec.Name == name })]
 }
 
-// copied reports whether the Placements have committed the order's assignments.
+// copied reports whether the Placements have committed the order's assignments and its rejection. A finished order can
+// be deleted, so they could not read either later.
 func (apps applications) copied() bool {
 	return !slices.ContainsFunc(apps, func(a *application) bool {
+		if a.reserved && release.LacksRejection(a.Placement.Status.Release, a.order) {
+			return true
+		}
 		return a.status != nil && slices.ContainsFunc(a.Clusters, func(c Cluster) bool { return !a.copied(c) })
 	})
 }

@@ -31,7 +31,11 @@ func countApprovals(r *recorder, step *v1alpha1.ReleaseStep, approvals []*v1alph
 	switch {
 	case result.Rejected != "":
 		recordDecision(result.Rejected, "rejected")
-		return because(v1alpha1.ReasonApprovalRejected, "user %q rejected stage %s (%s)", result.Rejected, step.Stage, result.CommentOf(result.Rejected))
+		rejection := because(v1alpha1.ReasonApprovalRejected, "user %q rejected stage %s (%s)", result.Rejected, step.Stage, result.CommentOf(result.Rejected))
+		if !request.IsRequester(result.Rejected) { // The requester only withdraws the order.
+			o.Status.RejectedBy, step.Message = result.Rejected, truncate(rejection.message)
+		}
+		return rejection
 	case !result.Enough:
 		return approvalPause(o, step)
 	}

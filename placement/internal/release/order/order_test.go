@@ -104,6 +104,34 @@ func TestAnApprovalIsBoundToItsOrderStageAndDigest(t *testing.T) {
 	w.approve(o).Decision = v1alpha1.DecisionReject
 	w.reach(t, "Aborted")
 	expect(t, w.status().Reason, "ApprovalRejected")
+	expectRejectedBy(t, w, "ann")
+}
+
+// expectRejectedBy checks what the Placements know at the moment when the order finishes and can be deleted.
+func expectRejectedBy(t *testing.T, w *world, user string) {
+	t.Helper()
+	for _, app := range w.orders[0].latest().Spec.Applications {
+		if s := w.placementOf(app.Name).latest().Status.Release; app.Revision == s.StableRevision {
+			expect(t, s.Revision(app.Revision).RejectedBy, "")
+		} else {
+			expect(t, s.Revision(app.Revision).RejectedBy, user)
+		}
+	}
+}
+
+func TestOnlyAnApproversRejectionMarksTheRevisions(t *testing.T) {
+	for user, want := range map[string]string{"ann": "ann", "rita": ""} {
+		w := newWorld("{requester: rita, applications: [{name: ledger, revision: 2}, {name: web, revision: 1}], stages: [{name: all, approval: {}}]}")
+		w.unattended = true
+		w.reach(t, "ApprovalRequired")
+		rejection := w.approve(w.orders[0].latest())
+		rejection.Approver, rejection.Decision = user, v1alpha1.DecisionReject
+		w.step()
+		w.setState(v1alpha1.ControlAborted)
+		w.reach(t, "Aborted")
+		expect(t, w.status().Reason, "ApprovalRejected")
+		expectRejectedBy(t, w, want)
+	}
 }
 
 func TestAResumeTokenEndsOnePauseAndAWaivedCheckCanStillFail(t *testing.T) {

@@ -38,7 +38,7 @@ type Result struct {
 
 // Tasks returns what should run for a committed order.
 func Tasks(o *v1alpha1.ReleaseOrder, observed []Application) (tasks []Task) {
-	if o.Status.Finished() || o.Status.RollbackStartedAt != nil || o.Spec.Control.State == v1alpha1.ControlAborted {
+	if o.Status.Finished() || o.Status.RollbackStartedAt != nil || o.Status.RejectedBy != "" || o.Spec.Control.State == v1alpha1.ControlAborted {
 		return nil
 	}
 	apps := applicationsOf(o, observed)

@@ -34,6 +34,10 @@ func newRejectCommand(conn *hubconn.Connection) *cobra.Command {
 	return reviewCommand(conn, hubconn.API.RejectReleaseOrder, &cobra.Command{
 		Use:     "reject",
 		Short:   "Reject the stage for which a release order is waiting, which aborts the order",
+		Long: `Reject the stage for which a release order is waiting, which aborts the order.
+
+An approver's rejection also applies to the order's revisions. Only an order with the override
+BreakGlass can release them afterwards.`,
 		Example: "  tripodctl release reject pay/friday --comment 'the beta test failed'",
 	})
 }

@@ -80,7 +80,11 @@ func newHistoryCommand(conn *hubconn.Connection) *cobra.Command {
 		}
 		var rows [][]string
 		for _, r := range s.Revisions {
-			rows = append(rows, []string{fmt.Sprint(r.Number), string(r.Phase), clustersWith(s, r.Number), output.Age(r.CreatedAt.Time), cmp.Or(r.Changes, "-")})
+			phase := string(r.Phase)
+			if r.RejectedBy != "" {
+				phase += ", rejected by " + output.OneLine(r.RejectedBy)
+			}
+			rows = append(rows, []string{fmt.Sprint(r.Number), phase, clustersWith(s, r.Number), output.Age(r.CreatedAt.Time), cmp.Or(r.Changes, "-")})
 		}
 		return output.Table(cmd.OutOrStdout(), []string{"REVISION", "PHASE", "CLUSTERS", "AGE", "CHANGES"}, rows)
 	})

@@ -49,7 +49,13 @@ export function Release({ placement }: { placement: Placement }) {
           rows={(release.revisions ?? []).toReversed()}
           columns={[
             [t("Revision", "修订版本"), (revision) => revision.number],
-            [t("State", "状态"), (revision) => <State of={phaseHealth(revision.phase)} />],
+            [
+              t("State", "状态"),
+              ({ phase, rejectedBy }) => [
+                <State of={phaseHealth(phase)} />,
+                <Said text={rejectedBy && t(`Rejected by ${rejectedBy}`, `已被 ${rejectedBy} 驳回`)} />,
+              ],
+            ],
             [t("Clusters", "集群"), (revision) => some(clustersWith(revision.number), 5)],
             [t("Changes", "变更"), (revision) => [<Said text={revision.changes} />, <Said text={revision.warning} />]],
           ]}

@@ -16,7 +16,14 @@ export function ReleaseSummary({ order }: { order: ReleaseOrder }) {
         [t("Reason", "原因"), spec.reason],
         [
           t("Break-glass", "紧急越权"),
-          spec.override && <strong>{t("Freeze windows and earlier points of no return are ignored.", "忽略封网窗口和以往的不可回退点。")}</strong>,
+          spec.override && (
+            <strong>
+              {t(
+                "Freeze windows, required approvals, rejections and earlier points of no return are ignored.",
+                "忽略封网窗口、强制审批、驳回记录和以往的不可回退点。",
+              )}
+            </strong>
+          ),
         ],
         [t("Applications", "应用"), spec.applications.map((app) => <Revision order={order} app={app} />)],
         [t("Started", "开始时间"), status?.startedAt && moment(status.startedAt)],
