@@ -11,7 +11,10 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apiserver/pkg/endpoints/handlers/responsewriters"
 	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -69,8 +72,12 @@ func (m *Member) openTerminals(context.Context) error {
 	return err
 }
 
-// guardTerminals is for the gateway, which is opened before the terminals.
+// guardTerminals applies required approvals and TerminalPolicies to the gateway, which is opened before the rules and the terminals.
 func (m *Member) guardTerminals(w http.ResponseWriter, r *http.Request, cluster string, info *request.RequestInfo, pass gateway.Pass) {
+	if err := m.rules.CheckForwarded(r, cluster, info, func() bool { return m.terminals.Governs(r.Context(), cluster) }); err != nil {
+		responsewriters.ErrorNegotiated(err, scheme.Codecs, corev1.SchemeGroupVersion, w, r)
+		return
+	}
 	m.terminals.Guard(w, r, cluster, info, pass)
 }
 

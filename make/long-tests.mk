@@ -56,8 +56,8 @@ fuzz: ## Fuzz the gateway's path router and header filter; DURATION=10m each
 	$(HOST_TEST) ./hub/gateway -run '^$$' -fuzz FuzzClean -fuzztime $(DURATION)
 
 .PHONY: test-access
-test-access: build ## Compare what the hub admits with what real clusters allow, for random permissions; CASES=500 FIRST=1
-	$(HOST_TEST) ./test/access -run 'TestAccess/nobody' -count 1 -timeout 0 -v -cases $(or $(CASES),500) -first $(FIRST)
+test-access: build ## Check permissions and required approvals against random actions of teams; CASES=500 SEQUENCES=32 FIRST=1
+	$(HOST_TEST) ./test/access -run 'TestAccess/nobody' -count 1 -timeout 0 -v -cases $(or $(CASES),500) -sequences $(or $(SEQUENCES),32) -first $(FIRST)
 
 .PHONY: test-autoscaling
 test-autoscaling: build ## Test divided autoscalers and a FleetQuota through an outage, with Kubernetes' HPA controller in two clusters

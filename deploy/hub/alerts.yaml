@@ -158,6 +158,12 @@ groups:
     annotations:
       summary: "{{ $labels.requester }} has requested run {{ $labels.run }} with break-glass, which bypasses mandatory plans."
       runbook: tripodctl report {{ $labels.run }}
+  - alert: TripodApprovalsBypassed
+    expr: time() - max by (namespace, user) (tripod_approvals_bypassed_timestamp_seconds) < 3600
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.user }} has used break-glass to bypass the approvals that namespace {{ $labels.namespace }} requires."
+      runbook: kubectl --context hub -n {{ $labels.namespace }} get events --field-selector reason=ApprovalsBypassed
   - alert: TripodRecoveryNotReady
     expr: max by (namespace, application) (tripod_application_ready) == 0 unless on (namespace, application) tripod_application_not_ready_by_policy == 1
     for: 5m

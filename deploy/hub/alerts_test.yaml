@@ -556,6 +556,15 @@ tests:
   - {eval_time: 71m, expr: 'ALERTS{alertname="TripodBreakGlassUsed"}', exp_samples: []}
 - interval: 1m
   input_series:
+  - {series: 'tripod_approvals_bypassed_timestamp_seconds{namespace="pay",user="ann"}', values: '_x10 600+0x70'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodApprovalsBypassed"}', exp_samples: []}
+  - eval_time: 10m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodApprovalsBypassed", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",user="ann"}', value: 1}]
+  - {eval_time: 71m, expr: 'ALERTS{alertname="TripodApprovalsBypassed"}', exp_samples: []}
+- interval: 1m
+  input_series:
   - {series: 'tripod_keyspace_closed_slots{namespace="bank",keyspace="accounts"}', values: '0+0x8 100 0 100+0x1'}
   promql_expr_test:
   - {eval_time: 11m, expr: 'ALERTS{alertname="TripodSlotsClosedTooLong", alertstate="firing"}', exp_samples: []}

@@ -72,9 +72,15 @@ func (r *Rules) Validate(ctx context.Context, a admission.Attributes, o admissio
 	if err := checkRequest(ctx, c, a, o); err != nil {
 		return apierrors.NewInternalError(err)
 	}
+	if err := checkRequiredApprovals(ctx, c, a, o); err != nil {
+		return apierrors.NewInternalError(err)
+	}
 	verdict, enforced := c.summary(), r.cfg.Server.Enforced() || c.strict
 	for _, text := range slices.Concat(c.obstacles, c.warnings) {
 		warning.AddWarning(ctx, "", text)
+	}
+	if verdict == "" || !enforced {
+		c.recordBypasses(ctx, a.IsDryRun())
 	}
 	if verdict == "" {
 		return nil

@@ -51,6 +51,8 @@ type check struct {
 	// strict rejects the write even while the rules are not enforced, because no older hub accepted such a
 	// write.
 	strict bool
+	// bypasses are recorded if the write is allowed.
+	bypasses []bypass
 	// hosts are read once. A review shares them among its checks.
 	hosts *hostOwners
 }

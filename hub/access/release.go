@@ -169,8 +169,12 @@ func checkReleaseRequest(ctx context.Context, c *check, before, after *v1alpha1.
 		c.refuseAlways("revision %d is incompatible with a migration that has already started. Release revision %d or a later one",
 			request.Revision, release.MinRevision)
 	}
-	// The controller checks a request for the current templates, because the status may not show the user's last edit yet.
-	if err := releaseorder.CheckNotRejected(before, request.Revision); err != nil {
+	required, err := c.rules.requiredApprovals(ctx, after.Namespace)
+	if err != nil {
+		return err
+	}
+	// The controller checks whether the current templates are rejected, because the status may not show the user's last edit yet.
+	if err := cmp.Or(releaseorder.CheckNotRejected(before, request.Revision), releaseorder.CheckWithoutOrder(before, request.Revision, required)); err != nil {
 		c.refuseAlways("%v", err)
 	}
 	return requireRelease(ctx, c, before, after, request.Revision)

@@ -162,17 +162,29 @@ func checkOrderApplication(ctx context.Context, c *check, order *v1alpha1.Releas
 			c.refuse(refusal.Error())
 		}
 	}
-	err = requireRelease(ctx, c, p, p, app.Revision)
-	task := releaseorder.Task{Order: order, Application: app}
+	err = errors.Join(requireRelease(ctx, c, p, p, app.Revision), checkOrderApprovals(ctx, c, order, app, p))
+	for _, job := range jobsOf(order, app) {
+		err = errors.Join(err, checkReleaseJob(ctx, c, releaseorder.Task{Order: order, Application: app}, job.name, job.spec))
+	}
+	return err
+}
+
+type namedJob struct {
+	name string
+	spec *v1alpha1.ReleaseJob
+}
+
+// jobsOf returns the Jobs of an application's migrations and checks.
+func jobsOf(order *v1alpha1.ReleaseOrder, app v1alpha1.ReleaseApplication) (jobs []namedJob) {
 	for _, migration := range app.Migrations {
-		err = errors.Join(err, checkReleaseJob(ctx, c, task, "migration "+migration.Name, analysis.MigrationJob(migration)))
+		jobs = append(jobs, namedJob{"migration " + migration.Name, analysis.MigrationJob(migration)})
 	}
 	for _, check := range order.Spec.Checks {
 		if check.Job != nil && (len(check.Applications) == 0 || slices.Contains(check.Applications, app.Name)) {
-			err = errors.Join(err, checkReleaseJob(ctx, c, task, "check "+check.Name, check.Job))
+			jobs = append(jobs, namedJob{"check " + check.Name, check.Job})
 		}
 	}
-	return err
+	return jobs
 }
 
 // checkReleaseJob treats a Job of an order as if the user created it in the Placement's namespace.

@@ -8,6 +8,7 @@ package access
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -52,7 +53,9 @@ type Config struct {
 	Catalog Catalog
 	// Places reports whether a placement's decision covers a template.
 	Places func(*v1alpha1.Placement, v1alpha1.TemplateReference) bool
-	// Client reads the hub's current state with full permissions.
+	// Placed returns a copy of the templates that a placement's decision covers.
+	Placed func(*v1alpha1.Placement) []v1alpha1.PlacedTemplate
+	// Client reads the hub's current state, and creates Events, with full permissions.
 	Client dynamic.Interface
 	// NamespaceLabels returns the labels of a cluster's namespace, and false if it is unknown.
 	NamespaceLabels func(cluster, namespace string) (map[string]string, bool)
@@ -73,6 +76,7 @@ type Config struct {
 type Rules struct {
 	cfg      Config
 	refusals *prometheus.CounterVec
+	bypassed *prometheus.GaugeVec
 }
 
 // New returns Rules. It starts no goroutine.
@@ -81,7 +85,11 @@ func New(cfg Config) (*Rules, error) {
 		Name: "tripod_access_refusals_total",
 		Help: "Number of API writes that the hub's access rules rejected, or would have rejected if they were enforced.",
 	}, []string{"resource", "enforced"})}
-	if err := cfg.Registerer.Register(r.refusals); err != nil {
+	r.bypassed = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "tripod_approvals_bypassed_timestamp_seconds",
+		Help: "Unix time at which a user last used break-glass on this hub member to bypass the approvals that a namespace requires.",
+	}, []string{"namespace", "user"})
+	if err := errors.Join(cfg.Registerer.Register(r.refusals), cfg.Registerer.Register(r.bypassed)); err != nil {
 		return nil, fmt.Errorf("cannot register the metrics of access: %w", err)
 	}
 	return r, nil

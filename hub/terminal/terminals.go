@@ -125,6 +125,15 @@ func (t *Terminals) Guard(w http.ResponseWriter, r *http.Request, cluster string
 	s.serve(r, pass)
 }
 
+// Governs reports whether a TerminalPolicy applies to a cluster. It is false if the policies cannot be read.
+func (t *Terminals) Governs(ctx context.Context, cluster string) bool {
+	if t.config.CatchUp != nil {
+		t.config.CatchUp(ctx)
+	}
+	policies, err := t.config.Policies(ctx)
+	return err == nil && len(governing(policies, cluster)) > 0
+}
+
 // passUngoverned leaves a request as it is, for as long as its cluster has no policy.
 func (t *Terminals) passUngoverned(r *http.Request, cluster string, pass Pass) {
 	ctx, cut := context.WithCancel(r.Context())

@@ -117,13 +117,31 @@ func (c *Catalog) AssignedContent(s *v1alpha1.ReleaseStatus, cluster string, id 
 	return base
 }
 
-// Omits reports whether an entry is staged, and the cluster's revision is known not to contain its template.
+// IsHook reports whether a template is a hook of Helm or Argo CD.
+func IsHook(template *unstructured.Unstructured) bool {
+	annotations := template.GetAnnotations()
+	return annotations["helm.sh/hook"] != "" || annotations["argocd.argoproj.io/hook"] != ""
+}
+
+// IsHookJob reports whether a template is a hook that runs once, such as a migration.
+func IsHookJob(template *unstructured.Unstructured) bool {
+	kind := template.GroupVersionKind().GroupKind().String()
+	return (kind == "Job.batch" || kind == "Pod") && IsHook(template)
+}
+
+// Omits reports whether an entry is staged, and the cluster's revision is known not to contain its template. A hook's
+// Job that has already run does not stand in for a newer Job of the same name.
 func (c *Catalog) Omits(p *v1alpha1.Placement, entry v1alpha1.PlacedTemplate, cluster string) bool {
 	if entry.StagedVersion == 0 {
 		return false
 	}
-	content := c.AssignedContent(p.Status.Release, cluster, IDOf(entry.TemplateReference))
-	return content != nil && content.Templates[IDOf(entry.TemplateReference)] == nil
+	status, id := p.Status.Release, IDOf(entry.TemplateReference)
+	content := c.AssignedContent(status, cluster, id)
+	if content == nil {
+		return false
+	}
+	template := content.Templates[id]
+	return template == nil || template.GetUID() != entry.UID && status.AssignedTo(cluster) <= status.StableRevision && IsHookJob(template)
 }
 
 // Released returns what a staged entry is rendered from in a cluster: the Placement with the overrides of the

@@ -9,12 +9,16 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/placement/catalog"
+	"tripod.dev/tripod/placement/mirror"
 	"tripod.dev/tripod/proto/agent/delta"
 )
 
 // isExempt is true for live templates that a rollback must not restore or remove: objects that namespaces share,
 // permissions, databases, and templates with an exempting annotation.
 func (n *namespace) isExempt(b *placementState, id delta.ID) bool {
+	if b.needsApproval(id) {
+		return false
+	}
 	if id.Namespace == "" || id.Group == v1alpha1.GroupRights ||
 		slices.ContainsFunc(b.staging.datasets.Items, func(d v1alpha1.Dataset) bool { return operatedByDriver(&d, id) }) {
 		return true
@@ -22,20 +26,24 @@ func (n *namespace) isExempt(b *placementState, id delta.ID) bool {
 	// Adding the annotation to a staged object needs a release, as any other edit does.
 	if entry, _ := b.placed.get(id); entry.StagedVersion != 0 && b.p.Status.Release != nil {
 		stable := n.catalog.ContentFor(b.p.Status.Release, b.p.Status.Release.StableRevision, id)
-		if stable == nil || !hasExemptingAnnotation(stable.Templates[id]) {
+		if stable == nil || !b.staging.hasExemptingAnnotation(id, stable.Templates[id]) {
 			return false
 		}
 	}
-	return hasExemptingAnnotation(b.staging.live[id])
+	return b.staging.hasExemptingAnnotation(id, b.staging.live[id])
 }
 
 // hasExemptingAnnotation is true for deployment hooks such as migrations, and for what `tripodctl protect` has created.
-func hasExemptingAnnotation(template *unstructured.Unstructured) bool {
+// No annotation exempts a workload that could replace the application's own, except the StatefulSet of a database.
+func (s *staging) hasExemptingAnnotation(id delta.ID, template *unstructured.Unstructured) bool {
 	if template == nil {
 		return false
 	}
-	annotations := template.GetAnnotations()
-	return annotations[v1alpha1.AnnotationCreatedBy] == "protect" || annotations["helm.sh/hook"] != "" || annotations["argocd.argoproj.io/hook"] != ""
+	isWorkload := mirror.IsWorkload(id.Group, id.Kind) || id.Group == "batch" && id.Kind == "CronJob"
+	if template.GetAnnotations()[v1alpha1.AnnotationCreatedBy] == "protect" {
+		return !isWorkload || id.Kind == "StatefulSet"
+	}
+	return catalog.IsHook(template) && !isWorkload && !s.requiresApprovals()
 }
 
 // updateExclusions implements invariant P12: while an object runs outside the placement's revisions, the stored
@@ -54,6 +62,7 @@ func (n *namespace) updateExclusions(b *placementState) sets.Set[delta.ID] {
 	}
 	unstaged, excluded, recorded := sets.New[delta.ID](), map[string]int64{}, sameContent(&s.draft, newest)
 	maps.Copy(excluded, s.next.Excluded)
+	b.dropUnapprovedBaselines(excluded)
 	for id := range ids {
 		switch {
 		case !n.runsOutsideRevisions(b, id):
@@ -75,6 +84,9 @@ func (n *namespace) updateExclusions(b *placementState) sets.Set[delta.ID] {
 // runsOutsideRevisions reports whether an object is exempt, runs unstaged, or belongs to another placement.
 func (n *namespace) runsOutsideRevisions(b *placementState, id delta.ID) bool {
 	s := b.staging
+	if s.requiresApprovals() {
+		return b.runsUnstaged(id)
+	}
 	entry, placed := b.placed.get(id)
 	staged := entry.StagedVersion != 0 && n.catalog.ContentFor(s.next, s.next.StableRevision, id) != nil
 	return placed && !staged || s.live[id] != nil && s.draft.Templates[id] == nil ||

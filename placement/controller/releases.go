@@ -35,12 +35,19 @@ func (n *namespace) stage(ctx context.Context, b *placementState) error {
 	if _, err := n.revisionsInUse(b, committed); err != nil {
 		return err
 	}
+	if err := n.readRequiredApprovals(b); err != nil {
+		return err
+	}
 	if b.undecided || committed.InProgress() || len(s.inherited) > 0 {
 		draft, err := n.currentDraft(ctx, b)
 		if err != nil {
 			return err
 		}
-		s.inherited = n.inheritReleasedTemplates(b, &draft)
+		if s.requiresApprovals() {
+			s.inherited = b.withholdFromFirstRevision(&draft)
+		} else {
+			s.inherited = n.inheritReleasedTemplates(b, &draft)
+		}
 		if s.draft.Templates == nil || !sameContent(&draft, &s.draft) {
 			s.changedAt, s.stored, s.refused, b.undecided = time.Now(), nil, nil, true
 		}
@@ -113,7 +120,7 @@ func (n *namespace) startRelease(b *placementState, step release.Step, recorded 
 	request, due := n.dueRequest(b, recorded)
 	if !due {
 		isNew := step.LatestRevision != b.p.Status.Release.LatestRevision || step.Revision(step.LatestRevision).Phase == v1alpha1.ReleasePending
-		if !recorded || !isNew || step.Policy.Trigger != v1alpha1.ReleaseAutomatic {
+		if !recorded || !isNew || step.Policy.Trigger != v1alpha1.ReleaseAutomatic || b.checkWithoutOrder(step.LatestRevision) != nil {
 			return false
 		}
 		request = revision.Request{}
@@ -145,7 +152,7 @@ func (n *namespace) checkRelease(b *placementState, step release.Step, number in
 	if number < step.MinRevision {
 		return fmt.Errorf("it is incompatible with a migration that has already started. Release revision %d or a later one", step.MinRevision)
 	}
-	if err := releaseorder.CheckNotRejected(b.withNextRelease(), number); err != nil {
+	if err := cmp.Or(releaseorder.CheckNotRejected(b.withNextRelease(), number), b.checkWithoutOrder(number)); err != nil {
 		return err
 	}
 	if step.Pods == nil || number == step.StableRevision || step.InProgress() && number == step.TargetRevision {

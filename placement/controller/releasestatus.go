@@ -37,6 +37,10 @@ func (b *placementState) releasedCondition(recorded bool) metav1.Condition {
 	switch s, refused := b.staging.next, b.staging.refused; {
 	case b.blocker != nil:
 		return condition(revision.ReasonReleaseBlocked, "new changes cannot be released, because %s", b.blocker.message)
+	case s == nil && b.staging.requiresApprovals() && refused != nil:
+		return condition(v1alpha1.ReasonRevisionRefused, "nothing can be released, because %v", refused)
+	case s == nil && b.staging.requiresApprovals():
+		return condition(v1alpha1.ReasonCollectingChanges, "the hub is storing the Placement's first revision, which contains only what the clusters already run")
 	case s == nil && refused != nil:
 		return condition(v1alpha1.ReasonRevisionRefused, "changes still reach all clusters at once, because %v", refused)
 	case s == nil && len(b.staging.draft.Templates) == 0:
@@ -61,6 +65,8 @@ func (b *placementState) releasedCondition(recorded bool) metav1.Condition {
 		return condition(reasonReleased, "revision %d is released to all clusters", s.StableRevision)
 	case s.Revision(s.LatestRevision).RejectedBy != "":
 		return condition(v1alpha1.ReasonApprovalRejected, "%v", releaseorder.CheckNotRejected(b.withNextRelease(), s.LatestRevision))
+	case s.Revision(s.LatestRevision).Phase == v1alpha1.ReleasePending && b.staging.requiresApprovals():
+		return condition(v1alpha1.ReasonApprovalRequired, "revision %d is not released yet, because %v", s.LatestRevision, b.checkWithoutOrder(s.LatestRevision))
 	case s.Revision(s.LatestRevision).Phase == v1alpha1.ReleasePending:
 		return condition(reasonAwaitingRelease, "revision %d is not released yet. To release it, run `tripodctl release start %s`", s.LatestRevision, b.key())
 	case s.Phase == v1alpha1.ReleaseFailed:
@@ -108,6 +114,7 @@ func (n *namespace) describeRelease(b *placementState, p *v1alpha1.Placement) {
 var releasedEventTypes = map[string]string{
 	v1alpha1.ReasonRevisionRefused:  corev1.EventTypeWarning,
 	v1alpha1.ReasonApprovalRejected: corev1.EventTypeWarning,
+	v1alpha1.ReasonApprovalRequired: corev1.EventTypeNormal,
 }
 
 // recordReleaseEvents writes an Event for each new revision, stage and phase.

@@ -87,7 +87,7 @@ func (n *namespace) recordFirst(ctx context.Context, b *placementState) bool {
 	if b.p.Status.Templates > 0 && meta.FindStatusCondition(b.p.Status.Conditions, v1alpha1.ConditionReleased) == nil {
 		s.changedAt = time.Time{}
 	}
-	if len(s.draft.Templates) == 0 || !n.debounced(b) || !n.storeDraft(ctx, b) {
+	if len(s.draft.Templates) == 0 && !s.requiresApprovals() || !n.debounced(b) || !n.storeDraft(ctx, b) {
 		return false
 	}
 	s.next = release.First(*s.stored)

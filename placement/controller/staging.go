@@ -29,7 +29,8 @@ type staging struct {
 	// draft is what a new revision would contain. It has not changed since changedAt.
 	draft     catalog.Content
 	changedAt time.Time
-	// inherited are the draft's templates that come from another placement's revision, since inheritedAt.
+	// inherited are the live templates that the draft has replaced with those of another placement's revision, since
+	// inheritedAt, or that it omits because they need an approval.
 	inherited   sets.Set[delta.ID]
 	inheritedAt time.Time
 	// stored is the revision that was created from the draft, until the status lists it. refused is why there is none.
@@ -42,6 +43,8 @@ type staging struct {
 	order *v1alpha1.ReleaseOrder
 	// unapproved is why a release waits for one of its images, or nil.
 	unapproved error
+	// requiredApprovals is the setting of the namespace.
+	requiredApprovals int32
 
 	// next and released are the status and the condition Released for the next decision.
 	next     *v1alpha1.ReleaseStatus
@@ -125,7 +128,7 @@ func (n *namespace) selectReleased(b *placementState) error {
 	// A new placement takes over all objects in one decision, so that it inherits their replica shares.
 	placedOnly := b.blocker != nil || s.next == nil && len(s.inherited) > 0
 	for id, template := range s.live {
-		if _, placed := b.placed.get(id); !placed && (placedOnly || s.inherited.Has(id)) {
+		if _, placed := b.placed.get(id); !placed && (placedOnly || s.inherited.Has(id)) || b.needsApproval(id) {
 			continue
 		}
 		if s.draft.Templates[id] == nil || unstaged.Has(id) {
@@ -135,13 +138,28 @@ func (n *namespace) selectReleased(b *placementState) error {
 	numbers := s.next.RevisionsInUse()
 	for _, content := range slices.Backward(inUse) {
 		for id, template := range content.Templates {
-			if slices.ContainsFunc(numbers, func(number int64) bool { return n.catalog.ContentFor(s.next, number, id) == content }) {
+			supplies := func(number int64) bool {
+				return n.catalog.ContentFor(s.next, number, id) == content && !n.hookHasRun(b, number, id, template)
+			}
+			if slices.ContainsFunc(numbers, supplies) && !n.handedOver(b, id) {
 				b.selectStaged(id, template)
 			}
 		}
 	}
 	maps.Copy(b.unmirrored, sets.KeySet(s.live))
 	return nil
+}
+
+// hookHasRun is true for a hook's Job that a revision must not start again. A Job of the stable revision stays in the
+// clusters only while every revision in use contains it, because a rollback would otherwise re-create it.
+func (n *namespace) hookHasRun(b *placementState, number int64, id delta.ID, template *unstructured.Unstructured) bool {
+	status := b.staging.next
+	entry, _ := b.placed.get(id)
+	return number <= status.StableRevision && catalog.IsHookJob(template) &&
+		(entry.UID != template.GetUID() || slices.ContainsFunc(status.RevisionsInUse(), func(other int64) bool {
+			content := n.catalog.ContentFor(status, other, id)
+			return content == nil || content.Templates[id] == nil || content.Templates[id].GetUID() != entry.UID
+		}))
 }
 
 // selectStaged selects a revision's template, unless that of a newer revision is already selected.
@@ -220,7 +238,7 @@ func (n *namespace) omittedByRelease(b *placementState, holders []string) (delet
 	next := b.withNextRelease()
 	for id := range b.staging.staged {
 		entry, placed := b.placed.get(id)
-		staged := v1alpha1.PlacedTemplate{TemplateReference: entry.TemplateReference, StagedVersion: 1}
+		staged := v1alpha1.PlacedTemplate{TemplateReference: entry.TemplateReference, UID: b.selected[id].GetUID(), StagedVersion: 1}
 		clusters := slices.DeleteFunc(slices.Clone(holders), func(cluster string) bool {
 			return n.catalog.Omits(b.p, entry, cluster) || !n.catalog.Omits(next, staged, cluster)
 		})

@@ -36,7 +36,7 @@ func (n *namespace) awaitSuccessors(b *placementState, deletions []placement.Bur
 		if successor != nil && (successor.err != nil || successor.pending()) {
 			return fmt.Errorf("placement %s has not taken over object %s yet: %w", successor.key(), placement.TemplateKey(deletion.Object), errStaleCache)
 		}
-		if successor != nil && successor.awaitsBaseline(catalog.IDOf(deletion.Object)) {
+		if id := catalog.IDOf(deletion.Object); successor != nil && (successor.awaitsBaseline(id) || n.awaitsApprovedTakeover(b, successor, id)) {
 			return retryAfter{pollInterval}
 		}
 		template := n.catalog.Template(deletion.Object)

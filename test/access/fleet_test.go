@@ -55,6 +55,7 @@ func TestAccess(t *testing.T) {
 	t.Run("release orders grant no permission", f.releaseOrdersGrantNothing)
 	t.Run("an approver needs every released namespace", f.approversNeedEveryNamespace)
 	t.Run("a rejected revision stays rejected", f.rejectionsBind)
+	t.Run("required approvals bind", f.requiredApprovalsBind)
 	t.Run("a namespace must be lent", f.namespaceMustBeLent)
 	t.Run("bindings mean what was judged", f.bindingsMeanWhatWasJudged)
 	t.Run("a forged revision holds nothing", f.forgedRevision)
@@ -74,6 +75,7 @@ func TestAccess(t *testing.T) {
 	t.Run("the API shows the fleet's objects", f.apiShowsObjects)
 	t.Run("the API names what is wrong with a request", f.apiNamesMistakes)
 	t.Run("nobody does more through the hub", f.nobodyDoesMore)
+	t.Run("nobody deploys unapproved code", f.nobodyDeploysUnapprovedCode)
 	t.Run("an upgrade stops no team", f.upgradeStopsNobody)
 }
 

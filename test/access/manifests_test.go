@@ -15,7 +15,7 @@ func versionOf(kind string) string {
 		return "v1"
 	case "PriorityClass":
 		return "scheduling.k8s.io/v1"
-	case "Job":
+	case "Job", "CronJob":
 		return "batch/v1"
 	case "Deployment", "DaemonSet":
 		return "apps/v1"

@@ -112,7 +112,8 @@ reasons:
   ApplyFailed: The cluster's API server did not accept an object of the route, or the hub did not accept an object of a cell template. The write is retried.
   ApprovalNeeded: The run waits for an approval, or a failover of the application would.
   ApprovalRejected: A user rejected a stage, which aborts the ReleaseOrder. On a Placement, an approver has rejected the latest revision.
-  ApprovalRequired: A stage of the ReleaseOrder waits for approvals.
+  ApprovalRequired: A stage of the ReleaseOrder waits for approvals. On a Placement, the namespace requires an approved ReleaseOrder for the latest revision.
+  ApprovalsBypassed: A user has used break-glass to bypass the approvals that a namespace requires.
   AsDeclared: The datasets or backups are as their specs declare.
   AvailabilityUnknown: The hub cannot tell whether an application serves clients. In the condition Running, a custom resource owns no workload and reports no ready replicas.
   Available: No workload of the placement is known to be without a ready pod.

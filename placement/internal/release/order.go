@@ -103,8 +103,8 @@ func free(s Step, result v1alpha1.ReleasePhase, cause string) {
 
 // KeptAssignment returns a cluster's assignment while NeedsOrder is true.
 func KeptAssignment(s *v1alpha1.ReleaseStatus, cluster string) v1alpha1.ClusterRevision {
-	joining := s.StableRevision
-	if s.Phase == v1alpha1.ReleaseHalted || joining < s.MinRevision {
+	joining := max(s.StableRevision, s.MinRevision) // The target of a running order may not be approved yet.
+	if s.Phase == v1alpha1.ReleaseHalted {
 		joining = s.TargetRevision
 	}
 	return v1alpha1.ClusterRevision{Cluster: cluster, Revision: cmp.Or(s.AssignedTo(cluster), joining), Candidate: s.CandidateIn(cluster)}

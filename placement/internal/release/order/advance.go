@@ -37,13 +37,15 @@ func Advance(o *v1alpha1.ReleaseOrder, in Input, timers *Timers) Outcome {
 			a.syncClusters()
 		}
 	}
-	switch {
+	switch unapproved := missingApprovalStage(o, e.apps); {
 	case o.Status.RollbackStartedAt != nil:
 		e.continueRollback()
 	case o.Status.RejectedBy != "":
 		e.stop(because(v1alpha1.ReasonApprovalRejected, "%s", currentStep(o).Message))
 	case o.Spec.Control.State == v1alpha1.ControlAborted:
 		e.stop(because(v1alpha1.ReasonAbortedByUser, "user %q aborted the order", o.Spec.Control.User))
+	case unapproved != nil:
+		e.stop(unapproved)
 	case len(o.Status.Applications) == 0:
 		e.prepare()
 	default:

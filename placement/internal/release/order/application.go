@@ -156,11 +156,9 @@ func (a *application) syncClusters() {
 		if a.initial(c.Name) != nil {
 			continue
 		}
-		initial := v1alpha1.ClusterRevision{Cluster: c.Name, Revision: a.status.StableRevision}
-		if initial.Revision < max(a.status.MinRevision, a.Placement.Status.Release.MinRevision) {
-			initial.Revision = a.spec.Revision
-		}
-		a.status.Initial = append(a.status.Initial, initial)
+		// The order's own revision may not be approved yet, so the cluster starts with the oldest compatible one.
+		oldest := max(a.status.StableRevision, a.status.MinRevision, a.Placement.Status.Release.MinRevision)
+		a.status.Initial = append(a.status.Initial, v1alpha1.ClusterRevision{Cluster: c.Name, Revision: oldest})
 		if a.order.Status.RollbackStartedAt == nil {
 			a.addToSteps(c)
 		}

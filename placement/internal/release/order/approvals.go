@@ -9,6 +9,22 @@ import (
 	"tripod.dev/tripod/internal/release/releaseorder"
 )
 
+// missingApprovalStage refuses an order that was admitted before a namespace required approvals, or required more of them.
+// An order that has already changed a cluster continues.
+func missingApprovalStage(o *v1alpha1.ReleaseOrder, apps applications) *cause {
+	if slices.ContainsFunc(o.Status.Steps, func(step v1alpha1.ReleaseStep) bool {
+		return started(&step) && (step.Type == v1alpha1.ReleaseStepUpdate || step.Type == v1alpha1.ReleaseStepMigration)
+	}) {
+		return nil
+	}
+	for _, a := range apps {
+		if err := releaseorder.CheckApprovalStage(o, a.key().Namespace, a.RequiredApprovals); err != nil {
+			return because(v1alpha1.ReasonReleaseRefused, "%v", err)
+		}
+	}
+	return nil
+}
+
 // countApprovals completes an approval step, or returns its pause or its rejection.
 func countApprovals(r *recorder, step *v1alpha1.ReleaseStep, approvals []*v1alpha1.Approval) *cause {
 	o := r.order

@@ -37,6 +37,8 @@ type Application struct {
 	Placement *v1alpha1.Placement
 	// Clusters are those in the Placement's status.release.
 	Clusters []Cluster
+	// RequiredApprovals is the setting of the Placement's namespace.
+	RequiredApprovals int32
 	// Cell is needed only for planning.
 	Cell string
 	// Active lists the active clusters of the Placement's Application. It is needed only while MigrationIsNext.

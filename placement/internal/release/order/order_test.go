@@ -267,3 +267,27 @@ func TestTheMigrationOfACellWaitsUntilItsKeySpaceNamesTheStep(t *testing.T) {
 	k.Status.Migration.Message = ""
 	w.reach(t, "Succeeded")
 }
+
+func TestAJoiningClusterGetsNoRevisionThatWaitsForApproval(t *testing.T) {
+	w := newWorld(irreversibleOrder)
+	w.reach(t, "centers/south/ledger/50")
+	w.setState(v1alpha1.ControlAborted)
+	w.runUntil(w.settled)
+	w.unattended = true
+	w.create("{applications: [{name: ledger, revision: 3}], stages: [{name: all, approval: {}}]}")
+	w.runUntil(func() bool { return w.orders[1].latest().Status.Reason == v1alpha1.ReasonApprovalRequired })
+	w.join("e1", "east")
+	for range 3 {
+		w.step()
+		expect(t, fmt.Sprint(w.placementOf("ledger").latest().Status.Release.AssignedTo("e1")), "2")
+	}
+}
+
+func TestANewApprovalRequirementStopsOnlyOrdersThatChangedNothing(t *testing.T) {
+	for reached, want := range map[string]string{"ApprovalRequired": "Failed", "all/ledger/100": "Succeeded"} {
+		w := newWorld("{applications: [{name: ledger, revision: 2}], stages: [{name: all, approval: {required: 1}}]}")
+		w.reach(t, reached)
+		w.distort = func(_ *v1alpha1.ReleaseOrder, in *Input) { in.Applications[0].RequiredApprovals = 2 }
+		w.reach(t, want)
+	}
+}

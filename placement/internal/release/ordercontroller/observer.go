@@ -45,6 +45,7 @@ func (b *observer) observe(ctx context.Context, o *v1alpha1.ReleaseOrder) (_ []o
 		if app.Placement, err = b.readPlacement(ctx, releaseorder.PlacementOf(o, spec)); err != nil {
 			return nil, err
 		}
+		app.RequiredApprovals = releaseorder.RequiredApprovals(b.config.Catalog.Namespace(releaseorder.PlacementOf(o, spec).Namespace))
 		if !order.Controls(o, app.Placement) {
 			planning = false
 			continue
