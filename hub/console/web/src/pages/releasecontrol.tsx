@@ -154,7 +154,9 @@ function ReviewDialog({ order, stage, approves, close }: Review & { close: () =>
     >
       <ReleaseSummary order={order} />
       {!approves && <p>{controlsOf(order).abort.effect}</p>}
-      {!approves && <p>{t("After an approver's rejection, these revisions cannot be released again.", "审批人驳回后，这些修订版本不能再次发布。")}</p>}
+      {!approves && (
+        <p>{t("After an approver's rejection, these revisions cannot be released again.", "审批人驳回后，这些修订版本不能再次发布。")}</p>
+      )}
       <Comment />
     </Dialog>
   );
