@@ -43,6 +43,9 @@ func toObservation(o driver.Observation) *driverv1.Observation {
 }
 
 func fromObservation(o *driverv1.Observation) driver.Observation {
+	if o == nil { // a response to Resync may omit it
+		o = &driverv1.Observation{}
+	}
 	role := driver.RoleNone
 	for name, number := range roles {
 		if number == o.GetRole() {
