@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -39,13 +37,10 @@ func noError(t *testing.T, err error) {
 
 // startWorkloadControllers runs a real API server with Kubernetes' controllers of workloads and EndpointSlices.
 func startWorkloadControllers(t *testing.T) *rest.Config {
-	config, path := kubeapi.Start(t), filepath.Join(t.TempDir(), "kubeconfig")
-	noError(t, os.WriteFile(path, fmt.Appendf(nil, `{current-context: c, contexts: [{name: c, context: {cluster: c, user: c}}],
-clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}], users: [{name: c, user: {token: %q}}]}`, config.Host, config.BearerToken), 0o600))
+	config := kubeapi.Start(t)
 	_, err := kubernetes.NewForConfigOrDie(config).CoreV1().Nodes().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node"}}, metav1.CreateOptions{})
 	noError(t, err)
-	kubeapi.Run(t, kubeapi.Program(t), "kube-controller-manager", "--kubeconfig", path, "--controllers=deployment,replicaset,statefulset,endpointslice",
-		"--leader-elect=false", "--secure-port=0", "--kube-api-qps=500")
+	kubeapi.RunControllers(t, config, "deployment,replicaset,statefulset,endpointslice")
 	return config
 }
 
