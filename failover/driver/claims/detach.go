@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
@@ -21,18 +22,33 @@ func (s Set) Detach(ctx context.Context) error {
 	if err := errors.Join(blocked, s.Evict(ctx)); err != nil {
 		return err
 	}
-	return s.awaitDetached(ctx)
+	return s.AwaitDetached(ctx)
 }
 
-// awaitDetached waits until no node has a claim's volume attached or mounted. A node keeps a volume mounted for a while after
-// its last pod is gone, and may then flush cached writes. That would corrupt a volume which another cluster has mounted.
-func (s Set) awaitDetached(ctx context.Context) error {
+// TryAwaitDetached is AwaitDetached for an unplanned role change, which must not depend on a node that may never report again.
+// It gives up after the timeout or a third of the time that ctx has left, so that the caller can still finish.
+func (s Set) TryAwaitDetached(ctx context.Context, timeout time.Duration) error {
+	if deadline, bounded := ctx.Deadline(); bounded {
+		timeout = min(timeout, time.Until(deadline)/3)
+	}
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if err := s.AwaitDetached(limited); limited.Err() == nil {
+		return err
+	}
+	return ctx.Err()
+}
+
+// AwaitDetached waits until no node has a claim's volume attached or mounted. A kubelet reports that a pod has terminated before
+// it unmounts the pod's volumes, and the unmount flushes cached writes. Those writes would miss the last snapshot of a mirrored
+// volume, or corrupt a shared volume that another cluster has mounted.
+func (s Set) AwaitDetached(ctx context.Context) error {
 	volumes, err := s.boundVolumes(ctx)
 	if err != nil || len(volumes) == 0 {
 		return err
 	}
 	return Await(ctx, func() (string, error) {
-		node, err := s.terminatingNode(ctx)
+		node, err := s.podNode(ctx)
 		if node == "" && err == nil {
 			node, err = s.usingNode(ctx, volumes)
 		}
@@ -46,13 +62,16 @@ func (s Set) awaitDetached(ctx context.Context) error {
 func (s Set) boundVolumes(ctx context.Context) (volumes []*corev1.PersistentVolume, _ error) {
 	for _, name := range s.Names {
 		claim, err := s.cluster.Core.PersistentVolumeClaims(s.namespace).Get(ctx, name, metav1.GetOptions{})
-		if apierrors.IsNotFound(err) || err == nil && claim.Status.Phase != corev1.ClaimBound {
+		if apierrors.IsNotFound(err) || err == nil && (claim.Status.Phase != corev1.ClaimBound || claim.Spec.VolumeName == "") {
 			continue
 		}
 		if err != nil {
 			return nil, fmt.Errorf("cannot read PersistentVolumeClaim %s: %w", name, err)
 		}
 		volume, err := s.cluster.Core.PersistentVolumes().Get(ctx, claim.Spec.VolumeName, metav1.GetOptions{})
+		if apierrors.IsNotFound(err) { // a VolumeAttachment can outlast its volume
+			volume, err = &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: claim.Spec.VolumeName}}, nil
+		}
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the volume of PersistentVolumeClaim %s: %w", name, err)
 		}
@@ -61,11 +80,12 @@ func (s Set) boundVolumes(ctx context.Context) (volumes []*corev1.PersistentVolu
 	return volumes, nil
 }
 
-// terminatingNode covers volumes that need no attachment. A kubelet removes a deleted pod only after it has unmounted its volumes.
-func (s Set) terminatingNode(ctx context.Context) (string, error) {
+// podNode covers volumes that need no attachment. A kubelet removes a deleted pod only after it has unmounted its volumes.
+func (s Set) podNode(ctx context.Context) (string, error) {
 	pods, err := s.listPods(ctx, "")
 	for _, pod := range pods {
-		if pod.DeletionTimestamp != nil && pod.Spec.NodeName != "" {
+		terminated := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+		if pod.Spec.NodeName != "" && (pod.DeletionTimestamp != nil || !terminated) {
 			return pod.Spec.NodeName, nil
 		}
 	}

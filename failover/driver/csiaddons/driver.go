@@ -116,8 +116,8 @@ func (v volumes) start(ctx context.Context, c driver.Call) error {
 	})
 }
 
-// Demote lets the pods end, demotes the volumes, and waits for the storage's word that the
-// other side has their last write.
+// Demote waits until the pods have ended and the volumes are detached. It then demotes the volumes, and waits until the storage
+// reports that the other side has their last write.
 func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation, error) {
 	return d.change(ctx, c, func(v volumes) error {
 		closed := func(state string, settled bool) error {
@@ -136,6 +136,9 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 			return err
 		}
 		if err := v.claims.Stop(ctx); err != nil {
+			return err
+		}
+		if err := v.claims.AwaitDetached(ctx); err != nil {
 			return err
 		}
 		if err := closed(stateSecondary, false); err != nil {
@@ -172,7 +175,10 @@ func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, 
 			return err
 		}
 		if r.Spec.State == statePrimary {
-			v.tryKeepAside(ctx, r, v.optionalStepTimeout())
+			if err := v.claims.TryAwaitDetached(ctx, v.resyncTimeout); err != nil {
+				return err
+			}
+			v.tryKeepAside(ctx, r)
 		}
 		if err := fenced(stateSecondary); err != nil {
 			return err

@@ -21,7 +21,7 @@ func TestOnRealStorage(t *testing.T) {
 	r := newRig(t)
 	for name, play := range map[string]func(*testing.T, *copyAt){
 		"conformance": conforms, "closing": closesOnlyWhenTheOtherSideHasEverything, "opening": startsNoPodBeforeItIsOpened,
-		"divergence": discardsOnlyWhatIsApprovedAndKept, "pods": leavesNoPod, "fence": raisesOnlyItsOwnFence,
+		"divergence": discardsOnlyWhatIsApprovedAndKept, "pods": leavesNoPod, "fence": raisesOnlyItsOwnFence, "detach": waitsForTheDetach,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

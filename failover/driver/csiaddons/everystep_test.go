@@ -39,6 +39,8 @@ type side struct {
 	mayWrite bool
 	// kept is what each snapshot holds, by name.
 	kept map[string]string
+	// snapshotFails, if set, says whether the storage cannot take a snapshot now.
+	snapshotFails func() bool
 	// mirrorPath is the only replication object that the controller accepts for the claim.
 	mirrorPath string
 	requeue    storage.Requeue
@@ -85,9 +87,13 @@ func (w *pair) tick(s *side) {
 		}
 	}
 	for _, snapshot := range s.List("volumesnapshots") {
-		if snapshot.Text("status") == "" {
+		switch {
+		case snapshot.Text("status.readyToUse") != "":
+		case s.snapshotFails != nil && s.snapshotFails():
+			s.Put(snapshot.Path, "status: {error: {message: EROFS}}")
+		default:
 			s.kept[snapshot.GetName()] = s.data
-			s.Put(snapshot.Path, "status: {readyToUse: true}")
+			s.Put(snapshot.Path, "status: {readyToUse: true, error: null}")
 		}
 	}
 	if fence := s.Get("networkfences/other"); fence.Text("spec.fenceState") == "Fenced" && fence.Text("status") == "" {

@@ -24,16 +24,16 @@ const (
 )
 
 // schedule returns how often the storage replicates, and whether a forced promotion may undo the last completed transfer, as
-// Ceph's does. For a class that cannot be read, it returns the answer that allows the larger data loss.
-func (v volumes) schedule(ctx context.Context) (interval time.Duration, rollsBack bool) {
+// Ceph's does. For a class that cannot be read, it returns the answer that allows the larger data loss, and no provisioner.
+func (v volumes) schedule(ctx context.Context) (interval time.Duration, rollsBack bool, provisioner string) {
 	classes := v.cluster.Objects.Resource(replicationGroup.WithResource("volumereplicationclasses"))
 	class, err := classes.Get(ctx, v.Parameters[replicationClass], metav1.GetOptions{})
 	if err != nil {
-		return defaultInterval, true
+		return defaultInterval, true, ""
 	}
 	text, _, _ := unstructured.NestedString(class.Object, "spec", "parameters", "schedulingInterval")
-	provisioner, _, _ := unstructured.NestedString(class.Object, "spec", "provisioner")
-	return parseInterval(text), strings.HasSuffix(provisioner, "rbd.csi.ceph.com")
+	provisioner, _, _ = unstructured.NestedString(class.Object, "spec", "provisioner")
+	return parseInterval(text), strings.HasSuffix(provisioner, "rbd.csi.ceph.com"), provisioner
 }
 
 // allowForRollback corrects a primary's observation for a storage whose forced promotion may undo the last completed transfer.

@@ -43,12 +43,18 @@ func (v volumes) observe(ctx context.Context) (driver.Observation, error) {
 	}
 	var interval time.Duration
 	var rollsBack bool
+	var provisioner string
 	if r.isPrimary() {
-		interval, rollsBack = v.schedule(ctx)
+		interval, rollsBack, provisioner = v.schedule(ctx)
 	}
 	o := r.observation(v.Peers, interval, time.Now())
 	if rollsBack {
 		r.allowForRollback(&o, interval)
+	}
+	if r.isPrimary() {
+		o.Checks = append(o.Checks, v.checkSnapshotClass(ctx, provisioner))
+	} else if o.State == driver.StateDiverged {
+		o.Checks = append(o.Checks, v.checkSnapshots(ctx, r))
 	}
 	if v.Parameters[networkFence] != "" {
 		o.Checks = append(o.Checks, mirrorFenceCheck(v.fence(ctx)))

@@ -83,7 +83,12 @@ func (f follower) demote(ctx context.Context) (*replication, error) {
 		return nil, err
 	}
 	if r.Spec.State == statePrimary {
-		f.tryKeepAside(ctx, r, f.resyncTimeout)
+		if err := f.claims.TryAwaitDetached(ctx, f.resyncTimeout); err != nil {
+			return nil, err
+		}
+		if err := f.keepAsideBeforeDemotion(ctx, r); err != nil {
+			return nil, err
+		}
 		if err := f.remember(ctx, stateSecondary, func(m *memory) { m.Settled = false }); err != nil {
 			return nil, err
 		}
@@ -100,9 +105,9 @@ func (f follower) demote(ctx context.Context) (*replication, error) {
 	return r, err
 }
 
-// discard lets the storage overwrite the copy, once every claim has its snapshot.
+// discard lets the storage overwrite the copy, once every claim has its snapshot or an operator has waived them.
 func (f follower) discard(ctx context.Context, r *replication) error {
-	if err := f.keepAside(ctx, r); err != nil {
+	if err := f.keepAsideBeforeDiscard(ctx, r); err != nil {
 		return err
 	}
 	return f.remember(ctx, stateResync, func(m *memory) { m.Whole, m.Settled, m.Diverged, m.Discards = false, false, false, m.Discards+1 })

@@ -45,6 +45,9 @@ func (d *Driver) volumes(dataset driver.Dataset) (volumes, error) {
 // optionalStepTimeout limits a step that delays a failover and is not required for it.
 func (v volumes) optionalStepTimeout() time.Duration { return v.resyncTimeout / 4 }
 
+// snapshotTimeout limits the wait for the snapshots of a former primary that has returned.
+func (v volumes) snapshotTimeout() time.Duration { return 6 * v.resyncTimeout }
+
 func (v volumes) grouped() bool { return v.Parameters[groupClass] != "" }
 
 func (v volumes) objectName() string { return "tripod-" + v.Name }

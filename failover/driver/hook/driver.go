@@ -17,6 +17,8 @@ const (
 	observeLimit = 5 * time.Second
 	// fenceLead is how long a fence waits for the hook before it deletes the pods all the same.
 	fenceLead = time.Second
+	// detachTimeout is how long the nodes of a former primary get to unmount mirrored volumes before a resynchronization.
+	detachTimeout = 20 * time.Second
 )
 
 // Driver serves every dataset that names a hook.
@@ -149,13 +151,13 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 	})
 }
 
-// Demote lets the pods end before the hook takes its last position.
+// Demote waits until the pods have ended and the volumes are detached, before the hook takes its last position.
 func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation, error) {
 	return change(ctx, d, c, func(t target) (driver.Observation, error) {
 		if err := t.claims.Stop(ctx); err != nil {
 			return driver.Observation{}, err
 		}
-		if err := t.detach(ctx); err != nil {
+		if err := t.detach(ctx, t.claims.AwaitDetached); err != nil {
 			return driver.Observation{}, err
 		}
 		o, err := t.hook.Demote(ctx, c)
@@ -189,7 +191,7 @@ func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, 
 		if err := errors.Join(told, evicted); err != nil {
 			return o, err
 		}
-		if err := t.detach(ctx); err != nil {
+		if err := t.detach(ctx, func(context.Context) error { return nil }); err != nil { // the hook has already stopped the writes
 			return o, err
 		}
 		return o, t.confirmStop(ctx, c, "Fence")
@@ -220,7 +222,7 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (drive
 		if err := errors.Join(t.recordDoubleMount(ctx, c), t.claims.Evict(ctx)); err != nil {
 			return driver.Resynced{}, err
 		}
-		if err := t.detach(ctx); err != nil {
+		if err := t.detach(ctx, func(ctx context.Context) error { return t.claims.TryAwaitDetached(ctx, detachTimeout) }); err != nil {
 			return driver.Resynced{}, err
 		}
 		return t.hook.Resync(ctx, c, discard)

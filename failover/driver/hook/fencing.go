@@ -19,10 +19,14 @@ func (d *Driver) UnfencePeer(ctx context.Context, c driver.Call) (driver.Observa
 	return change(ctx, d, c, func(t target) (driver.Observation, error) { return t.hook.UnfencePeer(ctx, c) })
 }
 
-// detach acts only on synchronous storage, where a late write would reach the other cluster's data.
-func (t target) detach(ctx context.Context) error {
-	if err := t.hook.Check(ctx); err != nil || !t.hook.Identity().StorageFencing {
+// detach takes the volumes away from this cluster if the storage is synchronous, because a late write would reach the other
+// cluster's data. For any other storage, it calls ifAsynchronous.
+func (t target) detach(ctx context.Context, ifAsynchronous func(context.Context) error) error {
+	if err := t.hook.Check(ctx); err != nil {
 		return err
+	}
+	if !t.hook.Identity().StorageFencing {
+		return ifAsynchronous(ctx)
 	}
 	return t.claims.Detach(ctx)
 }

@@ -1,6 +1,7 @@
 package hook
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
@@ -43,6 +44,36 @@ func TestRoleChangesOnSynchronousStorageWaitForTheVolumeToDetach(t *testing.T) {
 					t.Errorf("%s returned while the volume was attached", name)
 				}
 			})
+		})
+	}
+}
+
+func TestMirroredVolumesAreDetachedBeforeTheHookDemotesThem(t *testing.T) {
+	resync := func(d *Driver, ctx context.Context, c driver.Call) (driver.Observation, error) {
+		c.Primary = "b"
+		done, err := d.Resync(ctx, c, false)
+		return done.Observation, err
+	}
+	for name, tc := range map[string]struct {
+		do          verb
+		epoch       int64
+		least, most time.Duration
+	}{
+		"Demote": {(*Driver).Demote, 1, 45 * time.Second, time.Hour},
+		"Resync": {resync, 2, 5 * time.Second, 30 * time.Second},
+		"Fence":  {(*Driver).Fence, 2, 0, 5 * time.Second},
+	} {
+		everystep.Once(t, func(t *testing.T, p *everystep.Play) {
+			s, start := newSite(t, p), time.Now()
+			s.Do(func() {
+				s.Put("shop/persistentvolumeclaims/data", "spec: {volumeName: lun}, status: {phase: Bound}")
+				s.Put("volumeattachments/lun", "spec: {nodeName: node, source: {persistentVolumeName: lun}}")
+			})
+			s.ask((*Driver).Promote, 1, "2", "a")
+			p.Every(45*time.Second, func() { s.Delete("volumeattachments/lun") })
+			if s.ask(tc.do, tc.epoch, "0", "a"); time.Since(start) < tc.least || time.Since(start) > tc.most {
+				t.Errorf("%s took %v", name, time.Since(start))
+			}
 		})
 	}
 }
