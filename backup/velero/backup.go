@@ -72,7 +72,8 @@ func requestBackup(ctx context.Context, c Cluster, policy *v1alpha1.BackupPolicy
 	request.Namespace = c.namespace
 	inv.AttachTo(&request.ObjectMeta)
 	// With any volume policy, Velero fails for a pod whose claim does not exist. So a backup gets one only if it needs it.
-	if len(inv.FileClaims)+len(inv.EmptyClaims)+len(inv.EphemeralClaims) > 0 {
+	// The policy takes precedence over the annotations of pods.
+	if len(inv.FileClaims)+len(inv.EmptyClaims)+len(inv.EphemeralClaims) > 0 || namespace.AnnotatedForFileBackup {
 		if request.Spec.ResourcePolicy, err = ensureVolumePolicy(ctx, c, snapshotClasses); err != nil {
 			return backup.Report{}, err
 		}

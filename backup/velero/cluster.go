@@ -51,6 +51,9 @@ const (
 	AnnotationLockNote = "tripod.dev/lock-note"
 )
 
+// AnnotationAllowOverwrite on a PersistentVolume allows a restore to write to it, although it is not new.
+const AnnotationAllowOverwrite = inventory.AnnotationAllowOverwrite
+
 // Cluster is one cluster's API, for the kinds that backups and restores need.
 type Cluster struct {
 	client.Client

@@ -85,3 +85,19 @@ func TestABackupReportsUnhookedVolumesAndTheAgeOfItsRepository(t *testing.T) {
 		t.Errorf("the backup reports %+v", contents)
 	}
 }
+
+func TestAVolumePolicyOverridesAPodsRequestForAFileBackupOfAClaim(t *testing.T) {
+	for _, tc := range []struct {
+		volumes, phase string
+		needsPolicy    bool
+	}{{"cache,data", "Running", true}, {"data", "Succeeded", true}, {"cache", "Running", false}} {
+		f := newFixture(t)
+		f.boundClaim("data", "zonal")
+		f.Put("files/pods/app", "metadata: {annotations: {backup.velero.io/backup-volumes: %q}}, spec: {%s}, status: {phase: %s}",
+			tc.volumes, volumesOf("data"), tc.phase)
+		f.backUp("data")
+		if policy := f.Get("adp/backups/nightly").Text("spec.resourcePolicy"); (policy != "") != tc.needsPolicy {
+			t.Errorf("for %+v, the backup has the policy %q", tc, policy)
+		}
+	}
+}

@@ -38,6 +38,9 @@ type Order struct {
 	Attempt int
 	// KeepExisting leaves existing objects unchanged instead of resetting them to the backup.
 	KeepExisting bool
+	// BeforeObjects, if set, runs when pods may use the restored claims. It is repeated until it waits for nothing, and only
+	// then are the application's objects restored.
+	BeforeObjects func(context.Context) (waits string, _ error)
 }
 
 // target is the namespace into which the order restores.

@@ -151,23 +151,43 @@ func TestTheCheckUsesTheApplicationsPullSecrets(t *testing.T) {
 	f.contains(namespace+"/jobs/check", "spec.template.spec.imagePullSecrets", "tools", "!registry")
 }
 
-func TestACheckLeavesNoRetainedVolumes(t *testing.T) {
+func TestACheckDeletesOnlyTheVolumesThatWereCreatedForIt(t *testing.T) {
 	f, namespace := newFixture(t), CheckNamespace(nightly)
-	for name, owner := range map[string]string{"copy": namespace, "leaked": namespace, "unrelated": "tripod-check-team"} {
-		f.Put("persistentvolumes/"+name, `metadata: {annotations: {pv.kubernetes.io/provisioned-by: disks}},
-			spec: {persistentVolumeReclaimPolicy: Retain, claimRef: {namespace: %s}}, status: {phase: Released}`, owner)
+	f.Put("namespaces/"+namespace, "")
+	f.Put("storageclasses/scratch", allowed)
+	f.Put("storageclasses/by-name", "parameters: {pathPattern: '${.PVC.name}'}")
+	volumes := map[string]struct{ class, owner, phase, policy, want string }{
+		"copy":            {"scratch", namespace, "Bound", "Retain", "Delete"},
+		"leaked":          {"scratch", namespace, "Released", "Retain", "Delete"},
+		"unrelated":       {"scratch", "tripod-check-team", "Released", "Retain", "Retain"},
+		"earlier-release": {"nfs", namespace, "Bound", "Retain", "Delete"},
+		"unknown-origin":  {"nfs", namespace, "Released", "Retain", "Retain"},
+		"old-directory":   {"by-name", namespace, "Bound", "Delete", "Retain"},
 	}
-	f.Put("persistentvolumes/copy", "status: {phase: Bound}")
-	f.Put(namespace+"/persistentvolumeclaims/data", "spec: {volumeName: copy}")
-	f.Put(namespace+"/persistentvolumeclaims/unbound", "spec: {volumeName: unrelated}")
+	for name, v := range volumes {
+		f.Put("persistentvolumes/"+name, `metadata: {annotations: {pv.kubernetes.io/provisioned-by: disks}},
+			spec: {storageClassName: %s, persistentVolumeReclaimPolicy: %s, claimRef: {namespace: %s}}, status: {phase: %s}`, v.class, v.policy, v.owner, v.phase)
+		if v.phase == "Bound" || v.owner != namespace {
+			f.Put(namespace+"/persistentvolumeclaims/"+name, "spec: {volumeName: %s}", name)
+		}
+	}
 	f.Put("adp/podvolumerestores/stuck", "metadata: {labels: {velero.io/restore-name: %s}}", namespace)
 	for _, err := range []error{f.cluster.EndCheck(t.Context(), namespace), f.cluster.ReclaimCheckVolumes(t.Context())} {
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	for name, want := range map[string]string{"copy": "Delete", "leaked": "Delete", "unrelated": "Retain"} {
-		f.contains("persistentvolumes/"+name, "spec.persistentVolumeReclaimPolicy", want)
+	for name, v := range volumes {
+		f.contains("persistentvolumes/"+name, "spec.persistentVolumeReclaimPolicy", v.want)
 	}
 	f.contains("adp/podvolumerestores/stuck", "spec.cancel", "true")
+}
+
+func TestAnIsolatedPodIsNotRestored(t *testing.T) {
+	f := newFixture(t)
+	f.Put("files/pods/standalone", "")
+	f.Put("files/pods/faulty", "metadata: {labels: {tripod.dev/isolated: abc}}")
+	f.backUp()
+	f.restoreObjects("phase: Completed")
+	f.contains("adp/configmaps/r-objects-1-filters", "data.rules", "!faulty", "tripod.dev/isolated")
 }

@@ -77,6 +77,11 @@ func requestObjects(ctx context.Context, c Cluster, o Order) (backup.Report, err
 	if b == nil {
 		return report, err
 	}
+	if o.BeforeObjects != nil {
+		if waits, err := o.BeforeObjects(ctx); waits != "" || err != nil {
+			return pending("the cluster %s", waits), err
+		}
+	}
 	r := restoreOf(o, b)
 	r.Name, r.Spec.ExcludedResources = ObjectsRestoreName(o.Name, o.Attempt), []string{"persistentvolumeclaims", "jobs.batch"}
 	r.Spec.LabelSelector = withoutLabels(append(inventory.SkippedLabels(), batchv1.ControllerUidLabel))

@@ -103,7 +103,8 @@ func requestVolumes(ctx context.Context, c Cluster, o Order) (backup.Report, err
 		return report, err
 	}
 	inv := inventory.Of(b)
-	if problem, err := whyVolumesBlocked(ctx, c, o, inv); err != nil {
+	rules, problem, err := claimRules(ctx, c, o, inv)
+	if err != nil {
 		return backup.Report{}, err
 	} else if problem != "" {
 		return failed("the backup's volumes cannot be restored, because %s", problem), nil
@@ -113,7 +114,7 @@ func requestVolumes(ctx context.Context, c Cluster, o Order) (backup.Report, err
 		return backup.Report{}, err
 	}
 	loaders, fileVolumes := files.loaders(inv.FileClaims)
-	r, rules := restoreOf(o, b), restorerules.Claims(o.Classes, inv.FileClaims)
+	r := restoreOf(o, b)
 	inv.AttachTo(&r.ObjectMeta)
 	r.Annotations[annotationExpectedVolumes] = strconv.Itoa(b.Status.BackupItemOperationsCompleted + fileVolumes)
 	r.Spec.IncludedResources = []string{"persistentvolumeclaims"}
@@ -139,6 +140,20 @@ func requestVolumes(ctx context.Context, c Cluster, o Order) (backup.Report, err
 	return submit(ctx, c, r, b, append(rules, restorerules.Loaders(loaders, isolation)...), fields{"names": slices.Sorted(maps.Keys(loaders))})
 }
 
+// claimRules returns the resource modifiers that give each claim new storage, or the reason why the cluster cannot provide it.
+// A backup of release 7db1377 has no inventory, so its classes are unknown and stay as they are.
+func claimRules(ctx context.Context, c Cluster, o Order, inv inventory.Inventory) (rules []restorerules.Rule, problem string, err error) {
+	rules = restorerules.Claims(o.Classes, inv.FileClaims)
+	if o.Apart != nil && len(inv.Dependencies) > 0 {
+		if o.Classes, problem, err = ensureScratchClasses(ctx, c, o, inv); problem != "" || err != nil {
+			return nil, problem, err
+		}
+		rules = append(rules, restorerules.OnlyClasses(o.Classes, inv.FileClaims)...)
+	}
+	problem, err = whyVolumesBlocked(ctx, c, o, inv)
+	return rules, problem, err
+}
+
 // whyVolumesBlocked finds the problems for which Velero would wait until the timeout, or overwrite data.
 func whyVolumesBlocked(ctx context.Context, c Cluster, o Order, inv inventory.Inventory) (string, error) {
 	for _, claim := range inv.FileClaims {
@@ -148,13 +163,23 @@ func whyVolumesBlocked(ctx context.Context, c Cluster, o Order, inv inventory.In
 			return "", fmt.Errorf("cannot read PersistentVolumeClaim %s: %w", claim, err)
 		}
 	}
+	return c.storageProblem(ctx, o, inv)
+}
+
+// StorageProblem says why this cluster cannot give the volumes of a backup new storage in the application's namespace, or
+// returns "". It changes nothing, so a caller can ask before it deletes the old claims.
+func (c Cluster) StorageProblem(ctx context.Context, o Order, b *velerov1.Backup) (string, error) {
+	return c.storageProblem(ctx, o, inventory.Of(b))
+}
+
+func (c Cluster) storageProblem(ctx context.Context, o Order, inv inventory.Inventory) (string, error) {
 	var blocking []v1alpha1.BackupDependency
 	for _, d := range inv.Dependencies {
 		if d.Kind.BlocksRestore() {
 			blocking = append(blocking, inventory.Localize(d, o.Classes))
 		}
 	}
-	problems, err := c.Problems(ctx, o.Namespace, blocking)
+	problems, err := c.Problems(ctx, o.target(), blocking)
 	return cmp.Or(problems...), err
 }
 

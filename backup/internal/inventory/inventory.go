@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/isolation/record"
 	"tripod.dev/tripod/internal/ownership"
 )
 
@@ -63,8 +64,10 @@ func Excluded(o metav1.Object) bool { return o.GetLabels()[velerov1.ExcludeFromB
 
 // SkippedLabels are the label keys of objects that a restore of the application leaves out. The agent
 // re-creates placed and routed objects, and a restored EndpointSlice could point to a former primary.
+// An isolated pod would come back without the record that deletes it.
 func SkippedLabels() []string {
-	return []string{v1alpha1.LabelManagedBy, v1alpha1.LabelTrafficDriver, v1alpha1.LabelGlobalService, LabelHelper, ownership.LabelTemporary}
+	return []string{v1alpha1.LabelManagedBy, v1alpha1.LabelTrafficDriver, v1alpha1.LabelGlobalService, LabelHelper, ownership.LabelTemporary,
+		record.LabelIsolated}
 }
 
 // restored is true if a restore of the application creates the object.

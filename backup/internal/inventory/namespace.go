@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	velerov1 "github.com/vmware-tanzu/velero/pkg/apis/velero/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -20,7 +21,11 @@ type Namespace struct {
 	Name   string
 	Claims []corev1.PersistentVolumeClaim
 	// Pods excludes pods that have terminated or are being deleted.
-	Pods      []corev1.Pod
+	Pods []corev1.Pod
+	// AnnotatedForFileBackup is true if a pod's annotation asks Velero to copy the files of a claim instead of taking a snapshot.
+	// Velero also obeys the annotation of a pod that has terminated.
+	AnnotatedForFileBackup bool
+
 	workloads []workload
 }
 
@@ -43,9 +48,10 @@ func ReadNamespace(ctx context.Context, api client.Reader, name string) (*Namesp
 	if err := listAll(ctx, api, name, &claims, &pods, &statefulSets, &deployments, &daemonSets, &cronJobs); err != nil {
 		return nil, err
 	}
-	n := &Namespace{Name: name, Claims: claims.Items, Pods: slices.DeleteFunc(pods.Items, func(pod corev1.Pod) bool {
+	n := &Namespace{Name: name, Claims: claims.Items, AnnotatedForFileBackup: slices.ContainsFunc(pods.Items, annotatesClaim)}
+	n.Pods = slices.DeleteFunc(pods.Items, func(pod corev1.Pod) bool {
 		return pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
-	})}
+	})
 	for _, w := range statefulSets.Items {
 		n.workloads = append(n.workloads, workload{&w, w.Spec.Template, w.Spec.VolumeClaimTemplates})
 	}
@@ -59,6 +65,13 @@ func ReadNamespace(ctx context.Context, api client.Reader, name string) (*Namesp
 		n.workloads = append(n.workloads, workload{&w, w.Spec.JobTemplate.Spec.Template, nil})
 	}
 	return n, nil
+}
+
+func annotatesClaim(pod corev1.Pod) bool {
+	annotated := strings.Split(pod.Annotations[velerov1.VolumesToBackupAnnotation], ",")
+	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
+		return v.PersistentVolumeClaim != nil && slices.Contains(annotated, v.Name)
+	})
 }
 
 func listAll(ctx context.Context, api client.Reader, namespace string, lists ...client.ObjectList) error {

@@ -55,11 +55,11 @@ func Localize(d v1alpha1.BackupDependency, classes map[string]string) v1alpha1.B
 // The messages name no object of another namespace.
 func (c Cluster) Problems(ctx context.Context, namespace string, dependencies []v1alpha1.BackupDependency) ([]string, error) {
 	t := &target{Cluster: c, namespace: namespace}
-	for kind, list := range map[v1alpha1.BackupRequirementKind]client.ObjectList{
-		v1alpha1.RequireNodePort: &t.services, v1alpha1.RequireClusterRoleBinding: &t.bindings, v1alpha1.RequireDataStorageClass: &t.classes,
+	for kind, lists := range map[v1alpha1.BackupRequirementKind][]client.ObjectList{
+		v1alpha1.RequireNodePort: {&t.services}, v1alpha1.RequireClusterRoleBinding: {&t.bindings}, v1alpha1.RequireDataStorageClass: {&t.classes, &t.volumes},
 	} {
 		if slices.ContainsFunc(dependencies, func(d v1alpha1.BackupDependency) bool { return d.Kind == kind }) {
-			if err := listAll(ctx, c, metav1.NamespaceAll, list); err != nil {
+			if err := listAll(ctx, c, metav1.NamespaceAll, lists...); err != nil {
 				return nil, err
 			}
 		}
@@ -72,6 +72,8 @@ func (c Cluster) Problems(ctx context.Context, namespace string, dependencies []
 		}
 		if !met || err != nil {
 			problems[i] = t.describe(d)
+		} else if d.Kind == v1alpha1.RequireDataStorageClass {
+			problems[i] = overwriteProblem(FindClass(t.classes.Items, d.Name), t.volumes.Items, namespace)
 		}
 	}
 	return problems, nil
@@ -84,15 +86,14 @@ type target struct {
 	services  corev1.ServiceList
 	bindings  rbacv1.ClusterRoleBindingList
 	classes   storagev1.StorageClassList
+	volumes   corev1.PersistentVolumeList
 }
 
 // provides returns false or a NotFound error for a dependency that is not met.
 func (t *target) provides(ctx context.Context, d v1alpha1.BackupDependency) (bool, error) {
 	switch d.Kind {
 	case v1alpha1.RequireDataStorageClass:
-		return slices.ContainsFunc(t.classes.Items, func(class storagev1.StorageClass) bool {
-			return class.Name == d.Name || d.Name == "" && class.Annotations["storageclass.kubernetes.io/is-default-class"] == "true"
-		}), nil
+		return FindClass(t.classes.Items, d.Name) != nil, nil
 	case v1alpha1.RequireNodePort:
 		return !slices.ContainsFunc(t.services.Items, func(s corev1.Service) bool {
 			return s.Namespace != t.namespace && slices.ContainsFunc(nodePorts(&s), func(port int32) bool { return fmt.Sprint(port) == d.Name })

@@ -3,6 +3,7 @@
 package restorerules
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -18,6 +20,8 @@ import (
 
 const (
 	claims = "persistentvolumeclaims"
+	// noData is the name of a volume or class that does not exist, so a claim that refers to it stays Pending.
+	noData = "tripod-no-data"
 	// claimTemplates is how many volumeClaimTemplates of a StatefulSet get their class changed.
 	claimTemplates = 8
 )
@@ -73,24 +77,38 @@ func renameClass(resource, path string, classes map[string]string) (rules []Rule
 	return rules
 }
 
-// Claims makes the target provision a new volume for each claim. Velero keeps spec.volumeName of a claim
+// Claims detaches each claim from its original volume. Velero keeps spec.volumeName of a claim
 // with a file-system backup if it may not restore cluster-scoped objects. Such a claim gets the default class
 // if it was bound statically, so that a restore cannot overwrite the original NFS share.
+//
+// It also removes the deprecated annotation that would override the class, and the finalizers, which belong to objects in the
+// original namespace such as a VolumeReplication. The API server adds Kubernetes' own finalizer again.
 func Claims(classes map[string]string, fileClaims []string) []Rule {
 	static := named(claims, fileClaims...)
 	static.Matches = []operation{{Path: "/spec/storageClassName", Value: `""`}}
 	return append(renameClass(claims, "/spec/storageClassName", classes),
-		merge(conditions{GroupResource: claims}, fields{"spec": fields{"volumeName": nil}}),
+		merge(conditions{GroupResource: claims}, fields{"spec": fields{"volumeName": nil},
+			"metadata": fields{"finalizers": nil, "annotations": fields{corev1.BetaStorageClassAnnotation: nil}}}),
 		merge(static, fields{"spec": fields{"storageClassName": nil, "selector": nil}}))
 }
 
 // Isolated follows Claims in a restore into a separate namespace. The agent must not mistake the copies for
-// objects that it has placed, and claims without data must not take a volume.
+// objects that it has placed, no finalizer may delay the namespace's deletion, and claims without data must not take a volume.
 func Isolated(emptyClaims []string) []Rule {
 	return []Rule{
-		merge(conditions{GroupResource: "**"}, fields{"metadata": fields{"labels": fields{v1alpha1.LabelManagedBy: nil}}}),
-		merge(named(claims, emptyClaims...), fields{"spec": fields{"volumeName": "tripod-no-data"}}),
+		merge(conditions{GroupResource: "**"}, fields{"metadata": fields{"finalizers": nil, "labels": fields{v1alpha1.LabelManagedBy: nil}}}),
+		merge(named(claims, emptyClaims...), fields{"spec": fields{"volumeName": noData}}),
 	}
+}
+
+// OnlyClasses follows Claims, and allows no classes other than the values of the map. A claim of an unlisted class gets the entry
+// for "", or a class that does not exist. Claims with a file-system backup lose their selector, which provisioners refuse.
+func OnlyClasses(classes map[string]string, fileClaims []string) []Rule {
+	rules := []Rule{
+		merge(conditions{GroupResource: claims}, fields{"spec": fields{"storageClassName": cmp.Or(classes[""], noData)}}),
+		merge(named(claims, fileClaims...), fields{"spec": fields{"selector": nil}}),
+	}
+	return append(rules, renameClass(claims, "/spec/storageClassName", classes)...)
 }
 
 // Objects renames the classes of StatefulSets. It also removes the containers of kubectl debug, with which

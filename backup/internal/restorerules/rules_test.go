@@ -33,7 +33,7 @@ func apply[T any](t *testing.T, rules []Rule, resource, name, object string) (re
 	current := original
 	for _, rule := range rules {
 		when := rule.Conditions
-		if _, err := patch(original, when.Matches); err != nil || when.GroupResource != resource || when.LabelSelector != nil ||
+		if _, err := patch(original, when.Matches); err != nil || when.GroupResource != resource && when.GroupResource != "**" || when.LabelSelector != nil ||
 			!regexp.MustCompile(when.ResourceNameRegex).MatchString(name) {
 			continue
 		}
@@ -98,5 +98,28 @@ func TestARestoredClaimCannotBindItsOriginalVolume(t *testing.T) {
 func TestARestoredPodHasNoDebugContainers(t *testing.T) {
 	if pod := apply[corev1.Pod](t, Objects(nil), "pods", "db", privilegedPod); len(pod.Spec.EphemeralContainers) > 0 || len(pod.Spec.Containers) != 1 {
 		t.Errorf("the pod becomes %+v", pod.Spec)
+	}
+}
+
+func TestARestoredClaimHasNoFinalizers(t *testing.T) {
+	const object = "metadata: {finalizers: [replication.storage.openshift.io/pvc-protection]}"
+	for resource, rules := range map[string][]Rule{claims: Claims(nil, nil), "secrets": Isolated(nil)} {
+		if got := apply[corev1.Secret](t, rules, resource, "data", object); len(got.Finalizers) > 0 {
+			t.Errorf("restored %s keep %v", resource, got.Finalizers)
+		}
+	}
+}
+
+func TestAClaimInASeparateNamespaceGetsOnlyAListedClass(t *testing.T) {
+	rules := append(Claims(map[string]string{"nfs": "local-nfs"}, []string{"files"}), OnlyClasses(map[string]string{"nfs": "scratch"}, []string{"files"})...)
+	for object, want := range map[string]string{
+		"spec: {storageClassName: nfs, selector: {matchLabels: {share: production}}}": "scratch",
+		"spec: {storageClassName: unlisted}":                                          noData,
+		"metadata: {annotations: {volume.beta.kubernetes.io/storage-class: nfs}}":     noData,
+	} {
+		claim := apply[corev1.PersistentVolumeClaim](t, rules, claims, "files", object)
+		if *claim.Spec.StorageClassName != want || claim.Spec.Selector != nil || len(claim.Annotations) > 0 {
+			t.Errorf("the claim {%s} becomes %+v", object, claim)
+		}
 	}
 }

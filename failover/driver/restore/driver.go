@@ -106,6 +106,7 @@ func (d *Driver) standDown(ctx context.Context, c driver.Call, m *memory, then p
 		return driver.Observation{}, err
 	}
 	d.cancelFileRestores(ctx, m)
+	d.cancelReservation(ctx, c.Dataset.Namespace)
 	return d.become(ctx, c, m, then)
 }
 

@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/backup"
+	"tripod.dev/tripod/backup/velero"
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -78,7 +79,7 @@ func (p *promotion) enter(ctx context.Context, next part) (string, error) {
 	return "", p.remember(ctx, p.call.Dataset, p.memory)
 }
 
-// begin changes nothing in the namespace, and goes on only when the backup can be read.
+// begin changes nothing in the namespace, and goes on only when the backup can be read and its volumes get new storage.
 func (p *promotion) begin(ctx context.Context) (string, error) {
 	set, name := p.call.Dataset, p.call.Dataset.Parameters[v1alpha1.ParameterBackup]
 	if p.Epoch == 1 && !p.Used {
@@ -93,11 +94,17 @@ func (p *promotion) begin(ctx context.Context) (string, error) {
 	} else if why != "" {
 		return "", fmt.Errorf("%s: %w", why, driver.ErrRefused)
 	}
-	switch _, report, err := p.cluster.Readable(ctx, name, set.Namespace); {
+	b, report, err := p.cluster.Readable(ctx, name, set.Namespace)
+	switch {
 	case err != nil || report.Outcome == backup.Pending:
 		return report.Message, err
 	case report.Outcome == backup.Failed:
 		return "", fmt.Errorf("%s: %w", report.Message, driver.ErrRefused)
+	}
+	if problem, err := p.cluster.StorageProblem(ctx, p.request(), b); err != nil {
+		return "", err
+	} else if problem != "" {
+		return "", fmt.Errorf("the volumes of backup %s cannot be restored, because %s: %w", name, problem, driver.ErrRefused)
 	}
 	p.Backup = name
 	if p.Used {
@@ -126,14 +133,16 @@ func (p *promotion) adopt(ctx context.Context) (string, error) {
 // clear takes away what an earlier epoch or try has left: Velero would pass over a claim that
 // exists, and the application would start on old data.
 func (p *promotion) clear(ctx context.Context) (string, error) {
+	if err := p.reserve(ctx, p.call.Dataset.Namespace, noRestore); err != nil {
+		return "", err
+	}
 	if waits, err := p.stopper.step(ctx); waits != "" || err != nil {
 		return waits, err
 	}
 	p.cancelFileRestores(ctx, p.memory)
-	in := client.InNamespace(p.call.Dataset.Namespace)
 	// A StatefulSet would make its claims again, empty. Its claims must outlive it, whatever it says.
 	var claims corev1.PersistentVolumeClaimList
-	if err := p.cluster.List(ctx, &claims, in); err != nil {
+	if err := p.cluster.List(ctx, &claims, client.InNamespace(p.call.Dataset.Namespace)); err != nil {
 		return "", fmt.Errorf("cannot list the PersistentVolumeClaims: %w", err)
 	}
 	for _, claim := range claims.Items {
@@ -145,14 +154,8 @@ func (p *promotion) clear(ctx context.Context) (string, error) {
 		}
 	}
 	claims.Items = slices.DeleteFunc(claims.Items, excluded)
-	for _, list := range []client.ObjectList{&batchv1.CronJobList{}, &batchv1.JobList{}, &appsv1.DaemonSetList{},
-		&appsv1.DeploymentList{}, &appsv1.ReplicaSetList{}, &appsv1.StatefulSetList{}} {
-		if err := p.cluster.List(ctx, list, in); err != nil {
-			return "", fmt.Errorf("cannot list the workloads: %w", err)
-		}
-		if err := p.deleteAll(ctx, list); err != nil {
-			return "", err
-		}
+	if err := p.deleteWorkloads(ctx); err != nil {
+		return "", err
 	}
 	if len(claims.Items) > 0 {
 		return fmt.Sprintf("is deleting PersistentVolumeClaim %s so that it can be restored from the backup", claims.Items[0].Name), p.deleteAll(ctx, &claims)
@@ -160,13 +163,28 @@ func (p *promotion) clear(ctx context.Context) (string, error) {
 	return p.order(ctx)
 }
 
+func (p *promotion) deleteWorkloads(ctx context.Context) error {
+	for _, list := range []client.ObjectList{&batchv1.CronJobList{}, &batchv1.JobList{}, &appsv1.DaemonSetList{},
+		&appsv1.DeploymentList{}, &appsv1.ReplicaSetList{}, &appsv1.StatefulSetList{}} {
+		if err := p.cluster.List(ctx, list, client.InNamespace(p.call.Dataset.Namespace)); err != nil {
+			return fmt.Errorf("cannot list the workloads: %w", err)
+		}
+		if err := p.deleteAll(ctx, list); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // setAside keeps the volume of a claim that is about to be deleted, also of one that a failed try
-// seems to have made: Velero puts its labels on a claim that it passes over, too.
+// seems to have made: Velero puts its labels on a claim that it passes over, too. The volume now holds
+// data, so it loses any permission to overwrite it.
 func (p *promotion) setAside(ctx context.Context, claim *corev1.PersistentVolumeClaim) error {
 	if claim.Spec.VolumeName == "" {
 		return nil
 	}
-	keep := fmt.Appendf(nil, `{"metadata":{"labels":{%q:%q}},"spec":{"persistentVolumeReclaimPolicy":"Retain"}}`, LabelSetAside, claim.Namespace)
+	keep := fmt.Appendf(nil, `{"metadata":{"labels":{%q:%q},"annotations":{%q:null}},"spec":{"persistentVolumeReclaimPolicy":"Retain"}}`,
+		LabelSetAside, claim.Namespace, velero.AnnotationAllowOverwrite)
 	volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: claim.Spec.VolumeName}}
 	if err := p.cluster.Get(ctx, client.ObjectKeyFromObject(volume), volume); err != nil || volume.Spec.ClaimRef == nil || volume.Spec.ClaimRef.UID != claim.UID {
 		return client.IgnoreNotFound(err) // a claim may name a volume that is another one's
@@ -206,6 +224,9 @@ func (p *promotion) open(ctx context.Context) (string, error) {
 	if r, err := p.cluster.FindRestore(ctx, p.Restore); r != nil || err != nil {
 		return "", err
 	}
+	if err := p.reserve(ctx, namespace, p.Restore); err != nil {
+		return "", err
+	}
 	p.stopper.empty = false
 	if err := p.cluster.Delete(ctx, fenceOf(namespace)); client.IgnoreNotFound(err) != nil {
 		return "", fmt.Errorf("cannot remove the ResourceQuota that blocks new pods: %w", err)
@@ -213,7 +234,7 @@ func (p *promotion) open(ctx context.Context) (string, error) {
 	if err := p.tryPod(ctx, namespace); err != nil && strings.Contains(err.Error(), "quota: "+fenceName) {
 		return "has removed the ResourceQuota that blocked new pods, and is waiting for the removal to take effect", nil
 	}
-	return "", nil
+	return p.awaitAdmission(ctx, namespace, p.Restore), nil
 }
 
 func (p *promotion) start(ctx context.Context) (string, error) {

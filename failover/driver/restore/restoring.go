@@ -48,7 +48,7 @@ func (p *promotion) request() velero.Order {
 	set := p.call.Dataset
 	seconds, _ := strconv.Atoi(set.Parameters[v1alpha1.ParameterTimeoutSeconds]) // without it, the backup's timeout applies
 	order := velero.Order{Name: p.Restore, Backup: p.Backup, Namespace: set.Namespace, Classes: map[string]string{},
-		Timeout: time.Duration(seconds) * time.Second, Attempt: p.Objects.Attempt, KeepExisting: p.Objects.Accepted}
+		Timeout: time.Duration(seconds) * time.Second, Attempt: p.Objects.Attempt, KeepExisting: p.Objects.Accepted, BeforeObjects: p.endReservation}
 	for name, value := range set.Parameters {
 		if class, ok := strings.CutPrefix(name, v1alpha1.ParameterClass); ok {
 			order.Classes[class] = value

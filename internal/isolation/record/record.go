@@ -23,7 +23,7 @@ const (
 	AgentFeature = "Isolation"
 	// LabelType marks the ConfigMaps. Its value is "policy" or "record".
 	LabelType = "tripod.dev/isolation"
-	// LabelIsolated marks an isolated pod or node. Its value is the record's ID.
+	// LabelIsolated marks an isolated pod or node, and such a pod's NetworkPolicy and Secret. Its value is the record's ID.
 	LabelIsolated = "tripod.dev/isolated"
 	// AnnotationWasCordoned is "true" on a node that somebody else had cordoned. That cordon outlasts the isolation.
 	AnnotationWasCordoned = "tripod.dev/cordoned-before-isolation"

@@ -139,7 +139,9 @@ func TestIsolationWithARealAPIServer(t *testing.T) {
 	if kept := f.pod("web-1"); kept == nil || len(kept.Labels) != 1 || kept.Labels[record.LabelIsolated] != pod.ID {
 		t.Errorf("the isolated pod is %+v", kept)
 	}
-	f.must(f.core.Secrets("pay").Get(ctx, pod.Status.Evidence, metav1.GetOptions{}))
+	if secret, err := f.core.Secrets("pay").Get(ctx, pod.Status.Evidence, metav1.GetOptions{}); err != nil || secret.Labels[record.LabelIsolated] != pod.ID {
+		t.Errorf("the evidence has the labels %v: %v", secret.Labels, err)
+	}
 	f.must(client.NetworkingV1().NetworkPolicies("pay").Get(ctx, pod.ConfigMapName(), metav1.GetOptions{}))
 	node := f.await("sick", v1alpha1.IsolationIsolated, plan.NodeCondition)
 	if f.pod("pair-sick") != nil || f.pod("single") == nil || !strings.Contains(node.Status.Message, "pay/single") {

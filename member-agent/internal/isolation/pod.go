@@ -98,7 +98,8 @@ func (i *isolator) detach(ctx context.Context, r *record.Record, pod *corev1.Pod
 	return nil
 }
 
-// dependentOf returns the metadata of an object that Kubernetes deletes with an isolated pod.
+// dependentOf returns the metadata of an object that Kubernetes deletes with an isolated pod. The label keeps it out of restores.
 func dependentOf(pod *corev1.Pod, r *record.Record) metav1.ObjectMeta {
-	return metav1.ObjectMeta{Name: r.ConfigMapName(), OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Pod", Name: pod.Name, UID: pod.UID}}}
+	return metav1.ObjectMeta{Name: r.ConfigMapName(), Labels: map[string]string{record.LabelIsolated: r.ID},
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Pod", Name: pod.Name, UID: pod.UID}}}
 }

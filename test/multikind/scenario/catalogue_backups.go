@@ -39,5 +39,11 @@ func backups() []Scenario {
 				{"The target refuses some objects of a backup", "The run names them, and continues after an approval without a second download."},
 			},
 			Proofs: []Proof{sometimes("TestS121AnUntidyApplicationIsRestored")}},
+		{ID: "S203", Disaster: "The cluster that checks a backup has an unbound volume with production data",
+			Passes: "The check gets a new volume and leaves nothing behind. The existing volume is unchanged, and the policy names it.",
+			variants: []variant{
+				{"The application's manifest is applied continuously during a rollback", "The first restore succeeds, and no empty claim is created."},
+			},
+			Proofs: []Proof{sometimes("TestS203RestoresHarmNoExistingVolume")}},
 	}
 }

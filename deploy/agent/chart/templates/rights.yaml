@@ -165,6 +165,46 @@ spec: {policyName: tripod-agent-volumes, validationActions: [Deny]}
 - {apiGroups: [apps, batch], resources: [cronjobs, daemonsets, deployments, replicasets, statefulsets], verbs: [delete]}
 - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [delete]}
 - {apiGroups: [""], resources: [persistentvolumes], verbs: [patch]}
+# A check uses a copy of each StorageClass, so that it cannot bind an existing volume.
+- {apiGroups: [storage.k8s.io], resources: [storageclasses], verbs: [create]}
+# A restore labels its namespace for the admission policy below. The cleanup of a check removes finalizers from its claims.
+- {apiGroups: [""], resources: [namespaces, persistentvolumeclaims], verbs: [patch]}
+---
+# An operator or a GitOps tool would re-create empty claims during a restore, and start pods on incomplete volumes. A StatefulSet
+# would also adopt and replace the pods through which Velero restores files.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: tripod-agent-backups, labels: {app.kubernetes.io/name: tripod-agent}}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    namespaceSelector:
+      matchExpressions: [{key: tripod.dev/restoring, operator: Exists}]
+    resourceRules:
+    - {apiGroups: [""], apiVersions: [v1], resources: [persistentvolumeclaims, pods], operations: [CREATE]}
+    - {apiGroups: [apps], apiVersions: [v1], resources: [statefulsets], operations: [CREATE]}
+  matchConditions:
+  # Other dry runs ask about quotas and policies that outlast the restore.
+  - name: stored-or-probe
+    expression: "!request.dryRun || request.?name.orValue('') == 'tripod-restore-probe'"
+  variables:
+  - name: labels
+    expression: object.metadata.?labels.orValue({})
+  validations:
+  - expression: >-
+      variables.labels[?'velero.io/restore-name'].orValue('') == namespaceObject.metadata.?labels[?'tripod.dev/restoring'].orValue('') ||
+      request.kind.kind == 'Pod' && 'tripod.dev/backup-helper' in variables.labels ||
+      request.kind.kind == 'PersistentVolumeClaim' && variables.labels[?'velero.io/exclude-from-backup'].orValue('') == 'true' ||
+      request.kind.kind == 'StatefulSet' && 'tripod.dev/managed-by' in variables.labels
+    reason: Forbidden
+    message: >-
+      Tripod is restoring this namespace's volumes from a backup. Try again when the namespace no longer has the label tripod.dev/restoring.
+      To see the progress, run tripodctl runs
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: tripod-agent-backups, labels: {app.kubernetes.io/name: tripod-agent}}
+spec: {policyName: tripod-agent-backups, validationActions: [Deny]}
 {{- else if eq $feature "standby"}}
 # The copies of standby applications, which the hub writes through the tunnel, in
 # namespaces that are lent to it or that it makes.
