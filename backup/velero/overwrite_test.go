@@ -41,9 +41,9 @@ func TestARecoveryDoesNotStartIfAClaimCouldGetExistingStorage(t *testing.T) {
 		byName   = "parameters: {pathPattern: '${.PVC.namespace}/${.PVC.name}'}"
 	)
 	for name, tc := range map[string]struct{ class, volume, blames string }{
-		"an unbound volume of the class":        {"", unbound, "pv live"},
-		"a volume with the deprecated class":    {"", "metadata: {annotations: {volume.beta.kubernetes.io/storage-class: zonal}}", "pv live"},
-		"a volume reserved for the claim":       {"", "spec: {storageClassName: nfs, claimRef: {namespace: files, name: data}}", "pv live"},
+		"an unbound volume of the class":        {"", unbound, "live"},
+		"a volume with the deprecated class":    {"", "metadata: {annotations: {volume.beta.kubernetes.io/storage-class: zonal}}", "live"},
+		"a volume reserved for the claim":       {"", "spec: {storageClassName: nfs, claimRef: {namespace: files, name: data}}", "live"},
 		"a volume reserved for somebody else":   {"", "spec: {storageClassName: zonal, claimRef: {namespace: pay, name: data}}", ""},
 		"an unbound volume of another class":    {"", "spec: {storageClassName: nfs}", ""},
 		"a released volume":                     {"", setAside, ""},
