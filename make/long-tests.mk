@@ -51,9 +51,10 @@ simulate-orders: ## Simulate release orders with a fault at every write, and wit
 	$(HOST_TEST) ./placement/internal/release/order -run Fault -count 1 -timeout 0 -v -order-exhaustive -order-seeds $(or $(ORDERS),10000)
 
 .PHONY: fuzz
-fuzz: ## Fuzz the gateway's path router and header filter; DURATION=10m each
-	$(HOST_TEST) ./hub/gateway -run '^$$' -fuzz FuzzParse -fuzztime $(DURATION)
-	$(HOST_TEST) ./hub/gateway -run '^$$' -fuzz FuzzClean -fuzztime $(DURATION)
+fuzz: ## Run every Go fuzz target: parsers, signature checks and the gateway's filters; DURATION=2m each, IN=internal/mysql chooses
+	targets=$$(git grep -oE '^func Fuzz\w+' -- '$(IN)*_test.go') && for target in $${targets//func /}; do \
+		$(HOST_TEST) ./$${target%/*} -run '^$$' -fuzz "^$${target#*:}\$$" -fuzztime $(DURATION) -fuzzminimizetime 100x || exit; done
+fuzz: DURATION = 2m
 
 .PHONY: test-access
 test-access: build ## Check permissions and required approvals against random actions of teams; CASES=500 SEQUENCES=32 FIRST=1

@@ -43,7 +43,7 @@ func targets() []check {
 		target("simulate-cells", 5, "cells"),
 		target("simulate-cronjobs", 1, "placement", "failover"),
 		target("simulate-orders", 15, "releases"),
-		target("fuzz", 21, "access"),
+		target("fuzz", 28, "access", "cells", "mariadb", "mysql", "releases"),
 		target("test-access", 30, "access"),
 		target("test-autoscaling", 10, "placement"),
 		target("test-capacity", 10, "isolation"),

@@ -7,6 +7,7 @@ package gtid
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 )
@@ -29,8 +30,8 @@ func Parse(text string) (History, error) {
 	var h History
 	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == ' ' || r == '\n' }) {
 		var id ID
-		if _, err := fmt.Sscanf(word, "%d-%d-%d", &id.Domain, &id.Server, &id.Sequence); err != nil || id.String() != word {
-			return nil, fmt.Errorf("%q is not a GTID, expected DOMAIN-SERVER-SEQUENCE", word)
+		if _, err := fmt.Sscanf(word, "%d-%d-%d", &id.Domain, &id.Server, &id.Sequence); err != nil || id.String() != word || id.Sequence < 0 {
+			return nil, fmt.Errorf("%.100q is not a GTID, expected DOMAIN-SERVER-SEQUENCE", word)
 		}
 		h = h.With(id)
 	}
@@ -83,7 +84,7 @@ func (h History) With(id ID) History {
 	} else {
 		longer = append(longer, id)
 	}
-	slices.SortFunc(longer, func(a, b ID) int { return cmp.Or(cmp.Compare(a.Sequence, b.Sequence), cmp.Compare(a.Domain, b.Domain)) })
+	slices.SortStableFunc(longer, func(a, b ID) int { return cmp.Or(cmp.Compare(a.Sequence, b.Sequence), cmp.Compare(a.Domain, b.Domain)) })
 	return longer
 }
 
@@ -129,10 +130,10 @@ func (h History) Position() (position History) {
 	return position
 }
 
-// Count returns the number of transactions in all domains.
+// Count returns the number of transactions in all domains, or the largest int64 if there are more.
 func (h History) Count() (count int64) {
 	for _, id := range h.Position() {
-		count += id.Sequence
+		count += min(id.Sequence, math.MaxInt64-count)
 	}
 	return count
 }

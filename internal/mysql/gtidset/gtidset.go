@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -77,10 +78,8 @@ func (s Set) String() string {
 
 // Add inserts the transactions from first to last, inclusive.
 func (s Set) Add(source string, first, last int64) {
-	intervals, from := s[source], 0
-	for from < len(intervals) && intervals[from].last < first-1 {
-		from++
-	}
+	intervals := s[source]
+	from, _ := slices.BinarySearchFunc(intervals, first-1, func(i interval, before int64) int { return cmp.Compare(i.last, before) })
 	to := from
 	for ; to < len(intervals) && intervals[to].first-1 <= last; to++ {
 		first, last = min(first, intervals[to].first), max(last, intervals[to].last)
@@ -150,11 +149,11 @@ func serverOf(source string) string {
 // Contains reports whether s has every transaction of other.
 func (s Set) Contains(other Set) bool { return len(other.Subtract(s)) == 0 }
 
-// Count returns the number of transactions.
+// Count returns the number of transactions, or the largest int64 if there are more.
 func (s Set) Count() (n int64) {
 	for _, intervals := range s {
 		for _, i := range intervals {
-			n += i.last - i.first + 1
+			n += min(i.last-i.first+1, math.MaxInt64-n)
 		}
 	}
 	return n
