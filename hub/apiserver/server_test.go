@@ -52,6 +52,8 @@ func TestHub(t *testing.T) {
 		{"an application and the kinds stay while a run has changed something", testWhatARunNeeds},
 		{"nothing that a database needs is deleted", testWhatADatabaseNeeds},
 		{"there is one move at a time", testOneMoveAtATime},
+		{"oversized input is refused with one short error", testOversizedInput},
+		{"a stored oversized field does not block an update", testStoredOversizedObject},
 		{"there is one maintenance at a time, and every operator may end it", testMaintenances},
 		{"a run can be applied twice", testOrderUnderItsOwnName},
 		{"a word counts for one run of a name", testWordsAreBound},

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"fmt"
 	"io/fs"
 	"maps"
 	"slices"
@@ -57,12 +59,27 @@ func writeFields(p *page, prefix string, parent schema) {
 		if field.Default != nil {
 			description += " Default: " + jsonValues(*field.Default) + "."
 		}
-		p.row(spans(prefix+name), kind, description)
+		p.row(spans(prefix+name), kind+limitsOf(field), description)
 		// The fields of a condition are those of Kubernetes.
 		if name != "conditions" {
 			writeFields(p, prefix+name+suffix+".", element)
 		}
 	}
+}
+
+// limitsOf describes the maximum size of a field and of its entries.
+func limitsOf(s schema) (text string) {
+	element, suffix := elementOf(s)
+	if count := cmp.Or(s.MaxItems, s.MaxProperties); count != nil {
+		text = fmt.Sprintf(", at most %d entries", *count)
+	}
+	if element.MaxLength != nil {
+		text += fmt.Sprintf(", at most %d characters", *element.MaxLength)
+		if suffix != "" {
+			text += " each"
+		}
+	}
+	return text
 }
 
 // elementOf returns the schema of a list's items or a map's values, and the suffix of their path.

@@ -64,6 +64,7 @@ func Install(o *genericoptions.AdmissionOptions, c Config) {
 	// Before the policies and webhooks, which shall see what was stamped. Rights come first: later
 	// refusals speak of what the hub has.
 	o.RecommendedPluginOrder = slices.Insert(slices.Clone(o.RecommendedPluginOrder), slices.Index(o.RecommendedPluginOrder, mutatingpolicy.PluginName),
+		add("TripodSize", strangersOnly{newSizeCheck()}),
 		add(admissionStamp, newStamp()),
 		add(admissionRights, newRightsCheck()),
 		add("TripodAccess", strangersOnly{c.Rules}),
