@@ -45,6 +45,10 @@ check-modules:
 		$(GO) -C $$module mod tidy -diff || { echo "$$module/go.mod is not tidy. Run: go -C $$module mod tidy" >&2; exit 1; }; \
 	done
 
+.PHONY: vulncheck
+vulncheck: ## Look for known vulnerabilities in the code that the binaries can reach; needs access to vuln.go.dev
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) ./cmd/...
+
 .PHONY: lint
 lint: $(GOLANGCI_LINT) ## Check import rules, size limits and common mistakes
 	$(GOLANGCI_LINT) run ./...
