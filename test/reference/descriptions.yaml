@@ -119,6 +119,7 @@ reasons:
   Available: No workload of the placement is known to be without a ready pod.
   AwaitingImages: A release waits until its images have the signatures and scans that an ImagePolicy requires.
   AwaitingRelease: A staged Placement has a new revision that waits for `tripodctl release start`.
+  BackendConflict: The gateway could confuse the route's backend with a backend of another route, or another backend has answered the probe.
   BackendInvalid: The backend Service cannot be routed to, for example because it has the type ExternalName.
   BackendMissing: The cluster lacks the backend Service or its port.
   BackupExpired: A backup has expired and will be deleted from its store.

@@ -2,10 +2,13 @@ package traffic
 
 import (
 	"context"
+	"encoding/json"
 	"log/slog"
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	clientfake "sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/internal/traffic/reconcile"
@@ -41,4 +44,22 @@ func TestAReportIsSentAgainAfterAnOutdatedRemoval(t *testing.T) {
 			t.Errorf("the report was sent %d times, want 2", sent)
 		}
 	})
+}
+
+func TestARouteDoesNotOverwriteTheStoredRouteOfAnotherNamespace(t *testing.T) {
+	newRoute := func(namespace string) *route {
+		r := &route{Service: []byte(`{"metadata":{"namespace":"` + namespace + `","name":"web"}}`)}
+		if err := r.decode(); err != nil {
+			t.Fatal(err)
+		}
+		return r
+	}
+	s, first, second := &store{}, newRoute("a-x"), newRoute("a--x")
+	colliding := s.configMap(second)
+	text, _ := json.Marshal(first)
+	colliding.Data = map[string]string{routeKey: string(text)}
+	s.client = clientfake.NewFakeClient(colliding)
+	if status := statusOf(v1alpha1.ClusterRoute{}, s.save(t.Context(), second)); status.Reason != "NameTaken" || s.get(second.key()).route != nil {
+		t.Errorf("got %+v", status)
+	}
 }

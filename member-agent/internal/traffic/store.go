@@ -91,7 +91,12 @@ func (s *store) save(ctx context.Context, r *route) error {
 		if err := s.client.Get(ctx, client.ObjectKeyFromObject(object), object); client.IgnoreNotFound(err) != nil {
 			return fmt.Errorf("cannot read ConfigMap %s: %w", object.Name, err)
 		}
-		if stored, err := decodeStored(object); err == nil && r.Version.before(stored.Version) {
+		switch stored, err := decodeStored(object); {
+		case err != nil:
+		case stored.key() != r.key(): // The name's hash is short enough for a team to search for a collision.
+			return reconcile.Failed("NameTaken", "ConfigMap %s/%s already stores the route of another GlobalService. Rename this GlobalService",
+				s.namespace, object.Name)
+		case r.Version.before(stored.Version):
 			return errSuperseded
 		}
 	}

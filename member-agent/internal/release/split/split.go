@@ -29,7 +29,7 @@ const (
 	LabelPrefixPool = ownership.LabelPrefixPool
 	// AnnotationSplit on a Service lists the pools of pods to which gateways send its requests during a pod update.
 	AnnotationSplit = "tripod.dev/traffic-split"
-	// AnnotationCopyOf on a Service of the traffic driver Istio names the application's Service whose selector it copies.
+	// AnnotationCopyOf on a Service of the traffic drivers Gateway and Istio names the application's Service whose selector it copies.
 	AnnotationCopyOf = "tripod.dev/copy-of-service"
 )
 

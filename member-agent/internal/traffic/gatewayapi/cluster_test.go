@@ -26,6 +26,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
@@ -56,6 +57,8 @@ type cluster struct {
 	volumes []string
 	secret  map[string][]byte
 	pods    map[int]*os.Process
+	// sliceController is Kubernetes' EndpointSlice controller.
+	sliceController *os.Process
 	// cut makes the load balancer accept connections and never respond.
 	cut atomic.Bool
 }
@@ -76,8 +79,28 @@ func newCluster(t *testing.T, name string, subnet int) *cluster {
 	c.api, err = client.New(c.config, client.Options{})
 	must(t, err)
 	c.apply(t, "apiVersion: v1\nkind: Namespace\nmetadata: {name: pay}")
+	c.startSliceController(t)
 	c.startBackend(t)
 	return c
+}
+
+func (c *cluster) startSliceController(t *testing.T) {
+	c.apply(t, "apiVersion: v1\nkind: Node\nmetadata: {name: node}")
+	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
+	c.writeKubeconfig(t, kubeconfig, "")
+	command := exec.CommandContext(t.Context(), kubeapi.Program(t), "kube-controller-manager", "--kubeconfig", kubeconfig,
+		"--controllers=endpointslice", "--leader-elect=false", "--secure-port=0")
+	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	must(t, command.Start())
+	t.Cleanup(func() { command.Wait() })
+	c.sliceController = command.Process
+}
+
+func (c *cluster) writeKubeconfig(t *testing.T, path, user string) {
+	must(t, os.WriteFile(path, fmt.Appendf(nil, `current-context: c
+contexts: [{name: c, context: {cluster: c, user: c}}]
+clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}]
+users: [{name: c, user: {token: %q, as: %q}}]`, c.config.Host, c.config.BearerToken, user), 0o600))
 }
 
 func (c *cluster) ip(host int) string { return fmt.Sprintf("10.9.%d.%d", c.subnet, host) }
@@ -140,10 +163,7 @@ func (c *cluster) startPod(t *testing.T, n int, edits ...string) {
 	localize := strings.NewReplacer(append(edits, "/etc/traefik-peer", dir,
 		"address=:", "address="+c.ip(n)+":", "127.0.0.1:", fmt.Sprintf("127.9.%d.%d:", c.subnet, n))...)
 	must(t, os.WriteFile(dir+"/peer.yaml", []byte(localize.Replace(files.Data["peer.yaml"])), 0o600))
-	must(t, os.WriteFile(dir+"/kubeconfig", fmt.Appendf(nil, `current-context: c
-contexts: [{name: c, context: {cluster: c, user: c}}]
-clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}]
-users: [{name: c, user: {token: %q, as: "system:serviceaccount:edge:traefik"}}]`, c.config.Host, c.config.BearerToken), 0o600))
+	c.writeKubeconfig(t, dir+"/kubeconfig", "system:serviceaccount:edge:traefik")
 	container, log := deployment.Spec.Template.Spec.Containers[0], &strings.Builder{}
 	command := exec.CommandContext(t.Context(), traefikBinary(t), strings.Fields(localize.Replace(strings.Join(container.Args, " ")))...)
 	command.Env, command.Stdout, command.Stderr = []string{"KUBECONFIG=" + dir + "/kubeconfig"}, log, log
@@ -227,21 +247,46 @@ func (c *cluster) startBackend(t *testing.T) {
 	must(t, err)
 	go server.Serve(listener)
 	t.Cleanup(func() { server.Close() })
+	c.addPod(t, "pay", "api", backendHost, "app: api")
 	c.exposeBackend(t, "api")
 }
 
-func (c *cluster) exposeBackend(t *testing.T, name string) {
+// addPod creates a ready pod. labels is the content of a YAML map.
+func (c *cluster) addPod(t *testing.T, namespace, name string, host int, labels string) {
+	c.apply(t, fmt.Sprintf("apiVersion: v1\nkind: Pod\nmetadata: {namespace: %s, name: %s, labels: {%s}}\n"+
+		"spec: {nodeName: node, terminationGracePeriodSeconds: 0, containers: [{name: c, image: c}]}", namespace, name, labels))
+	must(t, c.api.Status().Patch(t.Context(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}, client.RawPatch(types.MergePatchType,
+		fmt.Appendf(nil, `{"status":{"phase":"Running","podIP":%q,"conditions":[{"type":"Ready","status":"True"}]}}`, c.ip(host)))))
+}
+
+// serve starts the HTTP server of a pod.
+func (c *cluster) serve(t *testing.T, host int, handler http.HandlerFunc) {
+	listener, err := net.Listen("tcp", c.ip(host)+":8080")
+	must(t, err)
+	server := &http.Server{Handler: handler}
+	go server.Serve(listener)
+	t.Cleanup(func() { server.Close() })
+}
+
+func respondWith(body string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, body) }
+}
+
+func (c *cluster) exposeBackend(t *testing.T, name string) { c.expose(t, "pay", name, "api") }
+
+// expose creates a Service for the pods with a value of the label app, and waits for its EndpointSlice.
+func (c *cluster) expose(t *testing.T, namespace, name, app string) {
 	c.apply(t, fmt.Sprintf(`apiVersion: v1
 kind: Service
-metadata: {namespace: pay, name: %[1]s}
-spec: {selector: {app: %[1]s}, ports: [{name: http, port: 80}, {name: grpc, port: 81, appProtocol: kubernetes.io/h2c}]}
----
-apiVersion: discovery.k8s.io/v1
-kind: EndpointSlice
-metadata: {namespace: pay, name: %[1]s, labels: {kubernetes.io/service-name: %[1]s}}
-addressType: IPv4
-ports: [{name: http, port: 8080}, {name: grpc, port: 8080}]
-endpoints: [{addresses: [%s], conditions: {ready: true}}]`, name, c.ip(backendHost)))
+metadata: {namespace: %s, name: %s}
+spec:
+  selector: {app: %s}
+  ports: [{name: http, port: 80, targetPort: 8080}, {name: grpc, port: 81, targetPort: 8080, appProtocol: kubernetes.io/h2c}]`, namespace, name, app))
+	eventually(t, func() error {
+		var list discoveryv1.EndpointSliceList
+		must(t, c.api.List(t.Context(), &list, client.InNamespace(namespace), client.MatchingLabels{discoveryv1.LabelServiceName: name}))
+		return equal(len(list.Items) == 1 && len(list.Items[0].Endpoints) > 0, true)
+	})
 }
 
 // selfSigned returns the data of a TLS Secret whose certificate is its own CA.

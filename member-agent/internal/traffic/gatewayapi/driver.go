@@ -24,10 +24,12 @@ const removalTimeout = 30 * time.Second
 
 // Driver implements reconcile.Driver.
 type Driver struct {
-	prover       *proof.Prover
-	certificates certificates.Poller
-	health       *poll.Group[peerTarget, peerhealth.Health]
-	mutualTLS    *poll.Group[peerTarget, listenerCheck]
+	prover *proof.Prover
+	// backendProver has its own limit of concurrent probes, so that an application that hangs delays no route's proof.
+	backendProver *proof.Prover
+	certificates  certificates.Poller
+	health        *poll.Group[peerTarget, peerhealth.Health]
+	mutualTLS     *poll.Group[peerTarget, listenerCheck]
 	// states maps a route's key to its *routeState.
 	states sync.Map
 }
@@ -40,6 +42,7 @@ type routeState struct {
 	loadedAt      map[string]time.Time
 	removingSince time.Time
 	preloading    httproute.ChangeTimer
+	copy          copyState
 }
 
 // update is one pass, with the objects that all its steps need.
@@ -49,11 +52,13 @@ type update struct {
 	state   *routeState
 	gateway *gateway
 	backend localBackend
+	// entryServed means that every gateway pod has the entry route of this pass.
+	entryServed bool
 }
 
 // New returns a Driver. The caller must call Run.
 func New() *Driver {
-	d := &Driver{prover: proof.New(), certificates: certificates.NewPoller("create it, as docs/gateway-api.md describes")}
+	d := &Driver{prover: proof.New(), backendProver: proof.New(), certificates: certificates.NewPoller("create it, as docs/gateway-api.md describes")}
 	d.health, d.mutualTLS = peerhealth.New(d.checkPeer), poll.New(time.Second, d.newListenerCheck)
 	return d
 }
@@ -61,7 +66,7 @@ func New() *Driver {
 // Run runs probes and health checks until ctx ends.
 func (d *Driver) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
-	for _, run := range []func(context.Context) error{d.prover.Run, d.certificates.Run, d.health.Run, d.mutualTLS.Run} {
+	for _, run := range []func(context.Context) error{d.prover.Run, d.backendProver.Run, d.certificates.Run, d.health.Run, d.mutualTLS.Run} {
 		group.Go(func() error { return run(ctx) })
 	}
 	return group.Wait()
@@ -86,7 +91,7 @@ func (d *Driver) Apply(ctx context.Context, p *reconcile.Pass) (err error) {
 	if u.gateway, err = readGateway(ctx, p); err != nil {
 		return err
 	}
-	if u.backend, err = readBackend(ctx, p, u.gateway); err != nil {
+	if u.backend, err = u.applyBackend(ctx); err != nil {
 		return err
 	}
 	p.Status.BackendReady = u.backend.ready
@@ -99,7 +104,8 @@ func (d *Driver) Apply(ctx context.Context, p *reconcile.Pass) (err error) {
 	} else if pool := u.backend.split.Preload; pool != "" { // Only the peer route can use the pool.
 		p.Split.Preloaded = u.state.preloading.Elapsed(p, pool, loadTimeout)
 	}
-	if err := reconcile.MostSevere(certificateErr, u.backend.problem, peersErr, entryErr, u.applyPeerRoute(ctx)); err != nil {
+	peerErr, conflictErr, copyErr := u.applyPeerRoute(ctx), u.checkBackendConflicts(ctx, peers), u.proveCopy(ctx, listeners)
+	if err := reconcile.MostSevere(certificateErr, u.backend.problem, peersErr, entryErr, peerErr, conflictErr, copyErr); err != nil {
 		return p.PrunePools(ctx, err)
 	}
 	return cmp.Or(pruneRoutes(ctx, p), pruneBackends(ctx, p))
@@ -126,6 +132,7 @@ func (d *Driver) Forget(key string) {
 	for _, role := range []string{entryRole, peerRole, keysRole, peerKeysRole, preloadRole} {
 		d.prover.Forget(key + "/" + role)
 	}
+	d.backendProver.Forget(key)
 	d.health.Forget(key)
 	d.mutualTLS.Forget(key)
 	d.certificates.Forget(key)

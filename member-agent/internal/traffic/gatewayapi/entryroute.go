@@ -8,8 +8,6 @@ import (
 	"regexp"
 	"slices"
 
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/traffic/routereport"
 	"tripod.dev/tripod/member-agent/internal/traffic/httproute"
@@ -23,11 +21,8 @@ const epochHeader = "Tripod-Epoch"
 // applyEntryRoute returns nil once every gateway pod serves the route for clients on all its listeners.
 func (u *update) applyEntryRoute(ctx context.Context, listeners []listener, peers []peer) error {
 	r := u.newRoute(entryRole, listeners...)
-	object, current := reconcile.Empty(r.kind), storedRoute{}
-	if err := u.Get(ctx, u.Service.Namespace, r.name, object); client.IgnoreNotFound(err) != nil {
-		return explainMissingCRD(r.kind, err)
-	}
-	if err := reconcile.Decode(object, &current); err != nil {
+	current, err := u.readRoute(ctx, entryRole)
+	if err != nil {
 		return err
 	}
 	peers, destinationErr := u.chooseDestinations(peers, current)
@@ -41,12 +36,13 @@ func (u *update) applyEntryRoute(ctx context.Context, listeners []listener, peer
 		r.addHeaderRule(u.backend)
 	}
 	u.preload(ctx, r, listeners)
+	u.addBackendRule(r)
 	u.addToken(r, fmt.Sprintf("e%d-g%d-%s", u.Service.Status.Epoch, u.Service.Generation, routereport.PeerDigest(u.Service.Status.Clusters, u.Cluster.Name)))
 	if err := u.applyRoute(ctx, r); err != nil {
 		return err
 	}
 	proofErr := u.proveEntry(ctx, r, listeners)
-	if proofErr == nil && u.state.markLoaded() {
+	if u.entryServed = proofErr == nil; u.entryServed && u.state.markLoaded() {
 		u.Requeue(0)
 	}
 	return reconcile.MostSevere(proofErr, keysErr, destinationErr, u.checkConflicts(ctx, r, listeners...))

@@ -123,10 +123,20 @@ func (f *fleet) service(key string) (g *v1alpha1.GlobalService) {
 
 type edit = func(*v1alpha1.GlobalService)
 
+// keyOf adds the namespace pay to a name that has no namespace.
+func keyOf(name string) string {
+	if strings.Contains(name, "/") {
+		return name
+	}
+	return "pay/" + name
+}
+
 // commit replaces a GlobalService with an edited default, which is active in north.
 func (f *fleet) commit(name string, edits ...edit) {
+	key := keyOf(name)
+	namespace, name, _ := strings.Cut(key, "/")
 	g := &v1alpha1.GlobalService{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: name, Generation: f.generation.Add(1)},
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, Generation: f.generation.Add(1)},
 		Spec: v1alpha1.GlobalServiceSpec{
 			Host: name + ".example.test", Mode: v1alpha1.ActiveOnly, Drivers: []string{v1alpha1.TrafficGateway},
 			Endpoints: []v1alpha1.ServiceEndpoint{{Cluster: "north", Weight: 1}, {Cluster: "south", Weight: 1}},
@@ -140,11 +150,11 @@ func (f *fleet) commit(name string, edits ...edit) {
 		edit(g)
 	}
 	f.locked(func() {
-		if old := f.services["pay/"+name]; old != nil {
+		if old := f.services[key]; old != nil {
 			g.Status.Clusters = old.Status.Clusters
 		}
-		f.services["pay/"+name] = g
-		f.notifyLocked("pay/" + name)
+		f.services[key] = g
+		f.notifyLocked(key)
 	})
 }
 
@@ -152,7 +162,7 @@ func (f *fleet) commit(name string, edits ...edit) {
 func (f *fleet) await(t *testing.T, name string, c *cluster, want string) (r v1alpha1.ClusterRoute) {
 	t.Helper()
 	eventually(t, func() error {
-		g := f.service("pay/" + name)
+		g := f.service(keyOf(name))
 		if r = g.RouteIn(c.name); !g.IsCurrent(r) || strings.TrimSpace(string(r.State)+" "+r.Reason) != want {
 			return fmt.Errorf("got %+v, want %s", r, want)
 		}
@@ -235,7 +245,11 @@ func (c *cluster) objects(t *testing.T, name string) string {
 		list := &unstructured.UnstructuredList{}
 		list.SetGroupVersionKind(kind)
 		must(t, c.api.List(t.Context(), list, client.MatchingLabels{v1alpha1.LabelGlobalService: name}))
-		kinds = append(kinds, slices.Repeat([]string{kind.Kind}, len(list.Items))...)
+		for _, object := range list.Items {
+			if len(object.GetOwnerReferences()) == 0 { // Kubernetes copies a Service's labels to its EndpointSlices.
+				kinds = append(kinds, kind.Kind)
+			}
+		}
 	}
 	return strings.Join(kinds, " ")
 }

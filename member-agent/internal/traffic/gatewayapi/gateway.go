@@ -2,6 +2,7 @@ package gatewayapi
 
 import (
 	"context"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -31,6 +32,8 @@ type gateway struct {
 	object *unstructured.Unstructured
 	// traefik selects the rendering for Traefik, which ignores spec.tls.
 	traefik bool
+	// separatesNamespaces is true if the controller is known never to confuse the Services of two namespaces.
+	separatesNamespaces bool
 	// routeNamespace holds the labels of the GlobalService's namespace, for allowedRoutes.
 	routeNamespace labels.Set
 }
@@ -61,7 +64,7 @@ func readGateway(ctx context.Context, p *reconcile.Pass) (*gateway, error) {
 	}
 	controller, _, _ := unstructured.NestedString(class.Object, "spec", "controllerName")
 	err := p.Get(ctx, "", p.Service.Namespace, namespace)
-	g.traefik, g.routeNamespace = controller == traefikController, namespace.Labels
+	g.traefik, g.separatesNamespaces, g.routeNamespace = controller == traefikController, slices.Contains(separatingControllers, controller), namespace.Labels
 	return g, err
 }
 

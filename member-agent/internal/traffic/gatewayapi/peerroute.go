@@ -2,6 +2,7 @@ package gatewayapi
 
 import (
 	"context"
+	"maps"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/internal/traffic/gatewaypods"
@@ -28,10 +29,14 @@ func (u *update) applyPeerRoute(ctx context.Context) error {
 		return err
 	}
 	r, refs := u.newRoute(peerRole, l), []fields{}
+	local := maps.Clone(u.backend.ref)
+	if r.kind == grpcRouteKind { // Traefik has no response filters for GRPCRoutes.
+		delete(local, "filters")
+	}
 	if u.backend.split.Percent > 0 {
-		refs = u.weightedRefs([]v1alpha1.RouteDestination{{Cluster: u.Cluster.Name, Weight: 1}}, map[string]fields{u.Cluster.Name: u.backend.ref})
-	} else if u.backend.ref != nil {
-		refs = append(refs, u.backend.ref)
+		refs = u.weightedRefs([]v1alpha1.RouteDestination{{Cluster: u.Cluster.Name, Weight: 1}}, map[string]fields{u.Cluster.Name: local})
+	} else if local != nil {
+		refs = append(refs, local)
 	}
 	r.rules = []fields{{"backendRefs": refs}}
 	r.addHeaderRule(u.backend)

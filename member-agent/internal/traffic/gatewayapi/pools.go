@@ -9,22 +9,17 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/internal/release/split"
-	"tripod.dev/tripod/member-agent/internal/traffic/httproute"
 	"tripod.dev/tripod/member-agent/internal/traffic/proof"
 )
 
 const (
 	// poolPath is followed by the name of a pool. The gateway passes this request to the pool's pods.
-	poolPath = "/.well-known/tripod/pool/"
+	poolPath = reservedPath + "pool/"
 	// preloadRole separates the probes of a pool from those of the routes.
 	preloadRole = "preload"
 	// maxRules is Gateway API's limit for one route.
 	maxRules = 16
 )
-
-func poolRef(g *v1alpha1.GlobalService, pool string) fields {
-	return fields{"name": httproute.PoolName(g, pool), "port": g.Spec.HTTP.Backend.Port}
-}
 
 // weightedRefs gives the canary its share of the local cluster's weight. backends maps clusters to their references.
 func (u *update) weightedRefs(destinations []v1alpha1.RouteDestination, backends map[string]fields) []fields {
@@ -65,9 +60,9 @@ func (u *update) preload(ctx context.Context, r *route, listeners []listener) {
 		return
 	}
 	var probes []proof.Probe
-	if r.kind == httpRouteKind && len(r.rules) < maxRules-1 { // The route's token needs one more rule.
+	if r.hasRoomForProbe() {
 		r.rules = append(r.rules, fields{
-			"matches": exactPath(poolPath + pool), "backendRefs": []fields{poolRef(u.Service, pool)}, "filters": setResponseHeader(tokenHeader, pool),
+			"matches": exactPath(poolPath + pool), "backendRefs": []fields{u.backend.poolRefs[pool]}, "filters": setResponseHeader(tokenHeader, pool),
 		})
 		probe := proof.Probe{Host: r.hostnames[0], Path: poolPath + pool, Header: tokenHeader, Token: pool, StatusBelow: http.StatusInternalServerError}
 		probes, _ = u.gateway.probesFor(ctx, u.Pass, listeners, probe) // The proof of the route reports missing pods.

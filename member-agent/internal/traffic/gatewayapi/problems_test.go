@@ -121,11 +121,11 @@ func (f *fleet) testPortable(t *testing.T) {
 	}
 	f.commit("portable", standard, weights(1, 1), func(g *v1alpha1.GlobalService) { g.Status.Clusters = f.service("pay/api").Status.Clusters })
 	f.await(t, "portable", f.north, "Pending NotServed")
-	must(t, equal(f.north.objects(t, "portable"), strings.Repeat("HTTPRoute ", 4)+"BackendTLSPolicy ConfigMap Service EndpointSlice"))
+	must(t, equal(f.north.objects(t, "portable"), strings.Repeat("HTTPRoute ", 4)+"BackendTLSPolicy ConfigMap Service Service EndpointSlice"))
 	f.commit("portable", standard, weights(1, 1), withGRPC)
 	f.await(t, "portable", f.north, "Pending NotServed")
-	eventually(t, func() error {
-		return equal(f.north.objects(t, "portable"), strings.Repeat("GRPCRoute ", 4)+"BackendTLSPolicy ConfigMap Service EndpointSlice")
+	eventually(t, func() error { // The copy for the former port stays until the route is proven.
+		return equal(f.north.objects(t, "portable"), strings.Repeat("GRPCRoute ", 4)+"BackendTLSPolicy ConfigMap Service Service Service EndpointSlice")
 	})
 
 	route := reconcile.NewObject(grpcRouteKind, reconcile.ObjectName("portable", peerRole), nil)

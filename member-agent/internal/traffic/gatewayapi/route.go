@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -79,6 +80,20 @@ func (u *update) newRoute(role string, listeners ...listener) *route {
 	return r
 }
 
+// readRoute returns the zero value if the route does not exist.
+func (u *update) readRoute(ctx context.Context, role string) (stored storedRoute, _ error) {
+	kind := u.gateway.routeKind(u.Service, role)
+	object := reconcile.Empty(kind)
+	if err := u.Get(ctx, u.Service.Namespace, reconcile.ObjectName(u.Service.Name, role), object); err != nil {
+		return stored, explainMissingCRD(kind, client.IgnoreNotFound(err))
+	}
+	err := reconcile.Decode(object, &stored)
+	return stored, err
+}
+
+// hasRoomForProbe reports whether a rule for a path fits before the last rule, which holds the route's token.
+func (r *route) hasRoomForProbe() bool { return r.kind == httpRouteKind && len(r.rules) < maxRules-1 }
+
 func (r *route) sharesHost() bool { return r.role == keysRole || r.role == peerKeysRole }
 
 func (r *route) spec() fields {
@@ -149,9 +164,7 @@ func (u *update) checkConflicts(ctx context.Context, r *route, listeners ...list
 		if err := reconcile.Decode(other, &stored); err != nil {
 			return err
 		}
-		attached := slices.ContainsFunc(stored.Spec.ParentRefs, func(ref parentRef) bool {
-			return u.gateway.Metadata == reference{cmp.Or(ref.Namespace, other.GetNamespace()), ref.Name} && slices.ContainsFunc(listeners, ref.selects)
-		})
+		attached := stored.attachedTo(u.gateway, other.GetNamespace(), listeners)
 		if attached && stored.accepted() && slices.ContainsFunc(stored.Spec.Rules, storedRule.matchesEverything) {
 			return reconcile.Failed("HostConflict", "%s %s conflicts with this GlobalService, because it also routes all requests for %s on Gateway %s. "+
 				"Delete that route, or attach it to another listener",
@@ -159,6 +172,13 @@ func (u *update) checkConflicts(ctx context.Context, r *route, listeners ...list
 		}
 	}
 	return explainMissingCRD(r.kind, err)
+}
+
+// attachedTo reports whether the route, which is in namespace, names one of the Gateway's listeners.
+func (r storedRoute) attachedTo(g *gateway, namespace string, listeners []listener) bool {
+	return slices.ContainsFunc(r.Spec.ParentRefs, func(ref parentRef) bool {
+		return g.Metadata == reference{cmp.Or(ref.Namespace, namespace), ref.Name} && slices.ContainsFunc(listeners, ref.selects)
+	})
 }
 
 func (ref parentRef) selects(l listener) bool {
@@ -174,9 +194,12 @@ func (r storedRoute) accepted() bool {
 	return false
 }
 
-// sendsTo reports whether a backend receives requests.
+// sendsTo reports whether a backend receives requests other than probes.
 func (r storedRoute) sendsTo(backend string) bool {
 	for _, rule := range r.Spec.Rules {
+		if len(rule.Matches) > 0 && strings.HasPrefix(rule.Matches[0].Path.Value, reservedPath) {
+			continue
+		}
 		for _, ref := range rule.BackendRefs {
 			if ref.Name == backend && ref.Weight > 0 {
 				return true

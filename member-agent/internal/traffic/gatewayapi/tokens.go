@@ -9,10 +9,13 @@ import (
 	"tripod.dev/tripod/member-agent/internal/traffic/proof"
 )
 
+// reservedPath begins the paths of all probes.
+const reservedPath = "/.well-known/tripod/"
+
 // The gateway answers requests for these paths and this gRPC method without a backend.
 const (
-	proofPath    = "/.well-known/tripod/route"
-	backendsPath = "/.well-known/tripod/backends"
+	proofPath    = reservedPath + "route"
+	backendsPath = reservedPath + "backends"
 	proofService = "tripod.Route"
 	proofMethod  = "Prove"
 

@@ -72,6 +72,13 @@ func TestTraefik(t *testing.T) {
 	run("a broken peer side does not stop a failover", f.testBrokenPeerSide)
 	run("a peer listener without client authentication is reported", f.testInsecureListener)
 	run("another route for the host is reported", f.testHostConflict)
+	run("similar names in other namespaces receive no requests", f.testSimilarNames)
+	run("a backend that another namespace imitates is reported", f.testBackendConflict)
+	run("the proof fails if another backend answers", f.testOtherBackendAnswers)
+	run("a route of an earlier release moves to the copy under load", f.testUpgrade)
+	run("the backend changes under load", f.testBackendChange)
+	run("an application that hangs does not block the proof", f.testHangingBackend)
+	run("the copy gets the TLS policy of the backend", f.testBackendTLS)
 	run("other implementations get standard objects", f.testPortable)
 	run("other routes cause no work for a route", f.testIndependence)
 	run("new certificates are loaded without a restart", f.testRotation)
@@ -178,7 +185,7 @@ func (f *fleet) testMembership(t *testing.T) {
 		f.route(t, func(g *v1alpha1.GlobalService) {
 			g.Spec.Endpoints, g.Spec.ClientClusters = g.Spec.Endpoints[:1], []string{"south"}
 		})
-		must(t, equal(f.north.objects(t, "api"), "HTTPRoute HTTPRoute"))
+		must(t, equal(f.north.objects(t, "api"), "HTTPRoute HTTPRoute Service"))
 		f.route(t, weights(0, 1))
 		eventually(t, func() error { return equal(f.north.get(1).outcome, "south") })
 		f.route(t, weights(1, 0))
@@ -187,7 +194,7 @@ func (f *fleet) testMembership(t *testing.T) {
 
 func (f *fleet) testGRPC(t *testing.T) {
 	f.route(t, withGRPC)
-	must(t, equal(f.north.objects(t, "api"), "HTTPRoute GRPCRoute TraefikService Service EndpointSlice"))
+	must(t, equal(f.north.objects(t, "api"), "HTTPRoute GRPCRoute TraefikService Service Service EndpointSlice"))
 	conn, err := grpc.NewClient(f.south.ip(1)+":8000", grpc.WithAuthority(testHost), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	must(t, err)
 	defer conn.Close()
@@ -312,7 +319,7 @@ func (f *fleet) testRemove(t *testing.T) {
 	f.commit("api", deleted)
 	eventually(t, func() error { return equal(f.north.get(1).outcome, "404") })
 	f.await(t, "api", f.north, "Pending NotServed")
-	must(t, equal(f.north.objects(t, "api"), "TraefikService Service EndpointSlice"))
+	must(t, equal(f.north.objects(t, "api"), "TraefikService Service Service EndpointSlice"))
 	must(t, f.north.pods[2].Signal(syscall.SIGCONT))
 	eventually(t, func() error { return equal(f.north.objects(t, "api")+f.south.objects(t, "api"), "") })
 	f.expect(t, "404")

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/internal/release/split"
@@ -39,6 +40,19 @@ type Backend struct {
 	Problem error
 	// Split is set during a pod update.
 	Split split.Split
+}
+
+// Copy returns a Service with the backend's selector and port. A pod update waits until the copy has its selector too.
+func (b Backend) Copy(name string) *corev1.Service {
+	service := &corev1.Service{
+		ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: map[string]string{split.AnnotationCopyOf: b.Service.Name}},
+		Spec:       corev1.ServiceSpec{Selector: b.Service.Spec.Selector, Ports: []corev1.ServicePort{b.Port}},
+	}
+	service.Spec.Ports[0].NodePort = 0
+	if id := b.Service.Labels[split.LabelPodUpdate]; id != "" {
+		service.Labels = map[string]string{split.LabelPodUpdate: id}
+	}
+	return service
 }
 
 // ReadBackend accepts only a Service that selects pods. It returns an error if the Service could not be read.

@@ -19,9 +19,9 @@ func PoolName(g *v1alpha1.GlobalService, pool string) string {
 	return reconcile.ObjectName(g.Name, pool)
 }
 
-// ApplyPools calls apply with a Service for each pool, and returns the Split that routes may use. Its Preload is set
-// once the EndpointSlices have that pool's pods. If a pool cannot be created, the routes use the application's Service,
-// so that a pod update never keeps them from following a failover.
+// ApplyPools calls apply, which may rename its argument, with a Service for each pool. It returns the Split that routes
+// may use, whose Preload is set once the EndpointSlices have that pool's pods. If a pool cannot be created, the routes
+// use no pools, so that a pod update never keeps them from following a failover.
 func (b Backend) ApplyPools(ctx context.Context, p *reconcile.Pass, apply func(*corev1.Service) error) split.Split {
 	usable, port := b.Split, b.Port
 	port.NodePort = 0
@@ -51,9 +51,18 @@ func (b Backend) ApplyPools(ctx context.Context, p *reconcile.Pass, apply func(*
 
 // populated requires a canary pool to have a ready pod, and a main pool to have all ready pods of the application's Service.
 func (b Backend) populated(ctx context.Context, p *reconcile.Pass, pool *corev1.Service) bool {
-	listed, err := p.ReadyAddresses(ctx, pool, b.Port.Name)
-	if err != nil || split.IsCanary(b.Split.Preload) {
-		return len(listed) > 0
+	if !split.IsCanary(b.Split.Preload) {
+		return b.ListsAllPods(ctx, p, pool)
+	}
+	listed, _ := p.ReadyAddresses(ctx, pool, b.Port.Name)
+	return len(listed) > 0
+}
+
+// ListsAllPods reports whether the EndpointSlices of another Service have all ready pods of the application's Service.
+func (b Backend) ListsAllPods(ctx context.Context, p *reconcile.Pass, other *corev1.Service) bool {
+	listed, err := p.ReadyAddresses(ctx, other, b.Port.Name)
+	if err != nil {
+		return false
 	}
 	serving, err := p.ReadyAddresses(ctx, b.Service, b.Port.Name)
 	return err == nil && !slices.ContainsFunc(serving, func(address netip.AddrPort) bool { return !slices.Contains(listed, address) })

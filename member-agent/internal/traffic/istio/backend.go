@@ -26,13 +26,7 @@ func applyBackend(ctx context.Context, p *reconcile.Pass, known *destinations) e
 	}
 	known.split = backend.ApplyPools(ctx, p, func(pool *corev1.Service) error { return applyLocalService(ctx, p, pool) })
 	p.Split.Preloaded = known.split.Preload != "" && known.preloading.Elapsed(p, known.split.Preload, propagationDelay)
-	local := &corev1.Service{
-		ObjectMeta: metav1.ObjectMeta{Name: localName(p.Service, p.Cluster.Name), Annotations: map[string]string{split.AnnotationCopyOf: backend.Service.Name}},
-		Spec:       corev1.ServiceSpec{Selector: backend.Service.Spec.Selector, Ports: []corev1.ServicePort{backend.Port}},
-	}
-	if id := backend.Service.Labels[split.LabelPodUpdate]; id != "" {
-		local.Labels = map[string]string{split.LabelPodUpdate: id}
-	}
+	local := backend.Copy(localName(p.Service, p.Cluster.Name))
 	if err := applyLocalService(ctx, p, local); err != nil {
 		return err
 	}

@@ -78,7 +78,17 @@ func (p Probe) send(ctx context.Context, transport *http.Transport) error {
 	_, _ = io.CopyN(io.Discard, response.Body, maxBody)
 	wrongStatus := p.Status != 0 && p.Status != response.StatusCode || p.StatusBelow != 0 && response.StatusCode >= p.StatusBelow
 	if strings.Contains(response.Header.Get(p.Header), p.Token) == p.Absent || wrongStatus {
-		return fmt.Errorf("%s%s returned status %d, which did not come from the current route", p.Host, p.Path, response.StatusCode)
+		return &UnexpectedResponse{Host: p.Host, Path: p.Path, Status: response.StatusCode}
 	}
 	return nil
+}
+
+// UnexpectedResponse is the error of a probe whose response has the wrong status or lacks the token.
+type UnexpectedResponse struct {
+	Host, Path string
+	Status     int
+}
+
+func (e *UnexpectedResponse) Error() string {
+	return fmt.Sprintf("%s%s returned status %d, which did not come from the current route", e.Host, e.Path, e.Status)
 }

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/internal/release/split"
 )
 
@@ -38,14 +39,15 @@ func (p SplitProof) Status(id string) split.Status {
 }
 
 // PrunePools deletes the Services of the pools that the proven Split does not name. A driver calls it when cause prevents
-// Prune, because pod updates continue and would leave a Service behind for each drain. It returns cause, which leads to a retry.
+// Prune, because pod updates continue and would leave a Service behind for each drain. It also deletes the driver Gateway's
+// copies of former backends, for whose selectors a pod update would wait forever. It returns cause, which leads to a retry.
 func (p *Pass) PrunePools(ctx context.Context, cause error) error {
 	if problem, expected := errors.AsType[*Problem](cause); !expected || problem.Reason == "ApplyFailed" || p.Split.pending != nil {
 		return cause
 	}
 	services, err := List(ctx, p, &corev1.Service{}, p.Service.Namespace, OfRoute(p.Service.Name))
 	for _, s := range services {
-		if s.Labels[split.LabelPool] != "" {
+		if s.Labels[split.LabelPool] != "" || s.Annotations[split.AnnotationCopyOf] != "" && p.Service.ClusterDriver() == v1alpha1.TrafficGateway {
 			err = cmp.Or(err, p.deleteUnlessKept(ctx, dependency{corev1.SchemeGroupVersion.WithKind("Service"), s.Namespace, s.Name}, s.UID))
 		}
 	}
