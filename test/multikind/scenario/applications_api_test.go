@@ -4,7 +4,10 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
+	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -80,6 +83,13 @@ func callWiki(ctx context.Context, c *webClient, form string) (r wikiResponse, _
 	return r, err
 }
 
+// wikiSession is a cookie jar that keeps one session, without the "remember me" token. MediaWiki treats a failed read
+// of a session as an expired session. With that token, it would then start a new session with another CSRF token.
+type wikiSession []*http.Cookie
+
+func (s wikiSession) Cookies(*url.URL) []*http.Cookie   { return s }
+func (wikiSession) SetCookies(*url.URL, []*http.Cookie) {}
+
 // mediaWikiAPI creates pages. It signs in once, so its session must survive every move.
 var mediaWikiAPI = webAPI{
 	period: time.Second,
@@ -92,7 +102,11 @@ var mediaWikiAPI = webAPI{
 			return fmt.Errorf("the login ended with %q (%w)", r.Login.Result, err)
 		}
 		r, err = callWiki(ctx, c, "action=query&meta=tokens")
-		c.credential = url.QueryEscape(r.Query.Tokens.CSRFToken)
+		if err == nil {
+			cookies := c.http.Jar.Cookies(&url.URL{Scheme: "http", Host: c.host, Path: "/"})
+			c.http.Jar = wikiSession(slices.DeleteFunc(cookies, func(cookie *http.Cookie) bool { return strings.HasSuffix(cookie.Name, "Token") }))
+			c.credential = url.QueryEscape(r.Query.Tokens.CSRFToken)
+		}
 		return err
 	},
 	write: func(ctx context.Context, c *webClient, key string) error {
