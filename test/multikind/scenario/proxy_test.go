@@ -80,8 +80,8 @@ func (s *shop) awaitThreads(t *testing.T, pool, result string, since time.Time) 
 }
 
 // deployJavaClient protects a database in north-2, and starts its client in north-1.
-func (f *Fleet) deployJavaClient(t *testing.T, proxyMode string) *shop {
-	s := &shop{Fleet: f, namespace: "pooled", port: 30620}
+func (f *Fleet) deployJavaClient(t *testing.T, proxyMode string, port int) *shop {
+	s := &shop{Fleet: f, namespace: "pooled-" + proxyMode, port: port}
 	plain, err := os.ReadFile(folder + "/deploy/postgresql/plain.yaml")
 	noError(t, err)
 	noError(t, f.Lab.LoadApplication(t.Context(), "java"))
@@ -99,8 +99,8 @@ func (f *Fleet) deployJavaClient(t *testing.T, proxyMode string) *shop {
 	s.apply(t, "direct-north-2", rename.Replace(string(plain)))
 	s.kubectl(t, "direct-north-2", "rollout status statefulset/postgres --timeout 3m")
 	cards{s}.awaitKubectl(t, "north-2", []string{"exec", "postgres-0", "--", "psql", "-U", "shop", "-c", "CREATE TABLE orders (key text PRIMARY KEY)"})
-	cards{s}.tripodctl(t, fmt.Sprintf("protect pooled/postgres --cluster north-2 --to north-1,south-1 --port %d --yes --address north-1=%s,north-2=%s --proxy %s",
-		s.port, f.address("north-1"), f.address("north-2"), proxyMode))
+	cards{s}.tripodctl(t, fmt.Sprintf("protect %s/postgres --cluster north-2 --to north-1,south-1 --port %d --yes --address north-1=%s,north-2=%s --proxy %s",
+		s.namespace, s.port, f.address("north-1"), f.address("north-2"), proxyMode))
 	s.kubectl(t, "hub", "wait tapp/postgres --for condition=Ready --timeout 3m")
 	s.kubectl(t, "direct-north-1", "create configmap writer --from-file testdata/Writer.java")
 	s.apply(t, "direct-north-1", fmt.Sprintf(javaClient, f.address("north-2")))
@@ -110,7 +110,7 @@ func (f *Fleet) deployJavaClient(t *testing.T, proxyMode string) *shop {
 
 // S194: HikariCP and pgJDBC run with their default settings, which include no timeout for a result.
 func TestS194AConnectionPoolWithoutTimeoutsRecovers(t *testing.T) {
-	s, ctx := fleetWithWorkers(t).deployJavaClient(t, "auto"), t.Context()
+	s, ctx := fleetWithWorkers(t).deployJavaClient(t, "auto", 30620), t.Context()
 	started := s.awaitThreads(t, "service", "ok", time.Time{})
 	s.awaitThreads(t, "direct", "ok", time.Time{})
 	s.forwardsToPrimary(t)
@@ -126,7 +126,7 @@ func TestS194AConnectionPoolWithoutTimeoutsRecovers(t *testing.T) {
 
 // S194: clusters that are old or large get two proxy pods instead of one on each node.
 func TestS194ASharedProxySurvivesTheLossOfANode(t *testing.T) {
-	s, ctx := fleetWithWorkers(t).deployJavaClient(t, "shared"), t.Context()
+	s, ctx := fleetWithWorkers(t).deployJavaClient(t, "shared", 30621), t.Context()
 	s.awaitThreads(t, "service", "ok", time.Time{})
 	s.kubectl(t, "direct-north-1", "wait deployment --selector tripod.dev/proxy --for jsonpath={.status.readyReplicas}=2 --timeout 1m")
 	nodes := strings.Fields(s.kubectl(t, "direct-north-1", "get pods --selector tripod.dev/proxy -o jsonpath={.items[*].spec.nodeName}"))
