@@ -32,8 +32,8 @@ and --digest from "tripodctl release show". The requester of an order cannot app
 
 func newRejectCommand(conn *hubconn.Connection) *cobra.Command {
 	return reviewCommand(conn, hubconn.API.RejectReleaseOrder, &cobra.Command{
-		Use:     "reject",
-		Short:   "Reject the stage for which a release order is waiting, which aborts the order",
+		Use:   "reject",
+		Short: "Reject the stage for which a release order is waiting, which aborts the order",
 		Long: `Reject the stage for which a release order is waiting, which aborts the order.
 
 An approver's rejection also applies to the order's revisions. Only an order with the override
