@@ -209,15 +209,20 @@ func TestS131PodsAreIsolatedWithoutTheHubAndByHand(t *testing.T) {
 	}
 }
 
+// untaintControlPlane lets a cluster's first node take any pod until the test ends.
+func untaintControlPlane(t *testing.T, f *Fleet, cluster string) {
+	const taint = "node-role.kubernetes.io/control-plane:NoSchedule"
+	f.direct(t, cluster, "taint", "node", cluster, taint+"-")
+	t.Cleanup(func() { f.direct(t, cluster, "taint", "node", cluster, taint) })
+}
+
 // enableNodeIsolation lets a cluster's control plane node take the pods of its only worker, and returns that worker.
 func enableNodeIsolation(t *testing.T, f *Fleet, cluster string) string {
-	const taint = "node-role.kubernetes.io/control-plane:NoSchedule"
 	ctx, object := context.WithoutCancel(t.Context()), "clusters.tripod.dev/"+cluster
 	worker := must(t)(f.Kubectl(ctx, nil, "--context", lab.DirectContext(cluster), "-n", ledger.Namespace, "get", "pod", "ledger-db-0", "-o", "jsonpath={.spec.nodeName}"))
-	f.direct(t, cluster, "taint", "node", cluster, taint+"-")
+	untaintControlPlane(t, f, cluster)
 	t.Cleanup(func() {
 		noError(t, errors.Join(f.setSpec(ctx, object, "nodeIsolation", "null"), f.Repair(ctx)))
-		f.direct(t, cluster, "taint", "node", cluster, taint)
 		f.direct(t, cluster, "uncordon", worker)
 	})
 	noError(t, errors.Join(f.setSpec(ctx, object, "nodeIsolation", "{}"), f.awaitIsolationPolicy(ctx, cluster, v1alpha1.NamespaceSystem)))

@@ -126,7 +126,9 @@ func TestS194AConnectionPoolWithoutTimeoutsRecovers(t *testing.T) {
 
 // S194: clusters that are old or large get two proxy pods instead of one on each node.
 func TestS194ASharedProxySurvivesTheLossOfANode(t *testing.T) {
-	s, ctx := fleetWithWorkers(t).deployJavaClient(t, "shared", 30621), t.Context()
+	f := fleetWithWorkers(t)
+	untaintControlPlane(t, f, "north-1")
+	s, ctx := f.deployJavaClient(t, "shared", 30621), t.Context()
 	s.awaitThreads(t, "service", "ok", time.Time{})
 	s.kubectl(t, "direct-north-1", "wait deployment --selector tripod.dev/proxy --for jsonpath={.status.readyReplicas}=2 --timeout 1m")
 	nodes := strings.Fields(s.kubectl(t, "direct-north-1", "get pods --selector tripod.dev/proxy -o jsonpath={.items[*].spec.nodeName}"))
