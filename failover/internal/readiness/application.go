@@ -29,8 +29,7 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 	st.ObservedGeneration = app.Generation
 	st.Active = activeClusters(datasets, services, st.Active)
 	log := outageLog{s, app, datasets, run}
-	log.recordProbe()
-	log.recordMove()
+	log.recordMeasured()
 	assessReachable(s, app)
 	health := &healthCheck{Snapshot: s, detection: det, app: app}
 	health.checkServing(services)

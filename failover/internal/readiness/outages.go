@@ -24,8 +24,14 @@ type outageLog struct {
 	run *v1alpha1.RecoveryRun
 }
 
-// recordProbe records the outages that a probe has measured. It must precede assessReachable, because it reads what the
-// previous leader has seen.
+// recordMeasured records the outages of an application with a probe. It must precede assessReachable, because it reads
+// what the previous leader has seen.
+func (l outageLog) recordMeasured() {
+	l.recordProbe()
+	l.recordMove()
+}
+
+// recordProbe records the outages in which the probe has failed.
 func (l outageLog) recordProbe() {
 	result, measured := l.Measurement(l.app)
 	if !measured {
