@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -39,6 +40,8 @@ spec:
   volumes: [{name: source, configMap: {name: writer}}]
 `
 
+const anyResult = "a result"
+
 // javaWrite is a line of testdata/Writer.java.
 type javaWrite struct {
 	pool, result, key string
@@ -59,13 +62,14 @@ func (s *shop) javaWrites(t *testing.T) (writes []javaWrite) {
 }
 
 // awaitThreads waits until every thread of a pool has had a result after since, and returns when the last thread first had it.
+// The result may be anyResult.
 func (s *shop) awaitThreads(t *testing.T, pool, result string, since time.Time) (last time.Time) {
 	t.Helper()
 	noError(t, s.awaitEvery(t.Context(), time.Second, time.Minute, "every thread of the pool "+pool+" logs "+result, func(context.Context) (string, error) {
 		writes := s.javaWrites(t)
 		for thread := range 4 {
 			i := slices.IndexFunc(writes, func(w javaWrite) bool {
-				return w.pool == pool && w.thread == thread && w.result == result && w.at.After(since)
+				return w.pool == pool && w.thread == thread && (w.result == result || result == anyResult) && w.at.After(since)
 			})
 			if i < 0 {
 				return fmt.Sprint("thread ", thread, " has not"), nil
@@ -121,6 +125,7 @@ func TestS194AConnectionPoolWithoutTimeoutsRecovers(t *testing.T) {
 	if slices.ContainsFunc(s.javaWrites(t), func(w javaWrite) bool { return w.result != "ok" && w.at.After(started) }) {
 		t.Error("a write failed although only another node was lost")
 	}
+	s.repairPool(t)
 	s.wantPoolToSurviveAFailover(t)
 }
 
@@ -146,11 +151,41 @@ func TestS194ASharedProxySurvivesTheLossOfANode(t *testing.T) {
 		return "", err
 	}))
 	t.Logf("new connections have avoided the lost node after %v", time.Since(loss.Wall))
+	s.repairPool(t)
+	ended := s.waitThroughEachProxy(t)
 	s.wantPoolToSurviveAFailover(t)
+	if len(ended) != cap(ended) {
+		t.Errorf("only %d of %d proxy pods have ended their session to the former primary", len(ended), cap(ended))
+	}
 }
 
-// wantPoolToSurviveAFailover repairs the lab, and then cuts the power of the primary's center.
-func (s *shop) wantPoolToSurviveAFailover(t *testing.T) {
+// waitThroughEachProxy starts a long query through each proxy pod in north-1. The channel gets a value for each query that ends.
+func (s *shop) waitThroughEachProxy(t *testing.T) <-chan struct{} {
+	var clients sync.WaitGroup
+	t.Cleanup(clients.Wait)
+	s.kubectl(t, "direct-north-1", "wait pods --selector tripod.dev/proxy --for condition=Ready --timeout 1m")
+	addresses := strings.Fields(s.kubectl(t, "direct-north-1", "get pods --selector tripod.dev/proxy -o jsonpath={.items[*].status.podIP}"))
+	ended := make(chan struct{}, len(addresses))
+	for _, address := range addresses {
+		clients.Go(func() {
+			_, _ = s.Kubectl(t.Context(), nil, "--context", "direct-north-1", "-n", s.namespace, "exec", "postgres-0", "--",
+				"psql", "postgresql://shop:shop-demo-only@"+address+"/shop", "-c", "SELECT pg_sleep(600)")
+			ended <- struct{}{}
+		})
+	}
+	noError(t, s.await(t.Context(), 30*time.Second, "the primary runs a query from each proxy pod", func(ctx context.Context) (string, error) {
+		count, err := s.Kubectl(ctx, nil, "--context", "direct-north-2", "-n", s.namespace, "exec", "postgres-0", "-c", "postgres", "--",
+			"psql", "-U", "postgres", "-Atc", "SELECT count(*) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(600)'")
+		if count = strings.TrimSpace(count); count != fmt.Sprint(len(addresses)) {
+			return "it runs " + count, err
+		}
+		return "", err
+	}))
+	return ended
+}
+
+// repairPool repairs the lab, and waits until both pools write.
+func (s *shop) repairPool(t *testing.T) {
 	ctx := t.Context()
 	noError(t, s.Repair(ctx))
 	noError(t, s.AwaitClusters(ctx))
@@ -158,13 +193,17 @@ func (s *shop) wantPoolToSurviveAFailover(t *testing.T) {
 	s.kubectl(t, "hub", "wait tapp/postgres --for condition=Ready --timeout 3m")
 	s.awaitThreads(t, "service", "ok", time.Now())
 	s.awaitThreads(t, "direct", "ok", time.Now())
+}
 
-	loss, err := s.Inject(ctx, fault.Fault{Kind: fault.PowerOff, Center: "north-2"})
+// wantPoolToSurviveAFailover cuts the power of the primary's center.
+func (s *shop) wantPoolToSurviveAFailover(t *testing.T) {
+	loss, err := s.Inject(t.Context(), fault.Fault{Kind: fault.PowerOff, Center: "north-2"})
 	noError(t, err)
-	failed := s.awaitThreads(t, "service", "error", loss.Wall)
+	// A thread gets no error if the pool was checking its idle connection. A write from before the loss can be logged a little later.
+	failed := s.awaitThreads(t, "service", anyResult, loss.Wall.Add(time.Second))
 	written := s.awaitThreads(t, "service", "ok", failed)
 	promoted := s.promotionTime(t)
-	t.Logf("the promotion took %v; counted from it, the last thread got its error at %v, and wrote again at %v",
+	t.Logf("the promotion took %v; counted from it, the last thread stopped waiting at %v, and wrote again at %v",
 		promoted.Sub(loss.Wall), failed.Sub(promoted), written.Sub(promoted))
 	if failed.Sub(promoted) > 2*time.Second {
 		t.Error("a connection to the former primary outlasted the promotion by more than 2 s")
