@@ -58,7 +58,7 @@ async function aTeam(guest: Person) {
 
 async function withoutTheKey(guest: Person) {
   await guest.page.goto(local.split("#")[0]!);
-  await guest.sees("with its key");
+  await guest.sees("tripodctl console printed");
   await guest.page.goto(local);
   await guest.link("pay/app-0").waitFor();
   await guest.page.goto("about:blank");

@@ -95,7 +95,7 @@ async function recovered(user: Person) {
   };
   await user.sees("Signed statement");
   await user.link("default/app-0").click();
-  await user.sees("ZeroLoss is suspended");
+  await user.sees("suspended ZeroLoss");
   await user.inspect("regions-application");
   await user.go("regions");
   // The simulated primary still reports its lost standbys, so the test does not require the last step of the recovery.
