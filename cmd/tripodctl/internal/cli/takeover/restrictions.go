@@ -102,12 +102,17 @@ func (c *serviceConversion) checkIngressPolicies(ctx context.Context) (restricti
 }
 
 // listPolicies includes the other namespaces if the caller may read them.
-func listPolicies(ctx context.Context, cluster client.Client, namespace string) (policies []*networkingv1.NetworkPolicy, _ error) {
-	var list networkingv1.NetworkPolicyList
-	err := cluster.List(ctx, &list)
+func listPolicies(ctx context.Context, cluster client.Client, namespace string) ([]*networkingv1.NetworkPolicy, error) {
+	policies, err := policiesIn(ctx, cluster, corev1.NamespaceAll)
 	if apierrors.IsForbidden(err) {
-		err = cluster.List(ctx, &list, client.InNamespace(namespace))
+		return policiesIn(ctx, cluster, namespace)
 	}
+	return policies, err
+}
+
+func policiesIn(ctx context.Context, cluster client.Client, namespace string) (policies []*networkingv1.NetworkPolicy, _ error) {
+	var list networkingv1.NetworkPolicyList
+	err := cluster.List(ctx, &list, client.InNamespace(namespace))
 	for i := range list.Items {
 		policies = append(policies, &list.Items[i])
 	}

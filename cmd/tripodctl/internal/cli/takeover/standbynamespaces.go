@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -25,18 +26,14 @@ type namespaceRestrictions struct {
 	policies []*networkingv1.NetworkPolicy
 }
 
-func readRestrictions(ctx context.Context, cluster client.Client, name string) (r namespaceRestrictions, _ error) {
+func readRestrictions(ctx context.Context, cluster client.Client, name string) (r namespaceRestrictions, err error) {
 	var namespace corev1.Namespace
 	if err := cluster.Get(ctx, client.ObjectKey{Name: name}, &namespace); client.IgnoreNotFound(err) != nil {
 		return r, err
 	}
 	r.labels = namespace.Labels
 	maps.DeleteFunc(r.labels, func(key, _ string) bool { return !strings.HasPrefix(key, podSecurityPrefix) })
-	var list networkingv1.NetworkPolicyList
-	err := cluster.List(ctx, &list, client.InNamespace(name))
-	for i := range list.Items {
-		r.policies = append(r.policies, &list.Items[i])
-	}
+	r.policies, err = policiesIn(ctx, cluster, name)
 	return r, err
 }
 
@@ -73,7 +70,7 @@ func (r namespaceRestrictions) String() string {
 func (r namespaceRestrictions) addTo(ctx context.Context, cluster client.Client, name string) error {
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}
 	err := cluster.Get(ctx, client.ObjectKeyFromObject(namespace), namespace)
-	if err != nil && client.IgnoreNotFound(err) == nil {
+	if apierrors.IsNotFound(err) {
 		err = cluster.Create(ctx, namespace)
 	}
 	if err == nil && len(r.labels) > 0 {
