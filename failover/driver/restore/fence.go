@@ -49,7 +49,7 @@ func (s *stopper) step(ctx context.Context) (waits string, _ error) {
 		return "", err
 	case namespace == nil:
 		return s.restoreAtWork(ctx)
-	case !lent(namespace):
+	case !optedIn(namespace):
 		return s.foreignPods(ctx)
 	}
 	fence, err := velero.Ensure(ctx, s.cluster, fenceOf(s.namespace))
@@ -121,7 +121,7 @@ func (s *stopper) foreignPods(ctx context.Context) (string, error) {
 	if err := s.cluster.List(ctx, &pods, client.InNamespace(s.namespace), client.Limit(1)); err != nil || len(pods.Items) == 0 {
 		return "", err
 	}
-	return "still has running pods, and Tripod has no permission to stop them: " + notLent(s.namespace), nil
+	return "still has running pods, and Tripod has no permission to stop them: " + notOptedIn(s.namespace), nil
 }
 
 // tryPod asks the API server whether it would take a pod that the strictest PodSecurity allows.
@@ -144,9 +144,9 @@ func (d *Driver) namespaceNamed(ctx context.Context, name string) (*corev1.Names
 	return namespace, nil
 }
 
-// lent goes by the label alone. The hub has compared its value when it took the Dataset.
-func lent(namespace *corev1.Namespace) bool {
+// optedIn checks only that the label is present. The hub compared its value when it accepted the Dataset.
+func optedIn(namespace *corev1.Namespace) bool {
 	return namespace.Labels[v1alpha1.LabelHubNamespace] != "" && !v1alpha1.ReservedNamespace(namespace.Name) && namespace.Name != velero.Namespace
 }
 
-func notLent(namespace string) string { return v1alpha1.HubNamespace{Name: namespace}.Refusal(nil) }
+func notOptedIn(namespace string) string { return v1alpha1.HubNamespace{Name: namespace}.Refusal(nil) }

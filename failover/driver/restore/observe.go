@@ -103,8 +103,8 @@ func (d *Driver) occupied(ctx context.Context, name string, used bool) (string, 
 		return "", err
 	case namespace.DeletionTimestamp != nil:
 		return fmt.Sprintf("namespace %s is being deleted", name), nil
-	case !lent(namespace):
-		return notLent(name), nil
+	case !optedIn(namespace):
+		return notOptedIn(name), nil
 	}
 	var claims corev1.PersistentVolumeClaimList
 	var pods corev1.PodList

@@ -123,8 +123,8 @@ func (p *promotion) adopt(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("namespace %s does not exist in the initial primary cluster (the first entry in the Dataset's spec.members). "+
 			"Deploy the application there: %w",
 			name, driver.ErrRefused)
-	case !lent(namespace):
-		return "", fmt.Errorf("%s: %w", notLent(name), driver.ErrRefused)
+	case !optedIn(namespace):
+		return "", fmt.Errorf("%s: %w", notOptedIn(name), driver.ErrRefused)
 	}
 	p.Used = true
 	return p.enter(ctx, partPrimary)

@@ -29,7 +29,7 @@ const (
 // reserve sets labelRestoring, or removes it if restore is empty. It ignores a namespace that is missing or not opted in.
 func (d *Driver) reserve(ctx context.Context, name, restore string) error {
 	namespace, err := d.namespaceNamed(ctx, name)
-	if namespace == nil || namespace.Labels[labelRestoring] == restore || restore != "" && !lent(namespace) {
+	if namespace == nil || namespace.Labels[labelRestoring] == restore || restore != "" && !optedIn(namespace) {
 		return err
 	}
 	patch := client.MergeFrom(namespace.DeepCopy())
