@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -168,7 +169,24 @@ func (o *hubObserver) compareRTOs(t *testing.T, acknowledged []time.Duration) {
 		}
 		if rto < seen-allowed || rto > seen+leaseMargin {
 			t.Errorf("the RTO of run %s contradicts the clients: %+v", run.Name, run.Status.Measured)
+			o.explainOutage(t, run, gap.from, gap.to)
 		}
+	}
+}
+
+// explainOutage logs what the hub and the clients did during an outage, in seconds since its start.
+func (o *hubObserver) explainOutage(t *testing.T, run *v1alpha1.RecoveryRun, from, to time.Duration) {
+	timeline := run.Status.Timeline
+	for _, event := range []struct {
+		what string
+		at   *metav1.MicroTime
+	}{{"start of the outage", timeline.OutageStartedAt}, {"promotion", timeline.PromotedAt}, {"routing", timeline.RoutedAt}} {
+		if event.at != nil {
+			t.Logf("%6.2f the hub's %s", (event.at.Sub(o.epoch) - from).Seconds(), event.what)
+		}
+	}
+	for _, step := range o.b.ledger.SlowSteps(from, to) {
+		t.Logf("%6.2f a client's %s took %.2f s: %v", (step.Start - from).Seconds(), step.What, step.Duration.Seconds(), step.Err)
 	}
 }
 

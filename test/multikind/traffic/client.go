@@ -83,6 +83,7 @@ func (c *client) try(ctx context.Context, r Record) error {
 	attempt, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.ledger.config.Attempt)
 	defer cancel()
 	by, err := c.transfer(attempt, r)
+	c.ledger.slow.observe("transfer at "+c.endpoint, r.Monotonic, err)
 	r.Monotonic = Monotonic()
 	again := c.unsure != nil
 	c.unsure = nil

@@ -83,6 +83,7 @@ type Ledger struct {
 	roles    []role
 	resolver *Resolver
 	counters Counters
+	slow     slowSteps
 }
 
 // New returns a ledger; nothing is contacted yet.

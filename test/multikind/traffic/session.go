@@ -61,16 +61,25 @@ func (l *Ledger) connect(ctx context.Context, pooled bool) (connection, string, 
 		// What a session prepares, the next transaction may not find.
 		port, mode = l.config.PoolerPort, pgx.QueryExecModeExec
 	}
+	start := Monotonic()
 	endpoint, err := l.endpoint(ctx, port)
+	l.slow.observe("lookup of "+endpoint, start, err)
 	if err != nil {
 		return nil, "", err
 	}
+	start = Monotonic()
+	conn, err := l.login(ctx, endpoint, mode)
+	l.slow.observe("login at "+endpoint, start, err)
+	return conn, endpoint, err
+}
+
+func (l *Ledger) login(ctx context.Context, endpoint string, mode pgx.QueryExecMode) (connection, error) {
 	if l.config.MariaDB {
 		conn, err := DialMariaDB(ctx, endpoint, l.config)
-		return mariadb{conn}, endpoint, err
+		return mariadb{conn}, err
 	}
 	conn, err := dial(ctx, endpoint, l.config.User, l.config.Password, l.config.Database, l.config.dialer(), mode)
-	return postgres{conn}, endpoint, err
+	return postgres{conn}, err
 }
 
 func (l *Ledger) endpoint(ctx context.Context, port string) (string, error) {
