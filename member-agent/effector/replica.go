@@ -110,12 +110,16 @@ func (s *replica) preempt() {
 }
 
 // admit rejects a directive that is older than one that this process has seen, and records any other. The
-// guard does the same from its volume, which outlives this process.
+// guard does the same from its volume, which outlives this process. A new epoch cancels the current operation, which
+// may be waiting for the lost primary while the new one cannot commit without this replica.
 func (s *replica) admit(incarnation uint64, epoch, revision int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.checkEpochLocked(incarnation, epoch); err != nil {
 		return err
+	}
+	if epoch > s.epoch && s.interrupt != nil {
+		s.interrupt()
 	}
 	if epoch > s.epoch || incarnation > s.incarnation {
 		s.revision = 0
