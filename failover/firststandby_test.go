@@ -79,3 +79,19 @@ func TestWritesContinueOnOneReplicaUnlessTheDatasetDemandsTwo(t *testing.T) {
 		}
 	}
 }
+
+// Without a quorum, the first standby follows only after the promotion, and commits wait for it meanwhile.
+func TestTheRTOLastsUntilAnUncomparedFirstStandbyReplicates(t *testing.T) {
+	w := newWorld(t).steady()
+	w.s.Traits = map[string]traits.Set{w.db().Spec.Driver: {QuickAttach: true, StreamsLog: true}}
+	w.order("north-2")
+	w.beats(20)
+	if st := w.run().Status; st.Timeline.PromotedAt == nil || st.Measured.RTO() != "" || !slices.Contains(w.db().Status.SyncTarget, "south-1") {
+		t.Fatalf("before the standby replicates, the primary waits for %v, and the run has the status %+v", w.db().Status.SyncTarget, st)
+	}
+	w.replicate()
+	w.beats(5)
+	if st := w.run().Status; snapshot.ParseSeconds(st.Measured.RouteSeconds) < time.Second {
+		t.Errorf("the RTO omits the wait for the standby: %+v", st.Measured)
+	}
+}

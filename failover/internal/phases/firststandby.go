@@ -11,10 +11,16 @@ import (
 
 // attachCompared has a compared standby follow a failover's target while that is promoted.
 func (x promoting) attachCompared(d *v1alpha1.Dataset) {
-	first := d.Status.FirstStandby
-	if first != nil && slices.Contains(d.Status.Quorum.Members(), first.Cluster) && x.Succeeded(snapshot.StepCompare, d.Name) {
-		attach(x.Step, d, first)
+	if firstStandbyCompared(x.Case, d) {
+		attach(x.Step, d, d.Status.FirstStandby)
 	}
+}
+
+// firstStandbyCompared is true if the run has proven that the first standby is not ahead of the target. Any other
+// standby must be measured and restarted before it follows.
+func firstStandbyCompared(c *runstate.Case, d *v1alpha1.Dataset) bool {
+	first := d.Status.FirstStandby
+	return first != nil && c.Succeeded(snapshot.StepDetach+"."+first.Cluster, d.Name) && c.Succeeded(snapshot.StepCompare, d.Name)
 }
 
 // attachThirdReplica has a replica of the closed source follow a switchover's target. It must not do so
@@ -48,7 +54,7 @@ func attach(x *runstate.Step, d *v1alpha1.Dataset, first *v1alpha1.FirstStandby)
 // attaches during a failover's promotion is faster than the report that would prove it.
 func standbyMayDelayWrites(c *runstate.Case, d *v1alpha1.Dataset) bool {
 	st, traits := d.Status, c.TraitsOf(d)
-	attached := !c.IsPlanned() && traits.QuickAttach && st.FirstStandby != nil && st.FirstStandby.Cluster != st.PreviousPrimary
+	attached := traits.QuickAttach && firstStandbyCompared(c, d)
 	return d.EffectiveProtection() == v1alpha1.ZeroLoss && traits.StreamsLog && len(st.SyncTarget) > 0 && !attached
 }
 
