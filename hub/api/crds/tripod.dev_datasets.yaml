@@ -152,6 +152,42 @@ spec:
                 - Automatic
                 - Never
                 type: string
+              tls:
+                description: |-
+                  TLS configures the replicas' server certificates. A new Dataset verifies them without this field. Set it to make
+                  a Dataset from an earlier release verify them.
+                properties:
+                  caBundle:
+                    description: |-
+                      CABundle holds the PEM root certificates of your own CA, if the database pods mount certificates from it. Each of
+                      those certificates must include its member's address.
+                    maxLength: 16384
+                    type: string
+                    x-kubernetes-validations:
+                    - message: caBundle must hold PEM certificates, without base64
+                        encoding and without a private key
+                      rule: self.contains('-----BEGIN CERTIFICATE-----') && !self.contains('PRIVATE
+                        KEY')
+                  dnsNames:
+                    description: |-
+                      DNSNames are added to the certificates that Tripod issues. Those always include the members' addresses, the
+                      database's Service and the hosts of the Application's GlobalServices.
+                    items:
+                      maxLength: 253
+                      pattern: ^(\*\.)?[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      type: string
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: set
+                  verification:
+                    description: |-
+                      Verification is Required, the default, or Disabled. With Required, replication, clones and slot moves verify
+                      their source's certificate, as soon as every replica presents a trusted one.
+                    enum:
+                    - Required
+                    - Disabled
+                    type: string
+                type: object
               verification:
                 description: Verification schedules and throttles the comparison of
                   table contents between the primary and its replicas.
@@ -201,6 +237,10 @@ spec:
                 to Asynchronous on the others'
               rule: '!has(self.fencing) || self.fencing != ''Storage'' || self.members.filter(m,
                 m.link == ''Synchronous'').size() <= 2'
+            - message: 'tls applies only to the drivers postgresql, mysql and mariadb:
+                remove it'
+              rule: '!has(self.tls) || self.driver in [''postgresql'', ''mysql'',
+                ''mariadb'']'
           status:
             description: Status is the observed state of the Dataset.
             properties:
@@ -260,7 +300,7 @@ spec:
                 type: object
               conditions:
                 description: Conditions are Available, Protected, WritesWait, UpToDate,
-                  Diverged and ReplicasEqual.
+                  Diverged, ReplicasEqual and PeersVerified.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -434,6 +474,33 @@ spec:
                       items:
                         type: string
                       type: array
+                    certificate:
+                      description: Certificate describes the replica's server certificate.
+                        Agents and guards of earlier releases do not report it.
+                      properties:
+                        notAfter:
+                          description: NotAfter is when the certificate expires.
+                          format: date-time
+                          type: string
+                        phase:
+                          description: Phase is the status.tls.phase that the replica
+                            has applied.
+                          type: string
+                        problem:
+                          description: Problem says why the certificate is untrusted,
+                            or why the replica does not present the one that its pod
+                            mounts.
+                          type: string
+                        revision:
+                          description: Revision is the status.tls.revision that the
+                            replica has applied.
+                          type: string
+                        trust:
+                          description: Trust is Trusted if the certificate is valid
+                            for the member's address under status.tls.caBundle, and
+                            otherwise Untrusted.
+                          type: string
+                      type: object
                     cluster:
                       description: Cluster is the cluster that runs the replica.
                       type: string
@@ -729,6 +796,41 @@ spec:
                 items:
                   type: string
                 type: array
+              tls:
+                description: TLS is set if the hub issues the replicas' server certificates.
+                properties:
+                  caBundle:
+                    description: 'CABundle holds the PEM certificates that replicas
+                      and clients must trust: the Dataset''s CA, and spec.tls.caBundle.'
+                    maxLength: 65536
+                    type: string
+                  issuer:
+                    description: Issuer is the hexadecimal key identifier of the CA
+                      whose certificates the replicas present.
+                    maxLength: 64
+                    type: string
+                  names:
+                    description: Names are the DNS names and IP addresses in those
+                      certificates.
+                    items:
+                      maxLength: 253
+                      type: string
+                    maxItems: 256
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  phase:
+                    description: |-
+                      Phase is Serving while the replicas do not verify their source, and Verifying when they do. A new Dataset begins
+                      with Initializing, in which they already verify.
+                    maxLength: 63
+                    type: string
+                  revision:
+                    description: Revision is a digest of caBundle, issuer and names.
+                    maxLength: 64
+                    type: string
+                required:
+                - phase
+                type: object
               unsettledAfter:
                 description: |-
                   UnsettledAfter is a hub store revision from before the first promotion since the Dataset was last Steady. Any

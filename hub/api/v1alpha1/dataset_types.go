@@ -75,6 +75,7 @@ const (
 // +kubebuilder:validation:XValidation:rule="(has(self.fencing) && self.fencing == 'Storage') == (has(oldSelf.fencing) && oldSelf.fencing == 'Storage')",message="fencing cannot be changed: create a new Dataset"
 // +kubebuilder:validation:XValidation:rule="!has(self.fencing) || self.fencing != 'Storage' || self.protection == 'MaxAvailability'",message="fencing Storage requires the protection MaxAvailability, because the storage system decides whether writes continue with one replica"
 // +kubebuilder:validation:XValidation:rule="!has(self.fencing) || self.fencing != 'Storage' || self.members.filter(m, m.link == 'Synchronous').size() <= 2",message="fencing Storage supports two Synchronous members: set link to Asynchronous on the others"
+// +kubebuilder:validation:XValidation:rule="!has(self.tls) || self.driver in ['postgresql', 'mysql', 'mariadb']",message="tls applies only to the drivers postgresql, mysql and mariadb: remove it"
 type DatasetSpec struct {
 	// Driver is the name of a built-in driver, such as postgresql or mariadb, or of an external driver's socket.
 	// +kubebuilder:validation:MinLength=1
@@ -107,6 +108,9 @@ type DatasetSpec struct {
 	Members []DatasetMember `json:"members"`
 	// Verification schedules and throttles the comparison of table contents between the primary and its replicas.
 	Verification *VerificationPolicy `json:"verification,omitempty"`
+	// TLS configures the replicas' server certificates. A new Dataset verifies them without this field. Set it to make
+	// a Dataset from an earlier release verify them.
+	TLS *DatasetTLS `json:"tls,omitempty"`
 }
 
 // DatasetMember is one cluster's replica of a Dataset.
@@ -237,7 +241,9 @@ type DatasetStatus struct {
 	LastServedAt *metav1.MicroTime `json:"lastServedAt,omitempty"`
 	// Verification holds the results of comparing each replica's table contents with the primary.
 	Verification *VerificationStatus `json:"verification,omitempty"`
-	// Conditions are Available, Protected, WritesWait, UpToDate, Diverged and ReplicasEqual.
+	// TLS is set if the hub issues the replicas' server certificates.
+	TLS *DatasetTLSStatus `json:"tls,omitempty"`
+	// Conditions are Available, Protected, WritesWait, UpToDate, Diverged, ReplicasEqual and PeersVerified.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
@@ -381,6 +387,8 @@ type DatasetMemberStatus struct {
 	HeldSince *metav1.MicroTime `json:"heldSince,omitempty"`
 	// LagHistory samples LagSeconds over the last day.
 	LagHistory *LagHistory `json:"lagHistory,omitempty"`
+	// Certificate describes the replica's server certificate. Agents and guards of earlier releases do not report it.
+	Certificate *MemberCertificate `json:"certificate,omitempty"`
 }
 
 // LagHistory holds the highest reported replication lag of consecutive intervals.

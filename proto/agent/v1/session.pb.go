@@ -1695,7 +1695,9 @@ type RoleGrant struct {
 	// lossless_epochs are recent epochs whose primary began with every write that had been acknowledged.
 	LosslessEpochs []int64 `protobuf:"varint,14,rep,packed,name=lossless_epochs,json=losslessEpochs,proto3" json:"lossless_epochs,omitempty"`
 	// uid is the Dataset's. Epochs count only within one UID. An older hub sends none.
-	Uid           string `protobuf:"bytes,15,opt,name=uid,proto3" json:"uid,omitempty"`
+	Uid string `protobuf:"bytes,15,opt,name=uid,proto3" json:"uid,omitempty"`
+	// tls is set in a grant if the hub issues the Dataset's server certificates.
+	Tls           *DatasetTLS `protobuf:"bytes,16,opt,name=tls,proto3" json:"tls,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1835,6 +1837,154 @@ func (x *RoleGrant) GetUid() string {
 	return ""
 }
 
+func (x *RoleGrant) GetTls() *DatasetTLS {
+	if x != nil {
+		return x.Tls
+	}
+	return nil
+}
+
+// DatasetTLS holds the fields of Dataset.status.tls with the same names. The agent gets the CA
+// certificates in the response to its signing request, which keeps grants small.
+type DatasetTLS struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Phase string                 `protobuf:"bytes,1,opt,name=phase,proto3" json:"phase,omitempty"`
+	// revision and issuer are empty until the hub has created the CA.
+	Revision      string `protobuf:"bytes,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	Issuer        string `protobuf:"bytes,3,opt,name=issuer,proto3" json:"issuer,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DatasetTLS) Reset() {
+	*x = DatasetTLS{}
+	mi := &file_agent_v1_session_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DatasetTLS) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DatasetTLS) ProtoMessage() {}
+
+func (x *DatasetTLS) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_session_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DatasetTLS.ProtoReflect.Descriptor instead.
+func (*DatasetTLS) Descriptor() ([]byte, []int) {
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *DatasetTLS) GetPhase() string {
+	if x != nil {
+		return x.Phase
+	}
+	return ""
+}
+
+func (x *DatasetTLS) GetRevision() string {
+	if x != nil {
+		return x.Revision
+	}
+	return ""
+}
+
+func (x *DatasetTLS) GetIssuer() string {
+	if x != nil {
+		return x.Issuer
+	}
+	return ""
+}
+
+// ServerCertificate holds the fields of Dataset.status.members.certificate with the same names.
+type ServerCertificate struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Phase    string                 `protobuf:"bytes,1,opt,name=phase,proto3" json:"phase,omitempty"`
+	Revision string                 `protobuf:"bytes,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	Trusted  bool                   `protobuf:"varint,3,opt,name=trusted,proto3" json:"trusted,omitempty"`
+	// not_after_unix is 0 until the database has started.
+	NotAfterUnix  int64  `protobuf:"varint,4,opt,name=not_after_unix,json=notAfterUnix,proto3" json:"not_after_unix,omitempty"`
+	Problem       string `protobuf:"bytes,5,opt,name=problem,proto3" json:"problem,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ServerCertificate) Reset() {
+	*x = ServerCertificate{}
+	mi := &file_agent_v1_session_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ServerCertificate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ServerCertificate) ProtoMessage() {}
+
+func (x *ServerCertificate) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_session_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ServerCertificate.ProtoReflect.Descriptor instead.
+func (*ServerCertificate) Descriptor() ([]byte, []int) {
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *ServerCertificate) GetPhase() string {
+	if x != nil {
+		return x.Phase
+	}
+	return ""
+}
+
+func (x *ServerCertificate) GetRevision() string {
+	if x != nil {
+		return x.Revision
+	}
+	return ""
+}
+
+func (x *ServerCertificate) GetTrusted() bool {
+	if x != nil {
+		return x.Trusted
+	}
+	return false
+}
+
+func (x *ServerCertificate) GetNotAfterUnix() int64 {
+	if x != nil {
+		return x.NotAfterUnix
+	}
+	return 0
+}
+
+func (x *ServerCertificate) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
 // Failsafe are the terms under which pledges keep a primary role.
 type Failsafe struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1847,7 +1997,7 @@ type Failsafe struct {
 
 func (x *Failsafe) Reset() {
 	*x = Failsafe{}
-	mi := &file_agent_v1_session_proto_msgTypes[15]
+	mi := &file_agent_v1_session_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1859,7 +2009,7 @@ func (x *Failsafe) String() string {
 func (*Failsafe) ProtoMessage() {}
 
 func (x *Failsafe) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[15]
+	mi := &file_agent_v1_session_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1872,7 +2022,7 @@ func (x *Failsafe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failsafe.ProtoReflect.Descriptor instead.
 func (*Failsafe) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{15}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Failsafe) GetPledgers() []string {
@@ -1895,7 +2045,7 @@ type DatasetPeer struct {
 
 func (x *DatasetPeer) Reset() {
 	*x = DatasetPeer{}
-	mi := &file_agent_v1_session_proto_msgTypes[16]
+	mi := &file_agent_v1_session_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1907,7 +2057,7 @@ func (x *DatasetPeer) String() string {
 func (*DatasetPeer) ProtoMessage() {}
 
 func (x *DatasetPeer) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[16]
+	mi := &file_agent_v1_session_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1920,7 +2070,7 @@ func (x *DatasetPeer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatasetPeer.ProtoReflect.Descriptor instead.
 func (*DatasetPeer) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{16}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DatasetPeer) GetCluster() string {
@@ -1971,7 +2121,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_agent_v1_session_proto_msgTypes[17]
+	mi := &file_agent_v1_session_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1983,7 +2133,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[17]
+	mi := &file_agent_v1_session_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1996,7 +2146,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{17}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Answers) GetEnforced() bool {
@@ -2121,13 +2271,15 @@ type DatasetObservation struct {
 	// fence_cidrs are the ranges that this cluster's storage fence would block. They must cover the storage peer's node_addresses.
 	FenceCidrs    []string `protobuf:"bytes,62,rep,name=fence_cidrs,json=fenceCidrs,proto3" json:"fence_cidrs,omitempty"`
 	NodeAddresses []string `protobuf:"bytes,63,rep,name=node_addresses,json=nodeAddresses,proto3" json:"node_addresses,omitempty"`
+	// certificate is GuardStatus.certificate.
+	Certificate   *ServerCertificate `protobuf:"bytes,90,opt,name=certificate,proto3" json:"certificate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DatasetObservation) Reset() {
 	*x = DatasetObservation{}
-	mi := &file_agent_v1_session_proto_msgTypes[18]
+	mi := &file_agent_v1_session_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2139,7 +2291,7 @@ func (x *DatasetObservation) String() string {
 func (*DatasetObservation) ProtoMessage() {}
 
 func (x *DatasetObservation) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[18]
+	mi := &file_agent_v1_session_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2152,7 +2304,7 @@ func (x *DatasetObservation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatasetObservation.ProtoReflect.Descriptor instead.
 func (*DatasetObservation) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{18}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DatasetObservation) GetDataset() *DatasetKey {
@@ -2470,6 +2622,13 @@ func (x *DatasetObservation) GetNodeAddresses() []string {
 	return nil
 }
 
+func (x *DatasetObservation) GetCertificate() *ServerCertificate {
+	if x != nil {
+		return x.Certificate
+	}
+	return nil
+}
+
 // CopyFault says why a database does not work.
 type CopyFault struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2485,7 +2644,7 @@ type CopyFault struct {
 
 func (x *CopyFault) Reset() {
 	*x = CopyFault{}
-	mi := &file_agent_v1_session_proto_msgTypes[19]
+	mi := &file_agent_v1_session_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2497,7 +2656,7 @@ func (x *CopyFault) String() string {
 func (*CopyFault) ProtoMessage() {}
 
 func (x *CopyFault) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[19]
+	mi := &file_agent_v1_session_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2510,7 +2669,7 @@ func (x *CopyFault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyFault.ProtoReflect.Descriptor instead.
 func (*CopyFault) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{19}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CopyFault) GetReason() string {
@@ -2555,7 +2714,7 @@ type CopyCheck struct {
 
 func (x *CopyCheck) Reset() {
 	*x = CopyCheck{}
-	mi := &file_agent_v1_session_proto_msgTypes[20]
+	mi := &file_agent_v1_session_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2567,7 +2726,7 @@ func (x *CopyCheck) String() string {
 func (*CopyCheck) ProtoMessage() {}
 
 func (x *CopyCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[20]
+	mi := &file_agent_v1_session_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2580,7 +2739,7 @@ func (x *CopyCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyCheck.ProtoReflect.Descriptor instead.
 func (*CopyCheck) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{20}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CopyCheck) GetName() string {
@@ -2645,7 +2804,7 @@ type Directive struct {
 
 func (x *Directive) Reset() {
 	*x = Directive{}
-	mi := &file_agent_v1_session_proto_msgTypes[21]
+	mi := &file_agent_v1_session_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2657,7 +2816,7 @@ func (x *Directive) String() string {
 func (*Directive) ProtoMessage() {}
 
 func (x *Directive) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[21]
+	mi := &file_agent_v1_session_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2670,7 +2829,7 @@ func (x *Directive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Directive.ProtoReflect.Descriptor instead.
 func (*Directive) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{21}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Directive) GetId() string {
@@ -2826,7 +2985,7 @@ type DirectiveResult struct {
 
 func (x *DirectiveResult) Reset() {
 	*x = DirectiveResult{}
-	mi := &file_agent_v1_session_proto_msgTypes[22]
+	mi := &file_agent_v1_session_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2838,7 +2997,7 @@ func (x *DirectiveResult) String() string {
 func (*DirectiveResult) ProtoMessage() {}
 
 func (x *DirectiveResult) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[22]
+	mi := &file_agent_v1_session_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2851,7 +3010,7 @@ func (x *DirectiveResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DirectiveResult.ProtoReflect.Descriptor instead.
 func (*DirectiveResult) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{22}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DirectiveResult) GetId() string {
@@ -2959,7 +3118,7 @@ type DesiredState struct {
 
 func (x *DesiredState) Reset() {
 	*x = DesiredState{}
-	mi := &file_agent_v1_session_proto_msgTypes[23]
+	mi := &file_agent_v1_session_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2971,7 +3130,7 @@ func (x *DesiredState) String() string {
 func (*DesiredState) ProtoMessage() {}
 
 func (x *DesiredState) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[23]
+	mi := &file_agent_v1_session_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2984,7 +3143,7 @@ func (x *DesiredState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredState.ProtoReflect.Descriptor instead.
 func (*DesiredState) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{23}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DesiredState) GetIncarnation() uint64 {
@@ -3050,7 +3209,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_agent_v1_session_proto_msgTypes[24]
+	mi := &file_agent_v1_session_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3062,7 +3221,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[24]
+	mi := &file_agent_v1_session_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3075,7 +3234,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{24}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Follow) GetId() uint64 {
@@ -3110,7 +3269,7 @@ type DesiredChanges struct {
 
 func (x *DesiredChanges) Reset() {
 	*x = DesiredChanges{}
-	mi := &file_agent_v1_session_proto_msgTypes[25]
+	mi := &file_agent_v1_session_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3122,7 +3281,7 @@ func (x *DesiredChanges) String() string {
 func (*DesiredChanges) ProtoMessage() {}
 
 func (x *DesiredChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[25]
+	mi := &file_agent_v1_session_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3135,7 +3294,7 @@ func (x *DesiredChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredChanges.ProtoReflect.Descriptor instead.
 func (*DesiredChanges) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{25}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DesiredChanges) GetFollow() uint64 {
@@ -3186,7 +3345,7 @@ type ObjectOutcomes struct {
 
 func (x *ObjectOutcomes) Reset() {
 	*x = ObjectOutcomes{}
-	mi := &file_agent_v1_session_proto_msgTypes[26]
+	mi := &file_agent_v1_session_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3198,7 +3357,7 @@ func (x *ObjectOutcomes) String() string {
 func (*ObjectOutcomes) ProtoMessage() {}
 
 func (x *ObjectOutcomes) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[26]
+	mi := &file_agent_v1_session_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3211,7 +3370,7 @@ func (x *ObjectOutcomes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectOutcomes.ProtoReflect.Descriptor instead.
 func (*ObjectOutcomes) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{26}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ObjectOutcomes) GetBegins() bool {
@@ -3248,7 +3407,7 @@ type ObjectOutcome struct {
 
 func (x *ObjectOutcome) Reset() {
 	*x = ObjectOutcome{}
-	mi := &file_agent_v1_session_proto_msgTypes[27]
+	mi := &file_agent_v1_session_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3260,7 +3419,7 @@ func (x *ObjectOutcome) String() string {
 func (*ObjectOutcome) ProtoMessage() {}
 
 func (x *ObjectOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[27]
+	mi := &file_agent_v1_session_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3273,7 +3432,7 @@ func (x *ObjectOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectOutcome.ProtoReflect.Descriptor instead.
 func (*ObjectOutcome) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{27}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ObjectOutcome) GetKey() *ObjectKey {
@@ -3316,7 +3475,7 @@ type DesiredLeft struct {
 
 func (x *DesiredLeft) Reset() {
 	*x = DesiredLeft{}
-	mi := &file_agent_v1_session_proto_msgTypes[28]
+	mi := &file_agent_v1_session_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3328,7 +3487,7 @@ func (x *DesiredLeft) String() string {
 func (*DesiredLeft) ProtoMessage() {}
 
 func (x *DesiredLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[28]
+	mi := &file_agent_v1_session_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3341,7 +3500,7 @@ func (x *DesiredLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredLeft.ProtoReflect.Descriptor instead.
 func (*DesiredLeft) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{28}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DesiredLeft) GetKey() *ObjectKey {
@@ -3377,7 +3536,7 @@ type ObjectKey struct {
 
 func (x *ObjectKey) Reset() {
 	*x = ObjectKey{}
-	mi := &file_agent_v1_session_proto_msgTypes[29]
+	mi := &file_agent_v1_session_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3389,7 +3548,7 @@ func (x *ObjectKey) String() string {
 func (*ObjectKey) ProtoMessage() {}
 
 func (x *ObjectKey) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[29]
+	mi := &file_agent_v1_session_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3402,7 +3561,7 @@ func (x *ObjectKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectKey.ProtoReflect.Descriptor instead.
 func (*ObjectKey) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{29}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ObjectKey) GetApiVersion() string {
@@ -3466,7 +3625,7 @@ type DesiredObject struct {
 
 func (x *DesiredObject) Reset() {
 	*x = DesiredObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[30]
+	mi := &file_agent_v1_session_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3478,7 +3637,7 @@ func (x *DesiredObject) String() string {
 func (*DesiredObject) ProtoMessage() {}
 
 func (x *DesiredObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[30]
+	mi := &file_agent_v1_session_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3491,7 +3650,7 @@ func (x *DesiredObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredObject.ProtoReflect.Descriptor instead.
 func (*DesiredObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{30}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *DesiredObject) GetKey() *ObjectKey {
@@ -3595,7 +3754,7 @@ type Burial struct {
 
 func (x *Burial) Reset() {
 	*x = Burial{}
-	mi := &file_agent_v1_session_proto_msgTypes[31]
+	mi := &file_agent_v1_session_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3607,7 +3766,7 @@ func (x *Burial) String() string {
 func (*Burial) ProtoMessage() {}
 
 func (x *Burial) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[31]
+	mi := &file_agent_v1_session_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3620,7 +3779,7 @@ func (x *Burial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burial.ProtoReflect.Descriptor instead.
 func (*Burial) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{31}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Burial) GetTombstone() string {
@@ -3669,7 +3828,7 @@ type AppliedStatus struct {
 
 func (x *AppliedStatus) Reset() {
 	*x = AppliedStatus{}
-	mi := &file_agent_v1_session_proto_msgTypes[32]
+	mi := &file_agent_v1_session_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3681,7 +3840,7 @@ func (x *AppliedStatus) String() string {
 func (*AppliedStatus) ProtoMessage() {}
 
 func (x *AppliedStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[32]
+	mi := &file_agent_v1_session_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3694,7 +3853,7 @@ func (x *AppliedStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedStatus.ProtoReflect.Descriptor instead.
 func (*AppliedStatus) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{32}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AppliedStatus) GetObjects() []*AppliedObject {
@@ -3736,7 +3895,7 @@ type LeftObject struct {
 
 func (x *LeftObject) Reset() {
 	*x = LeftObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[33]
+	mi := &file_agent_v1_session_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3748,7 +3907,7 @@ func (x *LeftObject) String() string {
 func (*LeftObject) ProtoMessage() {}
 
 func (x *LeftObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[33]
+	mi := &file_agent_v1_session_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3761,7 +3920,7 @@ func (x *LeftObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftObject.ProtoReflect.Descriptor instead.
 func (*LeftObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{33}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *LeftObject) GetKey() *ObjectKey {
@@ -3841,7 +4000,7 @@ type AppliedObject struct {
 
 func (x *AppliedObject) Reset() {
 	*x = AppliedObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[34]
+	mi := &file_agent_v1_session_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3853,7 +4012,7 @@ func (x *AppliedObject) String() string {
 func (*AppliedObject) ProtoMessage() {}
 
 func (x *AppliedObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[34]
+	mi := &file_agent_v1_session_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3866,7 +4025,7 @@ func (x *AppliedObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedObject.ProtoReflect.Descriptor instead.
 func (*AppliedObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{34}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AppliedObject) GetKey() *ObjectKey {
@@ -4007,7 +4166,7 @@ type ClusterFacts struct {
 
 func (x *ClusterFacts) Reset() {
 	*x = ClusterFacts{}
-	mi := &file_agent_v1_session_proto_msgTypes[35]
+	mi := &file_agent_v1_session_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4019,7 +4178,7 @@ func (x *ClusterFacts) String() string {
 func (*ClusterFacts) ProtoMessage() {}
 
 func (x *ClusterFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[35]
+	mi := &file_agent_v1_session_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4032,7 +4191,7 @@ func (x *ClusterFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterFacts.ProtoReflect.Descriptor instead.
 func (*ClusterFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{35}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ClusterFacts) GetVersion() string {
@@ -4134,7 +4293,7 @@ type AgentFacts struct {
 
 func (x *AgentFacts) Reset() {
 	*x = AgentFacts{}
-	mi := &file_agent_v1_session_proto_msgTypes[36]
+	mi := &file_agent_v1_session_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4146,7 +4305,7 @@ func (x *AgentFacts) String() string {
 func (*AgentFacts) ProtoMessage() {}
 
 func (x *AgentFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[36]
+	mi := &file_agent_v1_session_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4159,7 +4318,7 @@ func (x *AgentFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentFacts.ProtoReflect.Descriptor instead.
 func (*AgentFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{36}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *AgentFacts) GetAddresses() []string {
@@ -4195,7 +4354,7 @@ type PeerProbe struct {
 
 func (x *PeerProbe) Reset() {
 	*x = PeerProbe{}
-	mi := &file_agent_v1_session_proto_msgTypes[37]
+	mi := &file_agent_v1_session_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4207,7 +4366,7 @@ func (x *PeerProbe) String() string {
 func (*PeerProbe) ProtoMessage() {}
 
 func (x *PeerProbe) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[37]
+	mi := &file_agent_v1_session_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4220,7 +4379,7 @@ func (x *PeerProbe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerProbe.ProtoReflect.Descriptor instead.
 func (*PeerProbe) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{37}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PeerProbe) GetCluster() string {
@@ -4253,7 +4412,7 @@ type SyncedResource struct {
 
 func (x *SyncedResource) Reset() {
 	*x = SyncedResource{}
-	mi := &file_agent_v1_session_proto_msgTypes[38]
+	mi := &file_agent_v1_session_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4265,7 +4424,7 @@ func (x *SyncedResource) String() string {
 func (*SyncedResource) ProtoMessage() {}
 
 func (x *SyncedResource) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[38]
+	mi := &file_agent_v1_session_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4278,7 +4437,7 @@ func (x *SyncedResource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SyncedResource.ProtoReflect.Descriptor instead.
 func (*SyncedResource) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{38}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SyncedResource) GetGroup() string {
@@ -4348,7 +4507,7 @@ type ViewSubscription struct {
 
 func (x *ViewSubscription) Reset() {
 	*x = ViewSubscription{}
-	mi := &file_agent_v1_session_proto_msgTypes[39]
+	mi := &file_agent_v1_session_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4360,7 +4519,7 @@ func (x *ViewSubscription) String() string {
 func (*ViewSubscription) ProtoMessage() {}
 
 func (x *ViewSubscription) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[39]
+	mi := &file_agent_v1_session_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4373,7 +4532,7 @@ func (x *ViewSubscription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewSubscription.ProtoReflect.Descriptor instead.
 func (*ViewSubscription) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{39}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ViewSubscription) GetStart() bool {
@@ -4403,7 +4562,7 @@ type ViewDelta struct {
 
 func (x *ViewDelta) Reset() {
 	*x = ViewDelta{}
-	mi := &file_agent_v1_session_proto_msgTypes[40]
+	mi := &file_agent_v1_session_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4415,7 +4574,7 @@ func (x *ViewDelta) String() string {
 func (*ViewDelta) ProtoMessage() {}
 
 func (x *ViewDelta) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[40]
+	mi := &file_agent_v1_session_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4428,7 +4587,7 @@ func (x *ViewDelta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewDelta.ProtoReflect.Descriptor instead.
 func (*ViewDelta) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{40}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ViewDelta) GetResource() *SyncedResource {
@@ -4489,7 +4648,7 @@ type ViewObject struct {
 
 func (x *ViewObject) Reset() {
 	*x = ViewObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[41]
+	mi := &file_agent_v1_session_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4501,7 +4660,7 @@ func (x *ViewObject) String() string {
 func (*ViewObject) ProtoMessage() {}
 
 func (x *ViewObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[41]
+	mi := &file_agent_v1_session_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4514,7 +4673,7 @@ func (x *ViewObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewObject.ProtoReflect.Descriptor instead.
 func (*ViewObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{41}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ViewObject) GetObject() []byte {
@@ -4639,7 +4798,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
 	"DatasetKey\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\xa1\x05\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\xd0\x05\n" +
 	"\tRoleGrant\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12)\n" +
@@ -4662,10 +4821,22 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"alternates\x18\r \x03(\tR\n" +
 	"alternates\x12'\n" +
 	"\x0flossless_epochs\x18\x0e \x03(\x03R\x0elosslessEpochs\x12\x10\n" +
-	"\x03uid\x18\x0f \x01(\tR\x03uid\x1a=\n" +
+	"\x03uid\x18\x0f \x01(\tR\x03uid\x12-\n" +
+	"\x03tls\x18\x10 \x01(\v2\x1b.tripod.agent.v1.DatasetTLSR\x03tls\x1a=\n" +
 	"\x0fParametersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"&\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"V\n" +
+	"\n" +
+	"DatasetTLS\x12\x14\n" +
+	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\tR\brevision\x12\x16\n" +
+	"\x06issuer\x18\x03 \x01(\tR\x06issuer\"\x9f\x01\n" +
+	"\x11ServerCertificate\x12\x14\n" +
+	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\tR\brevision\x12\x18\n" +
+	"\atrusted\x18\x03 \x01(\bR\atrusted\x12$\n" +
+	"\x0enot_after_unix\x18\x04 \x01(\x03R\fnotAfterUnix\x12\x18\n" +
+	"\aproblem\x18\x05 \x01(\tR\aproblem\"&\n" +
 	"\bFailsafe\x12\x1a\n" +
 	"\bpledgers\x18\x01 \x03(\tR\bpledgers\"\x8a\x01\n" +
 	"\vDatasetPeer\x12\x18\n" +
@@ -4678,7 +4849,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05early\x18\x02 \x01(\x03R\x05early\x12\x1b\n" +
 	"\tlast_unix\x18\x03 \x01(\x03R\blastUnix\x12\x18\n" +
 	"\alowered\x18\x04 \x03(\tR\alowered\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x87\x0e\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xcd\x0e\n" +
 	"\x12DatasetObservation\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.tripod.agent.v1.RoleR\x04role\x12\x14\n" +
@@ -4731,7 +4902,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\fwrite_millis\x18= \x01(\x03R\vwriteMillis\x12\x1f\n" +
 	"\vfence_cidrs\x18> \x03(\tR\n" +
 	"fenceCidrs\x12%\n" +
-	"\x0enode_addresses\x18? \x03(\tR\rnodeAddresses\x1a=\n" +
+	"\x0enode_addresses\x18? \x03(\tR\rnodeAddresses\x12D\n" +
+	"\vcertificate\x18Z \x01(\v2\".tripod.agent.v1.ServerCertificateR\vcertificate\x1a=\n" +
 	"\x0fSendMillisEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a?\n" +
@@ -4988,7 +5160,7 @@ func file_agent_v1_session_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_v1_session_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_agent_v1_session_proto_goTypes = []any{
 	(Role)(0),                  // 0: tripod.agent.v1.Role
 	(Protection)(0),            // 1: tripod.agent.v1.Protection
@@ -5009,61 +5181,63 @@ var file_agent_v1_session_proto_goTypes = []any{
 	(*Grant)(nil),              // 16: tripod.agent.v1.Grant
 	(*DatasetKey)(nil),         // 17: tripod.agent.v1.DatasetKey
 	(*RoleGrant)(nil),          // 18: tripod.agent.v1.RoleGrant
-	(*Failsafe)(nil),           // 19: tripod.agent.v1.Failsafe
-	(*DatasetPeer)(nil),        // 20: tripod.agent.v1.DatasetPeer
-	(*Answers)(nil),            // 21: tripod.agent.v1.Answers
-	(*DatasetObservation)(nil), // 22: tripod.agent.v1.DatasetObservation
-	(*CopyFault)(nil),          // 23: tripod.agent.v1.CopyFault
-	(*CopyCheck)(nil),          // 24: tripod.agent.v1.CopyCheck
-	(*Directive)(nil),          // 25: tripod.agent.v1.Directive
-	(*DirectiveResult)(nil),    // 26: tripod.agent.v1.DirectiveResult
-	(*DesiredState)(nil),       // 27: tripod.agent.v1.DesiredState
-	(*Follow)(nil),             // 28: tripod.agent.v1.Follow
-	(*DesiredChanges)(nil),     // 29: tripod.agent.v1.DesiredChanges
-	(*ObjectOutcomes)(nil),     // 30: tripod.agent.v1.ObjectOutcomes
-	(*ObjectOutcome)(nil),      // 31: tripod.agent.v1.ObjectOutcome
-	(*DesiredLeft)(nil),        // 32: tripod.agent.v1.DesiredLeft
-	(*ObjectKey)(nil),          // 33: tripod.agent.v1.ObjectKey
-	(*DesiredObject)(nil),      // 34: tripod.agent.v1.DesiredObject
-	(*Burial)(nil),             // 35: tripod.agent.v1.Burial
-	(*AppliedStatus)(nil),      // 36: tripod.agent.v1.AppliedStatus
-	(*LeftObject)(nil),         // 37: tripod.agent.v1.LeftObject
-	(*AppliedObject)(nil),      // 38: tripod.agent.v1.AppliedObject
-	(*ClusterFacts)(nil),       // 39: tripod.agent.v1.ClusterFacts
-	(*AgentFacts)(nil),         // 40: tripod.agent.v1.AgentFacts
-	(*PeerProbe)(nil),          // 41: tripod.agent.v1.PeerProbe
-	(*SyncedResource)(nil),     // 42: tripod.agent.v1.SyncedResource
-	(*ViewSubscription)(nil),   // 43: tripod.agent.v1.ViewSubscription
-	(*ViewDelta)(nil),          // 44: tripod.agent.v1.ViewDelta
-	(*ViewObject)(nil),         // 45: tripod.agent.v1.ViewObject
-	nil,                        // 46: tripod.agent.v1.RoleGrant.ParametersEntry
-	nil,                        // 47: tripod.agent.v1.DatasetObservation.SendMillisEntry
-	nil,                        // 48: tripod.agent.v1.DatasetObservation.BehindMillisEntry
-	nil,                        // 49: tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
-	(*VerifyRequest)(nil),      // 50: tripod.agent.v1.VerifyRequest
-	(*VerifyResponse)(nil),     // 51: tripod.agent.v1.VerifyResponse
-	(*PodUpdate)(nil),          // 52: tripod.agent.v1.PodUpdate
-	(*PodUpdateStatus)(nil),    // 53: tripod.agent.v1.PodUpdateStatus
+	(*DatasetTLS)(nil),         // 19: tripod.agent.v1.DatasetTLS
+	(*ServerCertificate)(nil),  // 20: tripod.agent.v1.ServerCertificate
+	(*Failsafe)(nil),           // 21: tripod.agent.v1.Failsafe
+	(*DatasetPeer)(nil),        // 22: tripod.agent.v1.DatasetPeer
+	(*Answers)(nil),            // 23: tripod.agent.v1.Answers
+	(*DatasetObservation)(nil), // 24: tripod.agent.v1.DatasetObservation
+	(*CopyFault)(nil),          // 25: tripod.agent.v1.CopyFault
+	(*CopyCheck)(nil),          // 26: tripod.agent.v1.CopyCheck
+	(*Directive)(nil),          // 27: tripod.agent.v1.Directive
+	(*DirectiveResult)(nil),    // 28: tripod.agent.v1.DirectiveResult
+	(*DesiredState)(nil),       // 29: tripod.agent.v1.DesiredState
+	(*Follow)(nil),             // 30: tripod.agent.v1.Follow
+	(*DesiredChanges)(nil),     // 31: tripod.agent.v1.DesiredChanges
+	(*ObjectOutcomes)(nil),     // 32: tripod.agent.v1.ObjectOutcomes
+	(*ObjectOutcome)(nil),      // 33: tripod.agent.v1.ObjectOutcome
+	(*DesiredLeft)(nil),        // 34: tripod.agent.v1.DesiredLeft
+	(*ObjectKey)(nil),          // 35: tripod.agent.v1.ObjectKey
+	(*DesiredObject)(nil),      // 36: tripod.agent.v1.DesiredObject
+	(*Burial)(nil),             // 37: tripod.agent.v1.Burial
+	(*AppliedStatus)(nil),      // 38: tripod.agent.v1.AppliedStatus
+	(*LeftObject)(nil),         // 39: tripod.agent.v1.LeftObject
+	(*AppliedObject)(nil),      // 40: tripod.agent.v1.AppliedObject
+	(*ClusterFacts)(nil),       // 41: tripod.agent.v1.ClusterFacts
+	(*AgentFacts)(nil),         // 42: tripod.agent.v1.AgentFacts
+	(*PeerProbe)(nil),          // 43: tripod.agent.v1.PeerProbe
+	(*SyncedResource)(nil),     // 44: tripod.agent.v1.SyncedResource
+	(*ViewSubscription)(nil),   // 45: tripod.agent.v1.ViewSubscription
+	(*ViewDelta)(nil),          // 46: tripod.agent.v1.ViewDelta
+	(*ViewObject)(nil),         // 47: tripod.agent.v1.ViewObject
+	nil,                        // 48: tripod.agent.v1.RoleGrant.ParametersEntry
+	nil,                        // 49: tripod.agent.v1.DatasetObservation.SendMillisEntry
+	nil,                        // 50: tripod.agent.v1.DatasetObservation.BehindMillisEntry
+	nil,                        // 51: tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	(*VerifyRequest)(nil),      // 52: tripod.agent.v1.VerifyRequest
+	(*VerifyResponse)(nil),     // 53: tripod.agent.v1.VerifyResponse
+	(*PodUpdate)(nil),          // 54: tripod.agent.v1.PodUpdate
+	(*PodUpdateStatus)(nil),    // 55: tripod.agent.v1.PodUpdateStatus
 }
 var file_agent_v1_session_proto_depIdxs = []int32{
 	9,  // 0: tripod.agent.v1.AgentMessage.hello:type_name -> tripod.agent.v1.Hello
 	11, // 1: tripod.agent.v1.AgentMessage.heartbeat:type_name -> tripod.agent.v1.Heartbeat
-	44, // 2: tripod.agent.v1.AgentMessage.view:type_name -> tripod.agent.v1.ViewDelta
-	36, // 3: tripod.agent.v1.AgentMessage.applied:type_name -> tripod.agent.v1.AppliedStatus
-	26, // 4: tripod.agent.v1.AgentMessage.result:type_name -> tripod.agent.v1.DirectiveResult
-	39, // 5: tripod.agent.v1.AgentMessage.facts:type_name -> tripod.agent.v1.ClusterFacts
-	28, // 6: tripod.agent.v1.AgentMessage.follow:type_name -> tripod.agent.v1.Follow
-	30, // 7: tripod.agent.v1.AgentMessage.outcomes:type_name -> tripod.agent.v1.ObjectOutcomes
+	46, // 2: tripod.agent.v1.AgentMessage.view:type_name -> tripod.agent.v1.ViewDelta
+	38, // 3: tripod.agent.v1.AgentMessage.applied:type_name -> tripod.agent.v1.AppliedStatus
+	28, // 4: tripod.agent.v1.AgentMessage.result:type_name -> tripod.agent.v1.DirectiveResult
+	41, // 5: tripod.agent.v1.AgentMessage.facts:type_name -> tripod.agent.v1.ClusterFacts
+	30, // 6: tripod.agent.v1.AgentMessage.follow:type_name -> tripod.agent.v1.Follow
+	32, // 7: tripod.agent.v1.AgentMessage.outcomes:type_name -> tripod.agent.v1.ObjectOutcomes
 	10, // 8: tripod.agent.v1.HubMessage.welcome:type_name -> tripod.agent.v1.Welcome
 	16, // 9: tripod.agent.v1.HubMessage.grant:type_name -> tripod.agent.v1.Grant
-	27, // 10: tripod.agent.v1.HubMessage.desired:type_name -> tripod.agent.v1.DesiredState
-	25, // 11: tripod.agent.v1.HubMessage.directive:type_name -> tripod.agent.v1.Directive
-	43, // 12: tripod.agent.v1.HubMessage.subscription:type_name -> tripod.agent.v1.ViewSubscription
+	29, // 10: tripod.agent.v1.HubMessage.desired:type_name -> tripod.agent.v1.DesiredState
+	27, // 11: tripod.agent.v1.HubMessage.directive:type_name -> tripod.agent.v1.Directive
+	45, // 12: tripod.agent.v1.HubMessage.subscription:type_name -> tripod.agent.v1.ViewSubscription
 	7,  // 13: tripod.agent.v1.HubMessage.members:type_name -> tripod.agent.v1.HubMembers
 	6,  // 14: tripod.agent.v1.HubMessage.authorities:type_name -> tripod.agent.v1.HubAuthorities
-	29, // 15: tripod.agent.v1.HubMessage.changes:type_name -> tripod.agent.v1.DesiredChanges
+	31, // 15: tripod.agent.v1.HubMessage.changes:type_name -> tripod.agent.v1.DesiredChanges
 	8,  // 16: tripod.agent.v1.HubMembers.members:type_name -> tripod.agent.v1.HubMember
-	22, // 17: tripod.agent.v1.Heartbeat.datasets:type_name -> tripod.agent.v1.DatasetObservation
+	24, // 17: tripod.agent.v1.Heartbeat.datasets:type_name -> tripod.agent.v1.DatasetObservation
 	15, // 18: tripod.agent.v1.Heartbeat.authorities:type_name -> tripod.agent.v1.AuthorityProgress
 	14, // 19: tripod.agent.v1.Heartbeat.roles:type_name -> tripod.agent.v1.RolesHeld
 	12, // 20: tripod.agent.v1.Heartbeat.proofs:type_name -> tripod.agent.v1.ProofAccount
@@ -5073,58 +5247,60 @@ var file_agent_v1_session_proto_depIdxs = []int32{
 	13, // 24: tripod.agent.v1.Grant.pace:type_name -> tripod.agent.v1.Pace
 	17, // 25: tripod.agent.v1.RoleGrant.dataset:type_name -> tripod.agent.v1.DatasetKey
 	0,  // 26: tripod.agent.v1.RoleGrant.role:type_name -> tripod.agent.v1.Role
-	46, // 27: tripod.agent.v1.RoleGrant.parameters:type_name -> tripod.agent.v1.RoleGrant.ParametersEntry
+	48, // 27: tripod.agent.v1.RoleGrant.parameters:type_name -> tripod.agent.v1.RoleGrant.ParametersEntry
 	1,  // 28: tripod.agent.v1.RoleGrant.protection:type_name -> tripod.agent.v1.Protection
-	20, // 29: tripod.agent.v1.RoleGrant.peers:type_name -> tripod.agent.v1.DatasetPeer
-	19, // 30: tripod.agent.v1.RoleGrant.failsafe:type_name -> tripod.agent.v1.Failsafe
-	17, // 31: tripod.agent.v1.DatasetObservation.dataset:type_name -> tripod.agent.v1.DatasetKey
-	0,  // 32: tripod.agent.v1.DatasetObservation.role:type_name -> tripod.agent.v1.Role
-	21, // 33: tripod.agent.v1.DatasetObservation.answers:type_name -> tripod.agent.v1.Answers
-	24, // 34: tripod.agent.v1.DatasetObservation.checks:type_name -> tripod.agent.v1.CopyCheck
-	47, // 35: tripod.agent.v1.DatasetObservation.send_millis:type_name -> tripod.agent.v1.DatasetObservation.SendMillisEntry
-	48, // 36: tripod.agent.v1.DatasetObservation.behind_millis:type_name -> tripod.agent.v1.DatasetObservation.BehindMillisEntry
-	23, // 37: tripod.agent.v1.DatasetObservation.fault:type_name -> tripod.agent.v1.CopyFault
-	17, // 38: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
-	2,  // 39: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
-	18, // 40: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
-	50, // 41: tripod.agent.v1.Directive.verify:type_name -> tripod.agent.v1.VerifyRequest
-	3,  // 42: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
-	22, // 43: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
-	51, // 44: tripod.agent.v1.DirectiveResult.verify:type_name -> tripod.agent.v1.VerifyResponse
-	34, // 45: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
-	35, // 46: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
-	32, // 47: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
-	33, // 48: tripod.agent.v1.DesiredChanges.withdrawn:type_name -> tripod.agent.v1.ObjectKey
-	27, // 49: tripod.agent.v1.DesiredChanges.orders:type_name -> tripod.agent.v1.DesiredState
-	31, // 50: tripod.agent.v1.ObjectOutcomes.outcomes:type_name -> tripod.agent.v1.ObjectOutcome
-	33, // 51: tripod.agent.v1.ObjectOutcome.key:type_name -> tripod.agent.v1.ObjectKey
-	38, // 52: tripod.agent.v1.ObjectOutcome.object:type_name -> tripod.agent.v1.AppliedObject
-	37, // 53: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
-	33, // 54: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
-	33, // 55: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
-	49, // 56: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
-	52, // 57: tripod.agent.v1.DesiredObject.pod_update:type_name -> tripod.agent.v1.PodUpdate
-	33, // 58: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
-	38, // 59: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
-	37, // 60: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
-	33, // 61: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
-	33, // 62: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
-	53, // 63: tripod.agent.v1.AppliedObject.pod_update:type_name -> tripod.agent.v1.PodUpdateStatus
-	42, // 64: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
-	40, // 65: tripod.agent.v1.ClusterFacts.agent:type_name -> tripod.agent.v1.AgentFacts
-	41, // 66: tripod.agent.v1.AgentFacts.probes:type_name -> tripod.agent.v1.PeerProbe
-	42, // 67: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
-	45, // 68: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
-	33, // 69: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
-	4,  // 70: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
-	4,  // 71: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
-	5,  // 72: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
-	5,  // 73: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
-	72, // [72:74] is the sub-list for method output_type
-	70, // [70:72] is the sub-list for method input_type
-	70, // [70:70] is the sub-list for extension type_name
-	70, // [70:70] is the sub-list for extension extendee
-	0,  // [0:70] is the sub-list for field type_name
+	22, // 29: tripod.agent.v1.RoleGrant.peers:type_name -> tripod.agent.v1.DatasetPeer
+	21, // 30: tripod.agent.v1.RoleGrant.failsafe:type_name -> tripod.agent.v1.Failsafe
+	19, // 31: tripod.agent.v1.RoleGrant.tls:type_name -> tripod.agent.v1.DatasetTLS
+	17, // 32: tripod.agent.v1.DatasetObservation.dataset:type_name -> tripod.agent.v1.DatasetKey
+	0,  // 33: tripod.agent.v1.DatasetObservation.role:type_name -> tripod.agent.v1.Role
+	23, // 34: tripod.agent.v1.DatasetObservation.answers:type_name -> tripod.agent.v1.Answers
+	26, // 35: tripod.agent.v1.DatasetObservation.checks:type_name -> tripod.agent.v1.CopyCheck
+	49, // 36: tripod.agent.v1.DatasetObservation.send_millis:type_name -> tripod.agent.v1.DatasetObservation.SendMillisEntry
+	50, // 37: tripod.agent.v1.DatasetObservation.behind_millis:type_name -> tripod.agent.v1.DatasetObservation.BehindMillisEntry
+	25, // 38: tripod.agent.v1.DatasetObservation.fault:type_name -> tripod.agent.v1.CopyFault
+	20, // 39: tripod.agent.v1.DatasetObservation.certificate:type_name -> tripod.agent.v1.ServerCertificate
+	17, // 40: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
+	2,  // 41: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
+	18, // 42: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
+	52, // 43: tripod.agent.v1.Directive.verify:type_name -> tripod.agent.v1.VerifyRequest
+	3,  // 44: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
+	24, // 45: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
+	53, // 46: tripod.agent.v1.DirectiveResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	36, // 47: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
+	37, // 48: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
+	34, // 49: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
+	35, // 50: tripod.agent.v1.DesiredChanges.withdrawn:type_name -> tripod.agent.v1.ObjectKey
+	29, // 51: tripod.agent.v1.DesiredChanges.orders:type_name -> tripod.agent.v1.DesiredState
+	33, // 52: tripod.agent.v1.ObjectOutcomes.outcomes:type_name -> tripod.agent.v1.ObjectOutcome
+	35, // 53: tripod.agent.v1.ObjectOutcome.key:type_name -> tripod.agent.v1.ObjectKey
+	40, // 54: tripod.agent.v1.ObjectOutcome.object:type_name -> tripod.agent.v1.AppliedObject
+	39, // 55: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
+	35, // 56: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
+	35, // 57: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
+	51, // 58: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	54, // 59: tripod.agent.v1.DesiredObject.pod_update:type_name -> tripod.agent.v1.PodUpdate
+	35, // 60: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
+	40, // 61: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
+	39, // 62: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
+	35, // 63: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
+	35, // 64: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
+	55, // 65: tripod.agent.v1.AppliedObject.pod_update:type_name -> tripod.agent.v1.PodUpdateStatus
+	44, // 66: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
+	42, // 67: tripod.agent.v1.ClusterFacts.agent:type_name -> tripod.agent.v1.AgentFacts
+	43, // 68: tripod.agent.v1.AgentFacts.probes:type_name -> tripod.agent.v1.PeerProbe
+	44, // 69: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
+	47, // 70: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
+	35, // 71: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
+	4,  // 72: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
+	4,  // 73: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
+	5,  // 74: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
+	5,  // 75: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
+	74, // [74:76] is the sub-list for method output_type
+	72, // [72:74] is the sub-list for method input_type
+	72, // [72:72] is the sub-list for extension type_name
+	72, // [72:72] is the sub-list for extension extendee
+	0,  // [0:72] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_session_proto_init() }
@@ -5154,14 +5330,14 @@ func file_agent_v1_session_proto_init() {
 		(*HubMessage_Authorities)(nil),
 		(*HubMessage_Changes)(nil),
 	}
-	file_agent_v1_session_proto_msgTypes[18].OneofWrappers = []any{}
+	file_agent_v1_session_proto_msgTypes[20].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_v1_session_proto_rawDesc), len(file_agent_v1_session_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   46,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
