@@ -57,6 +57,9 @@ func requestBackup(ctx context.Context, c Cluster, policy *v1alpha1.BackupPolicy
 	if err != nil {
 		return backup.Report{}, err
 	}
+	if problem := namespace.InlineVolumeProblem(); problem != "" {
+		return failed("%s", problem), nil
+	}
 	snapshotClasses, err := c.reader().SnapshotClasses(ctx)
 	if err != nil {
 		return backup.Report{}, err

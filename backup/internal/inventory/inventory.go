@@ -101,13 +101,14 @@ func (c Cluster) Collect(ctx context.Context, n *Namespace, snapshotClasses []st
 }
 
 // needsRestore is true for a pod that no controller re-creates, and for one that uses Velero's restore
-// hooks or its file-system backup of pod volumes. Both features work only in a restored pod.
+// hooks or its file-system backup of pod volumes. Both features work only in a restored pod. A controller's
+// pod is left to that controller if its restore would overwrite existing storage.
 func needsRestore(pod *corev1.Pod) bool {
 	if !restored(pod) || controllerKind(pod) == "Job" {
 		return false
 	}
 	for key := range pod.Annotations {
-		if strings.Contains(key, ".hook.restore.velero.io/") || key == velerov1.VolumesToBackupAnnotation {
+		if strings.Contains(key, ".hook.restore.velero.io/") || key == velerov1.VolumesToBackupAnnotation && overwrittenInlineVolume(pod) == "" {
 			return true
 		}
 	}

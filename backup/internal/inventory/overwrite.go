@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	velerov1 "github.com/vmware-tanzu/velero/pkg/apis/velero/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,7 +15,7 @@ import (
 )
 
 const (
-	// AnnotationAllowOverwrite, with the value "true" on a PersistentVolume or a StorageClass, allows a restore to write to volumes
+	// AnnotationAllowOverwrite, with the value "true" on a PersistentVolume, a StorageClass or a pod, allows a restore to write to volumes
 	// that may not be new. On a StorageClass, it also allows backup checks to use and delete them.
 	AnnotationAllowOverwrite = "tripod.dev/allow-overwrite"
 
@@ -119,6 +120,33 @@ func overwriteProblem(class *storagev1.StorageClass, volumes []corev1.Persistent
 		case inClass && ref == nil, inNamespace && ref.UID == "": // Kubernetes ignores the class of a volume that is reserved for a claim
 			return fmt.Sprintf("a restored claim could bind the existing PersistentVolume %s and overwrite it. "+
 				"Reserve the volume for another namespace with spec.claimRef, or allow it: "+allow, v.Name, "pv", v.Name)
+		}
+	}
+	return ""
+}
+
+// overwrittenInlineVolume returns a volume whose files Velero would overwrite by restoring the pod, or "". Such a volume, for
+// example an NFS share, is defined in the pod itself, so the restored pod mounts the original.
+func overwrittenInlineVolume(pod *corev1.Pod) string {
+	annotated := strings.Split(pod.Annotations[velerov1.VolumesToBackupAnnotation], ",")
+	for _, v := range pod.Spec.Volumes {
+		isNew := v.PersistentVolumeClaim != nil || v.Ephemeral != nil || v.EmptyDir != nil
+		notCopied := v.HostPath != nil || v.ConfigMap != nil || v.Secret != nil || v.Projected != nil || v.DownwardAPI != nil
+		if !isNew && !notCopied && slices.Contains(annotated, v.Name) && !allowsOverwrite(pod) {
+			return v.Name
+		}
+	}
+	return ""
+}
+
+// InlineVolumeProblem says why a restore of the namespace could not avoid overwriting a pod's inline volume, or returns "".
+func (n *Namespace) InlineVolumeProblem() string {
+	for i := range n.Pods {
+		pod := &n.Pods[i]
+		if volume := overwrittenInlineVolume(pod); volume != "" && needsRestore(pod) {
+			return fmt.Sprintf("a restore of pod %s would overwrite the files of its volume %s, which is not a PersistentVolumeClaim. "+
+				"Remove the volume from the pod's annotation %s, or allow it with the annotation %s=true",
+				pod.Name, volume, velerov1.VolumesToBackupAnnotation, AnnotationAllowOverwrite)
 		}
 	}
 	return ""
