@@ -42,6 +42,9 @@ func (m *Member) canStage() bool { return m.store.Level() >= hubstore.LevelRelea
 // supportsOrders reports whether every member supports ReleaseOrders, FreezeWindows and spec.release.pods.
 func (m *Member) supportsOrders() bool { return m.store.Level() >= hubstore.LevelReleaseOrders }
 
+// supportsApprovals reports whether every member enforces the approvals that a namespace requires.
+func (m *Member) supportsApprovals() bool { return m.store.Level() >= hubstore.LevelApprovals }
+
 // explainPlacement answers a GET of one placement that asks for its explanation, behind
 // authorization, and returns false for any other request.
 func (m *Member) explainPlacement(w http.ResponseWriter, r *http.Request) bool {

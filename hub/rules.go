@@ -22,7 +22,7 @@ func (m *Member) openRules(context.Context) error {
 	m.rules, err = access.New(access.Config{
 		Server: m.apiserver.Access(), Catalog: m.services.catalog, Places: m.services.catalog.Places, Client: api, NamespaceLabels: m.senses.view.NamespaceLabels,
 		Reach: m.limits, EvidenceKey: evidence.KeyConfigMap, EvidenceOf: evidence.RunOf, Registerer: m.metrics,
-		Placed: m.services.catalog.Placed, CanStage: m.canStage, SupportsOrders: m.supportsOrders,
+		Placed: m.services.catalog.Placed, CanStage: m.canStage, SupportsOrders: m.supportsOrders, SupportsApprovals: m.supportsApprovals,
 	})
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apiserver/pkg/admission"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -32,19 +33,23 @@ func checkRequiredApprovals(ctx context.Context, c *check, a admission.Attribute
 		checkApprovalSetting(ctx, c, a)
 		return nil
 	}
-	if a.GetNamespace() == "" || a.GetObject() == nil {
+	switch {
+	case a.GetObject() == nil:
+		return nil
+	case a.GetResource() == tripod("recoveryplans") && a.GetSubresource() == "":
+		return decoded(checkPlanJobs)(ctx, c, a.GetOldObject(), a.GetObject())
+	case !v1alpha1.NeverPlaced(a.GetKind().GroupKind()):
+		return checkUnstagedTemplate(ctx, c, a, o)
+	case a.GetNamespace() == "":
 		return nil
 	}
 	if required, err := c.rules.requiredApprovals(ctx, a.GetNamespace()); required == 0 {
 		return err
 	}
-	switch resource := a.GetResource(); {
-	case resource.Group != v1alpha1.GroupVersion.Group:
-		return checkUnstagedTemplate(ctx, c, a, o)
-	case a.GetSubresource() != "":
+	if a.GetSubresource() != "" {
 		c.strict = true // checkDecision protects the statuses, which assign the revisions.
-	case codeRules[resource.Resource] != nil:
-		return codeRules[resource.Resource](ctx, c, a.GetOldObject(), a.GetObject())
+	} else if rule := codeRules[a.GetResource().Resource]; rule != nil {
+		return rule(ctx, c, a.GetOldObject(), a.GetObject())
 	}
 	return nil
 }
@@ -69,10 +74,11 @@ func checkApprovalSetting(ctx context.Context, c *check, a admission.Attributes)
 	case !has:
 	case !valid:
 		c.refuse(fmt.Sprintf("the annotation %s must be a number from 1 to %d. To require no approvals, remove it", key, releaseorder.MaxApprovals))
+	case c.rules.cfg.SupportsApprovals != nil && !c.rules.cfg.SupportsApprovals():
+		c.refuse("approvals cannot be required until every hub member can enforce them. `tripodctl hub members` shows their versions")
 	case !c.rules.cfg.Server.Enforced():
 		c.refuse("approvals cannot be required while the access rules only warn. Run `tripodctl access enforce` first")
 	case !had && len(c.refusals) == 0:
-		requireOrderSupport(c, "the annotation "+key)
 		for _, p := range c.rules.cfg.Catalog.PlacementsIn(a.GetName()) {
 			if p.Spec.Release == nil {
 				c.warn(fmt.Sprintf("Placement %s is not staged, so changing its objects now requires break-glass. "+
@@ -96,6 +102,13 @@ func unstagedObjects(c *check, p *v1alpha1.Placement) []v1alpha1.PlacedTemplate 
 // checkUnstagedTemplate requires break-glass for a change that a placement would deploy at once. Scaling is no such change.
 func checkUnstagedTemplate(ctx context.Context, c *check, a admission.Attributes, o admission.ObjectInterfaces) error {
 	for _, p := range c.rules.cfg.Catalog.PlacementsIn(a.GetNamespace()) {
+		required, err := c.rules.requiredApprovals(ctx, p.Namespace)
+		if err != nil {
+			return err
+		}
+		if required == 0 {
+			continue
+		}
 		reaches, err := reachesClustersAtOnce(c, p, a, o)
 		if err != nil {
 			return err
@@ -121,7 +134,7 @@ func reachesClustersAtOnce(c *check, p *v1alpha1.Placement, a admission.Attribut
 	}) {
 		return true, nil
 	}
-	if !deploysAtOnce(p) {
+	if !deploysAtOnce(p) && a.GetNamespace() != "" { // Revisions cannot hold cluster-scoped objects.
 		return false, nil
 	}
 	for kind := range versionsSelected(p, a) {
@@ -143,11 +156,11 @@ func checkUnstagedPlacement(ctx context.Context, c *check, before, after *v1alph
 	switch {
 	case after.Spec.Release == nil && (before == nil || before.Spec.Release != nil):
 		action = "writing Placement " + after.Name + " without spec.release"
+	case addsClusterScoped(before, after):
+		action = "selecting cluster-scoped objects in Placement " + after.Name + ", which a release cannot hold back"
 	case before == nil:
 	case deploysAtOnce(before) && (!reflect.DeepEqual(before.Spec.Overrides, after.Spec.Overrides) ||
-		slices.ContainsFunc(after.Spec.Resources, func(next v1alpha1.ResourceSelector) bool {
-			return !slices.ContainsFunc(before.Spec.Resources, func(old v1alpha1.ResourceSelector) bool { return reflect.DeepEqual(old, next) })
-		})):
+		slices.ContainsFunc(after.Spec.Resources, func(next v1alpha1.ResourceSelector) bool { return !hasSelector(before, next) })):
 		action = "changing spec.resources or spec.overrides of Placement " + after.Name + ", which is not staged yet"
 	default:
 		var changed []string
@@ -164,6 +177,18 @@ func checkUnstagedPlacement(ctx context.Context, c *check, before, after *v1alph
 		c.requireBreakGlass(ctx, after.Namespace, action)
 	}
 	return nil
+}
+
+func hasSelector(p *v1alpha1.Placement, selector v1alpha1.ResourceSelector) bool {
+	return slices.ContainsFunc(p.Spec.Resources, func(s v1alpha1.ResourceSelector) bool { return reflect.DeepEqual(s, selector) })
+}
+
+// addsClusterScoped reports whether a placement may deploy cluster-scoped objects that it could not deploy before.
+func addsClusterScoped(before, after *v1alpha1.Placement) bool {
+	return slices.ContainsFunc(after.Spec.Resources, func(selector v1alpha1.ResourceSelector) bool {
+		kind := schema.FromAPIVersionAndKind(selector.APIVersion, selector.Kind).GroupKind()
+		return after.MayPlaceClusterWide(kind) && (before == nil || !before.MayPlaceClusterWide(kind) || !hasSelector(before, selector))
+	})
 }
 
 // overridesOf reduces overrides to the patches of one object.

@@ -3,11 +3,14 @@ package access
 import (
 	"context"
 	"fmt"
+	"reflect"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/release/releaseorder"
 )
 
 // codeRules has a rule for each of Tripod's resources through which a team can choose code that runs in a cluster. The rules
@@ -83,4 +86,31 @@ func backupCode(policy *v1alpha1.BackupPolicy) []codeField {
 		fields = append(fields, codeField{path: "spec.hooks", key: target, value: fmt.Sprintf("%q %q", hook.Before, hook.After)})
 	}
 	return fields
+}
+
+// checkPlanJobs requires break-glass for a Job step that is new in a namespace that requires approvals. The approval of a run
+// is no substitute, because the plan's author chooses whether runs need one.
+func checkPlanJobs(ctx context.Context, c *check, before, after *v1alpha1.RecoveryPlan) error {
+	for _, step := range after.Spec.Hooks {
+		if step.Job == nil {
+			continue
+		}
+		if err := c.rules.cfg.Catalog.WaitSynced(ctx); err != nil {
+			return err
+		}
+		for _, namespace := range c.rules.cfg.Catalog.Namespaces() {
+			if releaseorder.RequiredApprovals(namespace) > 0 && mayRunJob(after, step.Job, namespace.Name) && !mayRunJob(before, step.Job, namespace.Name) {
+				c.requireBreakGlass(ctx, namespace.Name, fmt.Sprintf("adding or changing the Job of step %s in RecoveryPlan %s", step.Name, after.Name))
+			}
+		}
+	}
+	return nil
+}
+
+// mayRunJob reports whether a plan, which may be nil, has a step that can run a Job in a namespace.
+func mayRunJob(plan *v1alpha1.RecoveryPlan, job *v1alpha1.JobHook, namespace string) bool {
+	return plan != nil && slices.ContainsFunc(plan.Spec.Hooks, func(step v1alpha1.PlanHook) bool {
+		return reflect.DeepEqual(step.Job, job) &&
+			slices.ContainsFunc(stepNamespaces(plan, step), func(name string) bool { return name == metav1.NamespaceAll || name == namespace })
+	})
 }

@@ -43,11 +43,12 @@ type Catalog interface {
 	WaitSynced(ctx context.Context) error
 	Clusters() []*v1alpha1.Cluster
 	Namespace(name string) *corev1.Namespace
+	Namespaces() []*corev1.Namespace
 	PlacementsIn(namespace string) []*v1alpha1.Placement
 	Resource(kind schema.GroupVersionKind) (placement.Resource, bool, error)
 }
 
-// Config configures Rules. Every field except CanStage and SupportsOrders is required.
+// Config configures Rules. Every field except CanStage, SupportsOrders and SupportsApprovals is required.
 type Config struct {
 	Server  Server
 	Catalog Catalog
@@ -63,6 +64,8 @@ type Config struct {
 	CanStage func() bool
 	// SupportsOrders reports whether every hub member supports release orders. The default is true.
 	SupportsOrders func() bool
+	// SupportsApprovals reports whether every hub member enforces required approvals. The default is true.
+	SupportsApprovals func() bool
 	// Reach limits the addresses of steps.
 	Reach reach.Limits
 	// EvidenceKey is the ConfigMap of tripod-system that verifies evidence, and EvidenceOf names

@@ -32,6 +32,7 @@ const (
 	LevelQuorum         = commandset.LevelQuorum
 	LevelReleases       = commandset.LevelReleases
 	LevelReleaseOrders  = commandset.LevelReleaseOrders
+	LevelApprovals      = commandset.LevelApprovals
 	MembersOrganization = peering.MembersOrganization
 )
 

@@ -172,6 +172,9 @@ func (c *Catalog) Cluster(name string) *v1alpha1.Cluster {
 	return named[*v1alpha1.Cluster](c.clusters, name)
 }
 
+// Namespaces returns the hub's namespaces, in no order.
+func (c *Catalog) Namespaces() []*corev1.Namespace { return list[*corev1.Namespace](c.namespaces) }
+
 // Namespace of the hub by name, or nil.
 func (c *Catalog) Namespace(name string) *corev1.Namespace {
 	return named[*corev1.Namespace](c.namespaces, name)

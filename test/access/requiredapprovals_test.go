@@ -63,6 +63,8 @@ func (f *fleet) requiredApprovalsBind(t *testing.T) {
 			}
 		}
 	})
+	t.Run("cluster-scoped objects", f.clusterScopedObjectsNeedBreakGlass)
+	t.Run("Jobs of plans", f.planJobsNeedBreakGlass)
 	t.Run("the gateway", func(t *testing.T) { f.gatewayNeedsBreakGlass(t, team) })
 	t.Run("orders", func(t *testing.T) { f.ordersNeedApprovalsAndDigests(t, team) })
 	t.Run("a first installation", func(t *testing.T) {
@@ -111,6 +113,41 @@ func (f *fleet) unstagedObjectsNeedBreakGlass(t *testing.T, team *actor) {
 	contains(t, f.north.awaits(t, template, there), "urgent")
 	refused(t, team.patch(ctx, placement, "{metadata: {annotations: {tripod.dev/deploy-unreleased: 'true'}}, spec: {release: null}}"),
 		v1alpha1.AnnotationRequiredApprovals)
+}
+
+func (f *fleet) clusterScopedObjectsNeedBreakGlass(t *testing.T) {
+	f.root.creates(t, grant("", "bank-platform", "{apiGroups: [scheduling.k8s.io], resources: [priorityclasses], verbs: ['*']}")...)
+	f.root.rightsHold(t)
+	platform, ctx := f.person(t, "bank-platform", "oidc:bank"), t.Context()
+	placement := manifest("Placement bank/class", placing("PriorityClass", "bank", "clusters: {names: [north-1]}", forOrders))
+	refused(t, platform.create(ctx, placement), v1alpha1.AnnotationRequiredApprovals)
+	f.root.creates(t, placement)
+	class := manifest("PriorityClass bank", "value: 1")
+	isRefused(t, v1alpha1.AnnotationRequiredApprovals, func(ctx context.Context) error { return platform.onTrial().create(ctx, class) })
+	f.root.creates(t, class)
+	refused(t, platform.patch(ctx, "PriorityClass bank", "{globalDefault: true}"), v1alpha1.AnnotationRequiredApprovals)
+	must(t, platform.patch(ctx, "Placement bank/class", "spec: {whenLost: Move}"))
+	must(t, platform.onTrial().create(ctx, manifest("PriorityClass unplaced", "value: 1")))
+}
+
+func (f *fleet) planJobsNeedBreakGlass(t *testing.T) {
+	f.root.creates(t, grant("", "bank-planner", "{apiGroups: [tripod.dev, batch], resources: [recoveryplans, jobs], verbs: ['*']}", toUse(""))...)
+	f.root.rightsHold(t)
+	planner, ctx := f.person(t, "bank-planner"), t.Context()
+	spec := func(applications, step, image string) string {
+		return fmt.Sprintf("spec: {applications: {%s}, hooks: [{name: %s, at: BeforeRun, job: {in: Named, cluster: north-1, image: %s}}]}",
+			applications, step, image)
+	}
+	const inBank, elsewhere, anywhere = "names: [{namespace: bank, name: a}]", "names: [{namespace: default, name: a}]", "labelSelector: {matchLabels: {in: none}}"
+	for _, applications := range []string{inBank, anywhere} {
+		refused(t, planner.create(ctx, manifest("RecoveryPlan bank", spec(applications, "job", "a"))), v1alpha1.AnnotationRequiredApprovals)
+	}
+	planner.creates(t, manifest("RecoveryPlan bank", spec(elsewhere, "job", "a")))
+	defer func() { must(t, f.root.delete(ctx, "RecoveryPlan bank")) }()
+	refused(t, planner.patch(ctx, "RecoveryPlan bank", spec(inBank, "job", "a")), v1alpha1.AnnotationRequiredApprovals)
+	must(t, f.root.patch(ctx, "RecoveryPlan bank", spec(inBank, "job", "a")))
+	must(t, planner.patch(ctx, "RecoveryPlan bank", spec(inBank, "renamed", "a")))
+	refused(t, planner.patch(ctx, "RecoveryPlan bank", spec(inBank, "renamed", "b")), v1alpha1.AnnotationRequiredApprovals)
 }
 
 func (f *fleet) gatewayNeedsBreakGlass(t *testing.T, team *actor) {

@@ -15,7 +15,7 @@ import (
 const (
 	// CommandVersion is the highest level of the command set that this build
 	// understands.
-	CommandVersion = LevelReleaseOrders
+	CommandVersion = LevelApprovals
 	// FirstLevel is in force until the first raise.
 	FirstLevel = 1
 	// levelIncarnation brought RaiseLevel, and the incarnation in commands;
@@ -37,6 +37,9 @@ const (
 	// LevelReleaseOrders brought no command. While it is in force every member supports ReleaseOrders, FreezeWindows and
 	// spec.release.pods of a Placement. An older member would drop canaries and ignore freezes.
 	LevelReleaseOrders = 7
+	// LevelApprovals brought no command. While it is in force every member enforces the approvals that a namespace
+	// requires. An older member would deploy unapproved changes.
+	LevelApprovals = 8
 )
 
 // ErrTooOld is matched by the error of a member whose program does not understand

@@ -19,8 +19,8 @@
 //   level 4  no command: the running hash of what is applied begins
 //   level 5  no command: every member knows status.quorum of a Dataset
 //   level 6  no command: every member knows status.release of a Placement
-//   level 7  no command: every member supports ReleaseOrders and FreezeWindows
 //   level 7  no command: every member knows ReleaseOrders, FreezeWindows and spec.release.pods of a Placement
+//   level 8  no command: every member enforces the approvals that a namespace requires
 
 package raftlogv1
 
