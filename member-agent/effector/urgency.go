@@ -28,11 +28,12 @@ func (e *Effector) watchSymptoms(ctx context.Context) {
 	defer work.Wait()
 	tick := time.NewTicker(e.cfg.Tick / urgentRoundsPerTick)
 	defer tick.Stop()
-	u := urgency{Effector: e}
+	u, standbys := urgency{Effector: e}, standbyWatch{Effector: e}
 	for {
 		select {
-		case <-tick.C:
+		case now := <-tick.C:
 			u.round(ctx, &work)
+			standbys.round(ctx, &work, now)
 		case <-ctx.Done():
 			return
 		}

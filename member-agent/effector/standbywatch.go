@@ -1,0 +1,56 @@
+package effector
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// maxWatchedPrimaries bounds the queries of one round, because many primaries wait at once when a cluster is lost.
+const maxWatchedPrimaries = 16
+
+// standbyWatch observes the primaries whose commits wait for a standby that does not replicate yet. The hub ends a run's
+// outage when it learns that the standby has connected, and at the pace of ticks that would add up to two seconds to the RTO.
+// Only one goroutine uses it.
+type standbyWatch struct {
+	*Effector
+	// since is when each primary began to wait.
+	since map[key]time.Time
+}
+
+// round observes the primaries that began to wait recently, and requests a heartbeat when one can commit.
+func (w *standbyWatch) round(ctx context.Context, work *sync.WaitGroup, now time.Time) {
+	since, watched := map[key]time.Time{}, 0
+	for _, role := range w.grants.roles() {
+		if role.GetRole() != agentv1.Role_ROLE_PRIMARY {
+			continue
+		}
+		s := w.replica(keyOf(role.GetDataset()))
+		if !s.awaitsStandby() || !w.manages(role) {
+			continue
+		}
+		if since[s.key] = w.since[s.key]; since[s.key].IsZero() {
+			since[s.key] = now
+		}
+		if now.Sub(since[s.key]) <= urgentTicks*w.cfg.Tick && watched < maxWatchedPrimaries {
+			watched++
+			once(&s.observing, work, func() {
+				if w.observe(ctx, s, role); !s.awaitsStandby() {
+					w.cfg.Hurry()
+				}
+			})
+		}
+	}
+	w.since = since
+}
+
+// awaitsStandby reports whether the replica was last observed as a primary that waits for a standby which does not replicate.
+func (s *replica) awaitsStandby() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.latest.GetRole() == agentv1.Role_ROLE_PRIMARY &&
+		slices.ContainsFunc(s.latest.GetAcknowledges(), func(name string) bool { return !slices.Contains(s.latest.GetStreaming(), name) })
+}
