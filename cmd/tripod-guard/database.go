@@ -24,6 +24,8 @@ type database struct {
 	kinds                []guard.Kind
 	driver, volume, user string
 	place                guard.Place
+	// confinement is nil if the database's processes need no sandbox.
+	confinement *process.Sandbox
 }
 
 // addTo shows the defaults of the released driver; choose replaces them by another's.
@@ -88,6 +90,11 @@ func (d *database) with(ctx context.Context, kind guard.Kind, work func(guard.Da
 	}
 	if at.Processes, err = process.NewSupervisor(); err != nil {
 		return err
+	}
+	if d.confinement != nil {
+		if err := at.Processes.Confine(*d.confinement); err != nil {
+			return err
+		}
 	}
 	opened, err := kind.Open(at)
 	if err != nil {

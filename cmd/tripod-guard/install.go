@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -15,7 +16,7 @@ import (
 
 func installCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "install DEST", Short: "Copy this binary to DEST, for use in an init container",
+		Use: "install DEST", Short: "Copy this binary to DEST, and create an empty passwd file beside it, for use in an init container",
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error { return install(args[0]) },
 	}
@@ -42,7 +43,19 @@ func install(dest string) error {
 	if err = errors.Join(err, out.Chmod(0o755), out.Close()); err != nil {
 		return fmt.Errorf("cannot copy the tripod-guard binary to %s: %w", dest, err)
 	}
-	return os.Rename(dest+".new", dest)
+	return errors.Join(os.Rename(dest+".new", dest), createPasswd(filepath.Join(filepath.Dir(dest), "passwd")))
+}
+
+// createPasswd creates the file that a pod can mount at /etc/passwd, so that the guard can name its user
+// on a read-only root file system. That user may differ from the init container's.
+func createPasswd(path string) error {
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o666)
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return errors.Join(file.Chmod(0o666), file.Close())
 }
 
 // lowerUser takes a name or UID:GID, and is nil when the guard has no privileges to drop. The user

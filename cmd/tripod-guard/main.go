@@ -54,6 +54,7 @@ type flags struct {
 	database
 	guard       guard.Config
 	credentials string
+	landlock    string
 }
 
 func runCommand() *cobra.Command {
@@ -86,6 +87,8 @@ func (f *flags) addTo(c *cobra.Command) {
 		"to run the primary) expires")
 	fs.StringVar(&f.credentials, "credentials", "/etc/tripod-guard", "directory with tls.crt, tls.key, ca.crt and hubs, from the Secret that the agent creates")
 	fs.StringVar(&f.volume, "volume", "/var/lib/tripod-db", "directory for the replica's data and tripod-guard's state")
+	fs.StringVar(&f.landlock, "landlock", landlockAuto, "whether Landlock keeps a database that runs as tripod-guard's own user away from "+
+		"the guard's key and state: auto (if the kernel supports it), require or off")
 	fs.IntVar(&f.place.Port, "port", 5432, "port of the database")
 	f.database.addTo(fs)
 }
@@ -108,12 +111,16 @@ func run(ctx context.Context, f flags, kind guard.Kind) error {
 	}
 	f.guard.Identity, f.guard.Credentials, f.guard.Version, f.guard.Log = identity, credentials, version, log
 	f.guard.Driver, f.place.Cluster = kind.Name, identity.Cluster
+	if f.confinement, err = f.sandbox(); err != nil {
+		return err
+	}
 	return f.with(ctx, kind, func(d guard.Database) error {
 		g, err := guard.New(f.guard, d.Parts)
 		if err != nil {
 			return err
 		}
-		log.Info("guard started", "dataset", identity.Key(), "cluster", identity.Cluster, "driver", kind.Name, "init", os.Getpid() == 1)
+		log.Info("guard started", "dataset", identity.Key(), "cluster", identity.Cluster, "driver", kind.Name, "init", os.Getpid() == 1,
+			"uid", os.Geteuid(), "landlock", f.confinement != nil && f.confinement.Landlock)
 		return g.Run(ctx)
 	})
 }

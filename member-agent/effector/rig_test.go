@@ -50,6 +50,9 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	dir, err := os.MkdirTemp("", "tripod-guard-")
+	if err == nil {
+		err = os.Chmod(dir, 0o755) // A guard without root must reach its binary.
+	}
 	if err == nil && os.Getenv("TRIPOD_GUARD") == "" {
 		guardBinary = filepath.Join(dir, "tripod-guard")
 		build := exec.Command("go", "build", "-o", guardBinary, "tripod.dev/tripod/cmd/tripod-guard")
@@ -130,8 +133,11 @@ func (s *secrets) PutSecret(_ context.Context, namespace, name string, data map[
 	if err != nil {
 		return err
 	}
+	if err := os.Chmod(version, 0o755); err != nil {
+		return err
+	}
 	for file, content := range data {
-		if err := os.WriteFile(filepath.Join(version, file), content, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(version, file), content, 0o644); err != nil {
 			return err
 		}
 	}
@@ -159,6 +165,8 @@ type center struct {
 	flags []string
 	// env is added to the guard's environment, which the database inherits.
 	env []string
+	// uid runs the guard.
+	uid int
 }
 
 // besideName is a driver that a test may put beside the agent, at the path beside.
@@ -226,14 +234,14 @@ func newFleet(t *testing.T, names ...string) *fleet {
 
 func (f *fleet) build(name string) *center {
 	f.t.Helper()
-	c := &center{name: name, dir: filepath.Join(f.dir, name), address: freeport.Addresses(f.t, 1)[0]}
+	c := &center{name: name, uid: *allNonRoot, dir: filepath.Join(f.dir, name), address: freeport.Addresses(f.t, 1)[0]}
 	for _, sub := range []string{"volume", "secrets"} {
 		must(f.t, os.MkdirAll(filepath.Join(c.dir, sub), 0o755))
 	}
 	data := map[string][]byte{}
 	for key, value := range passwords {
 		data[key] = []byte(value)
-		must(f.t, os.WriteFile(filepath.Join(c.dir, "secrets", key), []byte(value), 0o600))
+		must(f.t, os.WriteFile(filepath.Join(c.dir, "secrets", key), []byte(value), 0o644))
 	}
 	var err error
 	who := f.ca.agent(f.t, name)
@@ -268,7 +276,8 @@ func (f *fleet) powerOn(name string) {
 	must(f.t, err)
 	defer log.Close()
 	_, port, _ := net.SplitHostPort(c.address)
-	c.guard = exec.Command("unshare", "--pid", "--fork", "--kill-child", "--mount-proc", guardBinary, "run",
+	c.guard = exec.Command("unshare", "--pid", "--fork", "--kill-child", "--mount-proc")
+	c.guard.Args = append(append(c.guard.Args, f.asUser(c)...), guardBinary, "run",
 		"--agents", c.effector.Addr().String(), "--address", c.address, "--port", port, "--tick", tick.String(), "--margin", (f.lease / 10).String(),
 		"--volume", filepath.Join(c.dir, "volume"), "--credentials", filepath.Join(c.dir, "credentials"), "--secrets", filepath.Join(c.dir, "secrets"))
 	c.guard.Args = append(c.guard.Args, f.guardFlags...)

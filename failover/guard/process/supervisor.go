@@ -65,6 +65,8 @@ func (p *Process) Signal(s syscall.Signal) {
 // (os/exec cannot be used beside it).
 type Supervisor struct {
 	forks chan fork
+	// sandbox is nil unless Confine was called.
+	sandbox *Sandbox
 
 	mu       sync.Mutex
 	children map[int]*Process
@@ -159,16 +161,28 @@ func (s *Supervisor) fork(spec Spec) (*Process, error) {
 	// The lock keeps the reaper from losing a child that ends before it is known.
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	pid, err := syscall.ForkExec(spec.Path, append([]string{spec.Path}, spec.Args...), &syscall.ProcAttr{
-		Dir: spec.Dir, Env: spec.Env, Files: files,
-		Sys: &syscall.SysProcAttr{Setsid: true, Credential: spec.User, Pdeathsig: syscall.SIGKILL},
-	})
+	pid, err := s.forkExec(spec, files)
 	if err != nil {
 		return nil, fmt.Errorf("cannot start %s: %w", spec.Path, err)
 	}
 	p := &Process{Pid: pid, done: make(chan struct{})}
 	s.children[pid] = p
 	return p, nil
+}
+
+func (s *Supervisor) forkExec(spec Spec, files []uintptr) (pid int, err error) {
+	attributes := &syscall.ProcAttr{Dir: spec.Dir, Env: spec.Env, Files: files, Sys: &syscall.SysProcAttr{Setsid: true, Credential: spec.User}}
+	fork := func() (err error) {
+		pid, err = syscall.ForkExec(spec.Path, append([]string{spec.Path}, spec.Args...), attributes)
+		return err
+	}
+	if s.sandbox != nil {
+		err = s.sandbox.run(fork)
+	} else {
+		attributes.Sys.Pdeathsig = syscall.SIGKILL
+		err = fork()
+	}
+	return pid, err
 }
 
 // reap collects every ended child, those included that were orphaned to us.

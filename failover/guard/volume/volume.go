@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"tripod.dev/tripod/failover/guard/internal/dirmode"
 	"tripod.dev/tripod/internal/durable"
 )
 
@@ -23,17 +24,29 @@ type Volume struct {
 // databases on one copy are two writers.
 func Open(dir string) (*Volume, error) {
 	if err := os.MkdirAll(filepath.Join(dir, "tripod"), 0o711); err != nil {
-		return nil, fmt.Errorf("cannot open volume %s: %w", dir, err)
+		return nil, openError(dir, err)
 	}
 	lock, err := os.OpenFile(filepath.Join(dir, "tripod", "lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("cannot open volume %s: %w", dir, err)
+		return nil, openError(dir, err)
 	}
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		lock.Close()
 		return nil, fmt.Errorf("volume %s is locked by another tripod-guard process, which must be stopped first: %w", dir, err)
 	}
+	if err := dirmode.UndoFSGroup(filepath.Join(dir, "tripod")); err != nil {
+		lock.Close()
+		return nil, openError(dir, err)
+	}
 	return &Volume{dir: dir, lock: lock}, nil
+}
+
+func openError(dir string, err error) error {
+	if errors.Is(err, fs.ErrPermission) && os.Geteuid() != 0 {
+		return fmt.Errorf("UID %d cannot write to volume %s. Set fsGroup in the pod's security context. If the storage ignores fsGroup, "+
+			"change the owner of the volume's files, as docs/non-root.md describes: %w", os.Geteuid(), dir, err)
+	}
+	return fmt.Errorf("cannot open volume %s: %w", dir, err)
 }
 
 // Close gives the volume back.

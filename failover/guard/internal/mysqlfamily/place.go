@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/user"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -20,6 +19,7 @@ import (
 
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/dirmode"
+	"tripod.dev/tripod/failover/guard/internal/passwd"
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/server"
@@ -42,11 +42,13 @@ type Place struct {
 
 // NewPlace prepares the volume. Admin is initially the name of the guard's OS user.
 func NewPlace(at guard.Place, product string) (*Place, error) {
-	self, err := user.LookupId(strconv.Itoa(os.Geteuid()))
+	// Socket authentication compares user names, and clones copy the accounts. An unnamed UID is therefore
+	// called root, so that it can log in to a database that a guard with root has created, and vice versa.
+	self, err := passwd.Ensure(os.Geteuid(), os.Getegid(), "root")
 	if err != nil {
-		return nil, fmt.Errorf("cannot log in to %s, because the UID that runs tripod-guard has no entry in /etc/passwd: %w", product, err)
+		return nil, err
 	}
-	p := &Place{Place: at, Product: product, OSUser: self.Username, Admin: self.Username}
+	p := &Place{Place: at, Product: product, OSUser: self, Admin: self}
 	if p.User != nil {
 		for _, directory := range append(dirmode.ParentsOnClaim(p.Volume.Path()), p.Volume.Path()) {
 			err = errors.Join(err, dirmode.AllowTraversal(directory))
