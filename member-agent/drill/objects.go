@@ -56,9 +56,9 @@ func podOf(o Order, set *appsv1.StatefulSet) (*corev1.Pod, error) {
 		return []corev1.VolumeMount{{Name: "tripod", MountPath: programs, ReadOnly: readOnly}}
 	}
 	timeout := max(o.Timeout, shortest)
-	no, mode, end := false, int32(0o400), int64(timeout.Seconds())
+	no, end := false, int64(timeout.Seconds())
 	empty := corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}
-	return &corev1.Pod{
+	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: podName, Namespace: o.Place(), Labels: map[string]string{drillLabel: "true"}},
 		Spec: corev1.PodSpec{
 			RestartPolicy: corev1.RestartPolicyNever, ActiveDeadlineSeconds: &end, AutomountServiceAccountToken: &no, EnableServiceLinks: &no,
@@ -73,9 +73,11 @@ func podOf(o Order, set *appsv1.StatefulSet) (*corev1.Pod, error) {
 				VolumeMounts: append(mounts(true), corev1.VolumeMount{Name: "copy", MountPath: "/var/lib/tripod-drill"},
 					corev1.VolumeMount{Name: "credentials", MountPath: "/etc/tripod-db", ReadOnly: true})}},
 			Volumes: []corev1.Volume{{Name: "tripod", VolumeSource: empty}, {Name: "copy", VolumeSource: empty},
-				{Name: "credentials", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: podName, DefaultMode: &mode}}}},
+				{Name: "credentials", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: podName}}}},
 		},
-	}, nil
+	}
+	runLikeStandby(&pod.Spec, &template)
+	return pod, nil
 }
 
 func optionFlags(options map[string]string) []string {

@@ -120,13 +120,13 @@ func (f *Fleet) followApprovalPages(t *testing.T) {
 func (f *Fleet) exampleDatabase(t *testing.T, namespace string, port int, files map[string]string) []string {
 	t.Helper()
 	f.clearsAway(t, namespace)
+	noError(t, f.AddStorage(t.Context())) // The examples need storage that applies fsGroup.
 	substitutions := []string{"pay", namespace, "30432", strconv.Itoa(port),
 		"registry.example.test/tripod/guard:VERSION", "tripod.dev/guard:dev", "REGISTRY/guard:VERSION", "tripod.dev/guard:dev",
 		"registry.example.test/postgresql:17", "tripod.dev/postgresql:15", "registry.example.test/mariadb:11.8", "tripod.dev/mariadb:10.11",
-		"accessModes:", "storageClassName: folders\n      accessModes:"}
+		"accessModes:", "storageClassName: btrfs\n      accessModes:"}
 	for address, cluster := range map[string]string{"192.0.2.11": "north-1", "192.0.2.12": "north-2", "192.0.2.13": "south-1"} {
 		substitutions = append(substitutions, address, f.address(cluster))
-		f.kubectlIn(t, cluster, "", "apply", "-f", folder+"/deploy/postgresql/folders.yaml")
 	}
 	for name, manifests := range files {
 		path := filepath.Join(t.TempDir(), name)

@@ -13,6 +13,7 @@ import (
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/clusters"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/completion"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/drivers"
+	"tripod.dev/tripod/cmd/tripodctl/internal/cli/droproot"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/hubadmin"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/hubconn"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/imports"
@@ -84,7 +85,7 @@ func addCommands(root *cobra.Command, conn *hubconn.Connection, version string) 
 		runs.NewRunsCommand(conn), runs.NewRunCommand(conn), runs.NewApproveCommand(conn), runs.NewAttestCommand(conn),
 		clusters.NewHoldCommand(conn), runs.NewMaintenanceCommand(conn), regions.NewCommand(conn), traffic.NewCommand(conn), cells.NewCommand(conn))
 	group("data", "Data Protection Commands:",
-		newProtectCommand(conn), imports.NewCommand(conn), apps.NewVerifyCommand(conn),
+		newProtectCommand(conn), droproot.NewCommand(conn), imports.NewCommand(conn), apps.NewVerifyCommand(conn),
 		apps.NewBackupsCommand(conn), apps.NewBackupCommand(conn), runs.NewRestoreCommand(conn))
 	group("placement", "Placement Commands:",
 		placements.NewPlacementForCommand(conn), placements.NewExplainCommand(conn), placements.NewLeftBehindCommand(conn),

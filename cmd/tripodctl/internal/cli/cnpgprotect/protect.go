@@ -29,7 +29,7 @@ type Options struct {
 
 // statefulSetFlags do not apply to a Cluster.
 var statefulSetFlags = []string{"convert-services", "guard-image", "image", "node-port-firewalled", "pgdata", "proxy", "proxy-image",
-	"restart-timeout", "rollback", "standby-workloads", "tls-secret", "url"}
+	"restart-timeout", "rollback", "run-as-root", "standby-workloads", "tls-secret", "url"}
 
 // Run protects the Cluster that the options name. If it cannot read such a Cluster, it does nothing and returns false.
 func Run(cmd *cobra.Command, hub *rest.Config, o Options) (found bool, err error) {

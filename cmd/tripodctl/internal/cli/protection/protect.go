@@ -124,6 +124,8 @@ func addTakeoverFlags(fs *pflag.FlagSet, r *takeover.Request) {
 	fs.StringToStringVar(&r.Addresses, "address", nil, "the address of a cluster's node ports, as CLUSTER=IP; if omitted, the IP address of one node is used")
 	fs.StringVar(&r.TLSSecret, "tls-secret", "", `a Secret with the tls.crt and tls.key for clients, or "none" for a self-signed certificate`)
 	fs.StringVar(&r.GuardImage, "guard-image", "", "the image of tripod-guard, which runs the database (default: from the same registry as the agent's image)")
+	fs.BoolVar(&r.RunAsRoot, "run-as-root", false, "run tripod-guard as root, and only the database as its own user "+
+		"(default: only if the volumes require it)")
 	fs.StringVar(&r.Data, "pgdata", "", "PostgreSQL's data directory, if the container's environment does not set it")
 	fs.StringVar(&r.Image, "image", "", "the database image for every replica (default: the running image, pinned by its digest)")
 	fs.DurationVar(&r.RestartTimeout, "restart-timeout", 2*time.Minute,

@@ -12,21 +12,12 @@ import (
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/takeover"
 	"tripod.dev/tripod/failover/guard/unguarded"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/guardpod"
 )
 
 const releaseContainer = takeover.ReleaseContainer
 
 func commandOf(c *corev1.Container) []string { return slices.Concat(c.Command, c.Args) }
-
-// guardWith finds the container that runs a subcommand of tripod-guard, or is nil.
-func guardWith(subcommand string, containers []corev1.Container) *corev1.Container {
-	for i := range containers {
-		if command := commandOf(&containers[i]); len(command) > 1 && path.Base(command[0]) == "tripod-guard" && command[1] == subcommand {
-			return &containers[i]
-		}
-	}
-	return nil
-}
 
 func releaseCommand(guarded *corev1.Container, epoch int64) []string {
 	command := commandOf(guarded)
@@ -46,7 +37,7 @@ func guardVolume(pod *corev1.PodSpec) *corev1.Volume {
 
 // unguard makes a guarded pod release its volume and then run the database itself.
 func unguard(pod *corev1.PodSpec, epoch int64, plain unguarded.Database) {
-	c := guardWith("run", pod.Containers)
+	c := guardpod.ContainerWith("run", pod.Containers)
 	if c == nil {
 		return
 	}
@@ -75,7 +66,7 @@ func unguard(pod *corev1.PodSpec, epoch int64, plain unguarded.Database) {
 // dropGuard takes the guard's init containers out of a pod whose volume was released, and the
 // volume that held the guard's binary.
 func dropGuard(pod *corev1.PodSpec) {
-	release := guardWith("release", pod.InitContainers).DeepCopy()
+	release := guardpod.ContainerWith("release", pod.InitContainers).DeepCopy()
 	if release == nil {
 		return
 	}

@@ -23,6 +23,7 @@ import (
 	"tripod.dev/tripod/failover/guard/unguarded"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cnpg"
+	"tripod.dev/tripod/internal/guardpod"
 )
 
 // database is a dataset on its way to a plain database. No copy can be promoted any more before
@@ -161,7 +162,7 @@ func (db *database) readStatefulSet(ctx context.Context, key client.ObjectKey) e
 // askGuard finds out, before anything is changed, that the pod can be released and restarted.
 func (db *database) askGuard(ctx context.Context) error {
 	pod := db.pod()
-	if guardWith("run", db.set.Spec.Template.Spec.Containers) == nil {
+	if guardpod.ContainerWith("run", db.set.Spec.Template.Spec.Containers) == nil {
 		if guardVolume(&db.set.Spec.Template.Spec) != nil || len(db.dataset.Spec.Members) > 1 {
 			return fmt.Errorf("protection cannot be removed, because StatefulSet %s has no container with the command `tripod-guard run`. "+
 				"Make the container run that command directly, without a shell wrapper", db.set.Name)
@@ -175,7 +176,7 @@ func (db *database) askGuard(ctx context.Context) error {
 	if err := errors.Join(db.there.Get(ctx, client.ObjectKeyFromObject(pod), pod), db.there.Delete(ctx, db.pod(), client.DryRunAll)); err != nil {
 		return err
 	}
-	c := guardWith("run", pod.Spec.Containers)
+	c := guardpod.ContainerWith("run", pod.Spec.Containers)
 	if c == nil || pod.Labels[appsv1.StatefulSetRevisionLabel] != db.set.Status.UpdateRevision {
 		return fmt.Errorf("protection cannot be removed, because pod %s does not run its StatefulSet's current template yet. Wait until the rollout ends, "+
 			"which `tripodctl apps` shows", pod.Name)
@@ -257,18 +258,18 @@ func (db *database) editTemplate(ctx context.Context, change func(*appsv1.Statef
 		return err
 	}
 	releases := func(s *appsv1.StatefulSet) bool {
-		return guardWith("release", s.Spec.Template.Spec.InitContainers) != nil
+		return guardpod.ContainerWith("release", s.Spec.Template.Spec.InitContainers) != nil
 	}
 	return procedure.AwaitObject(ctx, db.there, &db.set, db.primary+" has the changed StatefulSet (see the Placement's conditions and overrides)",
 		func() bool {
 			return db.set.Status.ObservedGeneration == db.set.Generation && releases(&db.set) == releases(set) &&
-				guardWith("run", db.set.Spec.Template.Spec.Containers) == nil
+				guardpod.ContainerWith("run", db.set.Spec.Template.Spec.Containers) == nil
 		})
 }
 
 // unguard gives a database that was taken over its own container back.
 func (db *database) unguard(set *appsv1.StatefulSet) error {
-	c := guardWith("run", set.Spec.Template.Spec.Containers)
+	c := guardpod.ContainerWith("run", set.Spec.Template.Spec.Containers)
 	if c == nil {
 		return nil
 	}
@@ -285,7 +286,7 @@ func (db *database) dropGuard(ctx context.Context) error {
 }
 
 func (db *database) restartPlain(ctx context.Context) error {
-	if guardWith("run", db.set.Spec.Template.Spec.Containers) != nil {
+	if guardpod.ContainerWith("run", db.set.Spec.Template.Spec.Containers) != nil {
 		if err := db.editTemplate(ctx, db.unguard); err != nil {
 			return err
 		}
@@ -297,7 +298,7 @@ func (db *database) restartPlain(ctx context.Context) error {
 			if err := db.there.Get(ctx, key, &pod); err != nil || pod.DeletionTimestamp != nil {
 				return false, err
 			}
-			if guardWith("run", pod.Spec.Containers) != nil {
+			if guardpod.ContainerWith("run", pod.Spec.Containers) != nil {
 				return false, db.there.Delete(ctx, &pod, client.Preconditions{UID: &pod.UID})
 			}
 			return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {

@@ -23,6 +23,7 @@ import (
 	"tripod.dev/tripod/deploy/ledger"
 	"tripod.dev/tripod/failover/guard/unguarded"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/guardpod"
 )
 
 func serving(objects ...client.Object) client.Client {
@@ -117,7 +118,7 @@ func TestATemplateLosesItsGuardAndKeepsItsVolume(t *testing.T) {
 	for range 2 {
 		unguard(pod, 7, unguarded.Database{Start: []string{"postgres"}, UID: new(int64(999))})
 	}
-	if release := guardWith("release", pod.InitContainers); len(pod.InitContainers) != 2 || *release.SecurityContext.RunAsUser != 0 {
+	if release := guardpod.ContainerWith("release", pod.InitContainers); len(pod.InitContainers) != 2 || *release.SecurityContext.RunAsUser != 0 {
 		t.Errorf("the init containers are %+v", pod.InitContainers)
 	}
 	dropGuard(pod)

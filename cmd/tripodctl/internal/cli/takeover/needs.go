@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/guardpod"
 	"tripod.dev/tripod/internal/podconfig"
 	"tripod.dev/tripod/internal/sharedconfig"
 )
@@ -112,9 +113,9 @@ func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1
 		t.note("If you apply the manifests yourself, first allow the hub to manage the namespace: kubectl --context %s label namespace %s %s=true",
 			cluster, set.Namespace, v1alpha1.LabelHubNamespace)
 	}
-	if namespace.Labels["pod-security.kubernetes.io/enforce"] == "restricted" {
-		t.miss("Tripod's supervisor process (tripod-guard) runs as root, which the Pod Security level of namespace %s in cluster %s forbids. "+
-			"Label the namespace pod-security.kubernetes.io/enforce=baseline", set.Namespace, cluster)
+	if pod := &set.Spec.Template.Spec; namespace.Labels[podSecurityPrefix+"enforce"] == "restricted" && !guardpod.IsNonRoot(pod, &pod.Containers[0]) {
+		t.miss("Tripod's supervisor process (tripod-guard) would run as root, which the Pod Security level of namespace %s in cluster %s forbids. "+
+			"Give the database's pod a non-root user and an fsGroup, as docs/non-root.md shows, and omit --run-as-root", set.Namespace, cluster)
 	}
 	var services corev1.ServiceList
 	_ = api.List(ctx, &services)

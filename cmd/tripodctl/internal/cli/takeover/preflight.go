@@ -14,6 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/internal/guardpod"
 )
 
 //go:embed standby.sh
@@ -27,6 +29,8 @@ type database struct {
 	container int
 	// image is what every copy will run.
 	image string
+	// guardUser runs the guard and the database. It is nil if the guard runs as root.
+	guardUser *guardpod.User
 }
 
 // preflight examines the running database, and records what would fail after the restart. It returns
@@ -67,6 +71,11 @@ func (t *Takeover) preflight(ctx context.Context, set *appsv1.StatefulSet) (db d
 		db.checkRestart(&t.findings)
 		db.checkPaths(db.layout, &t.findings)
 		db.noteArchiving(db.layout, &t.findings)
+	}
+	if t.guarded == nil {
+		if db.guardUser, err = t.chooseUser(ctx, db, &set.Spec.Template.Spec, &pod.Spec); err != nil {
+			return db, err
+		}
 	}
 	if db.image = t.Image; db.image == "" && t.guarded == nil {
 		db.image = pinnedImage(&pod, s.container, &t.findings)
@@ -121,8 +130,7 @@ func (t *Takeover) checkAdmission(ctx context.Context, set *appsv1.StatefulSet) 
 	err := t.clusters[t.Cluster].Create(ctx, pod, client.DryRunAll)
 	// A quota counts the running pod, which the new one replaces.
 	if (apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)) && !strings.Contains(err.Error(), "exceeded quota") {
-		t.miss("cluster %s rejects the database's new pod (%v). The cluster must admit this pod, "+
-			"in which Tripod's supervisor process (tripod-guard) runs as root", t.Cluster, err)
+		t.miss("cluster %s rejects the database's new pod (%v). The cluster must admit this pod. If it forbids root, see docs/non-root.md", t.Cluster, err)
 	}
 }
 

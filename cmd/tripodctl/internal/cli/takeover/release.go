@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/procedure"
+	"tripod.dev/tripod/internal/guardpod"
 )
 
 //go:embed release.sh
@@ -86,6 +87,7 @@ func (t *Takeover) releasePod(original *appsv1.StatefulSet) (*corev1.Pod, error)
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 	}
 	probe := *release.DeepCopy()
+	probe.VolumeMounts = slices.DeleteFunc(probe.VolumeMounts, guardpod.IsPasswdMount) // The next init container creates that file.
 	probe.Name, probe.Command = probeContainer, []string{"sh", "-c", literal(probeScript), "sh", literal(t.layout.volume), literal(t.layout.data)}
 	release.Command = slices.Concat([]string{"sh", "-c", literal(releaseScript), "sh", literal(t.layout.volume), guard.Command[0], "release"},
 		guard.Command[2:], guard.Args)

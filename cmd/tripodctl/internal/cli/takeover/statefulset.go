@@ -12,9 +12,11 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/guardpod"
 	"tripod.dev/tripod/internal/ownership"
 )
 
@@ -78,8 +80,8 @@ func guarded(was *appsv1.StatefulSet, db database, r Request) *appsv1.StatefulSe
 	for _, variable := range db.layout.variables() {
 		c.Env = append(slices.DeleteFunc(c.Env, func(v corev1.EnvVar) bool { return v.Name == variable.Name }), variable)
 	}
-	c.SecurityContext = asRoot(c.SecurityContext)
-	mountAll(pod, r)
+	mountAll(pod, r, guardpod.SecretMode(db.guardUser != nil))
+	secure(pod, db.guardUser)
 	return set
 }
 
@@ -117,24 +119,30 @@ func othersVariables(c *corev1.Container) []corev1.EnvVar {
 	return slices.DeleteFunc(c.Env, func(v corev1.EnvVar) bool { return slices.Contains(addedVariables, v.Name) })
 }
 
-// asRoot lets the guard own the volume, name the database's user and kill. The database is not root.
-func asRoot(was *corev1.SecurityContext) *corev1.SecurityContext {
-	c := cmp.Or(was.DeepCopy(), &corev1.SecurityContext{})
-	c.RunAsUser, c.RunAsGroup, c.RunAsNonRoot = new(int64(0)), new(int64(0)), new(false)
-	c.Privileged, c.AllowPrivilegeEscalation, c.ReadOnlyRootFilesystem = nil, new(false), nil
-	c.Capabilities = &corev1.Capabilities{Drop: []corev1.Capability{"ALL"},
-		Add: []corev1.Capability{"CHOWN", "DAC_OVERRIDE", "FOWNER", "KILL", "SETGID", "SETUID"}}
-	return c
+// secure sets the security contexts of the guard's two containers. Without a user, the guard runs as root.
+func secure(pod *corev1.PodSpec, user *guardpod.User) {
+	c, install := &pod.Containers[0], &pod.InitContainers[0]
+	if user != nil {
+		guardpod.Restrict(pod, c, *user)
+		guardpod.Restrict(pod, install, *user)
+		install.SecurityContext.ReadOnlyRootFilesystem = new(true)
+	} else {
+		guardpod.AsRoot(c)
+		install.SecurityContext = &corev1.SecurityContext{RunAsUser: new(int64(65532)), AllowPrivilegeEscalation: new(false)}
+	}
+	if user != nil || ptr.Deref(c.SecurityContext.ReadOnlyRootFilesystem, false) {
+		guardpod.MountPasswd(c, volumeProgram)
+	}
 }
 
-func mountAll(pod *corev1.PodSpec, r Request) {
+func mountAll(pod *corev1.PodSpec, r Request, secretMode *int32) {
 	c := &pod.Containers[0]
 	mount := func(name, at string, source corev1.VolumeSource) {
 		pod.Volumes = append(pod.Volumes, corev1.Volume{Name: name, VolumeSource: source})
 		c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: name, MountPath: at, ReadOnly: name != volumeMemory})
 	}
 	secret := func(name string) corev1.VolumeSource {
-		return corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: name, DefaultMode: new(int32(0o400))}}
+		return corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: name, DefaultMode: secretMode}}
 	}
 	mount(volumeProgram, "/tripod", corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}})
 	mount(volumeCredentials, "/etc/tripod-db", secret(r.credentials()))
@@ -147,8 +155,7 @@ func mountAll(pod *corev1.PodSpec, r Request) {
 	}
 	pod.InitContainers = append([]corev1.Container{{
 		Name: installContainer, Image: r.GuardImage, ImagePullPolicy: corev1.PullIfNotPresent, Command: []string{"/tripod-guard", "install", "/tripod/tripod-guard"},
-		SecurityContext: &corev1.SecurityContext{RunAsUser: new(int64(65532)), AllowPrivilegeEscalation: new(false)}, Resources: c.Resources,
-		VolumeMounts: []corev1.VolumeMount{{Name: volumeProgram, MountPath: "/tripod"}},
+		Resources: c.Resources, VolumeMounts: []corev1.VolumeMount{{Name: volumeProgram, MountPath: "/tripod"}},
 	}}, pod.InitContainers...)
 	pod.InitContainers[0].Resources.Claims = nil
 	if p := pod.SecurityContext; p != nil && p.FSGroup != nil {

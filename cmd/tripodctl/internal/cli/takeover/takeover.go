@@ -39,6 +39,8 @@ type Request struct {
 	RestartTimeout time.Duration
 	// RTO and RPO are the Application's objectives. RPO applies only if no copy is synchronous.
 	RTO, RPO time.Duration
+	// RunAsRoot makes the guard run as root even if it could run as the database's user.
+	RunAsRoot bool
 	// Rollback abandons an unfinished takeover.
 	Rollback bool
 	// KeepServices leaves the database's Services unchanged. RequireServices makes it an error if one cannot be converted.
