@@ -135,6 +135,7 @@ spec:
                 runAsUser: 65532
                 allowPrivilegeEscalation: false
                 capabilities: {drop: [ALL]}
+                seccompProfile: {type: RuntimeDefault}
               resources:
                 requests: {cpu: 50m, memory: 32Mi}
 

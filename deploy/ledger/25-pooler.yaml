@@ -76,6 +76,7 @@ spec:
           runAsUser: 999
           allowPrivilegeEscalation: false
           capabilities: {drop: [ALL]}
+          seccompProfile: {type: RuntimeDefault}
         resources:
           requests: {cpu: 20m, memory: 16Mi}
         volumeMounts:

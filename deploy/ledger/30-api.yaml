@@ -46,5 +46,6 @@ spec:
           runAsUser: 65532
           allowPrivilegeEscalation: false
           capabilities: {drop: [ALL]}
+          seccompProfile: {type: RuntimeDefault}
         resources:
           requests: {cpu: 50m, memory: 32Mi}

@@ -21,6 +21,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/readiness/images"
+	"tripod.dev/tripod/member-agent/internal/openshift"
 )
 
 const (
@@ -119,6 +120,9 @@ func (p *puller) record(pod *corev1.Pod, err error) {
 
 // pull takes over the pod of an earlier agent process, if it still exists.
 func (p *puller) pull(ctx context.Context, pod *corev1.Pod) error {
+	if namespace, err := p.cluster.CoreV1().Namespaces().Get(ctx, pod.Namespace, metav1.GetOptions{}); err == nil && openshift.AssignsUIDs(namespace) {
+		pod.Spec.Containers[0].SecurityContext.RunAsUser = nil
+	}
 	pods := p.cluster.CoreV1().Pods(pod.Namespace)
 	if _, err := pods.Create(ctx, pod, metav1.CreateOptions{}); err != nil && !apierrors.IsAlreadyExists(err) {
 		return err

@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/openshift"
 	"tripod.dev/tripod/member-agent/internal/traffic/reconcile"
 )
 
@@ -40,8 +41,14 @@ func applyWorkload(ctx context.Context, p *reconcile.Pass) error {
 	if err != nil {
 		return err
 	}
-	g := p.Service
+	g, namespace := p.Service, &corev1.Namespace{}
+	if err := p.Get(ctx, "", g.Namespace, namespace); err != nil {
+		return err
+	}
 	selector, template := &metav1.LabelSelector{MatchLabels: Selector(g)}, podTemplate(g, ipv6)
+	if openshift.AssignsUIDs(namespace) {
+		template.Spec.SecurityContext.RunAsUser = nil
+	}
 	if g.Spec.Proxy.Mode == v1alpha1.ProxyPerNode {
 		template.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}} // Clients may run on any node.
 		daemons := &appsv1.DaemonSet{ObjectMeta: objectMeta(g), Spec: appsv1.DaemonSetSpec{Selector: selector, Template: template,

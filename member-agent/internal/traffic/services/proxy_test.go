@@ -297,3 +297,16 @@ func TestTheProxyAdmitsTheClientsThatTheDatabaseAdmits(t *testing.T) {
 	r.route.Spec.Proxy = nil
 	r.converges(r.objects, "")
 }
+
+func TestTheProxyLeavesItsUIDToOpenShift(t *testing.T) {
+	r := newProxyRig(t)
+	hasFixedUID := func(ctx context.Context) string {
+		var daemons appsv1.DaemonSet
+		r.must(r.Get(ctx, proxyKey, &daemons))
+		return fmt.Sprint(daemons.Spec.Template.Spec.SecurityContext.RunAsUser != nil)
+	}
+	r.converges(hasFixedUID, "true")
+	r.must(r.Patch(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: r.route.Namespace}},
+		client.RawPatch("application/merge-patch+json", []byte(`{"metadata":{"annotations":{"openshift.io/sa.scc.uid-range":"1000680000/10000"}}}`))))
+	r.converges(hasFixedUID, "false")
+}
