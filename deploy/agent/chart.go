@@ -57,7 +57,7 @@ func RenderChart(version string, values Values) ([]byte, error) {
 	}
 	input := map[string]Values{"Values": all, "Chart": {"AppVersion": version}, "Release": {"Namespace": ""}}
 	var parts [][]byte
-	for _, name := range []string{"namespace.yaml", "rights.yaml", "admission.yaml", "agent.yaml"} {
+	for _, name := range []string{"namespace.yaml", "rights.yaml", "admission.yaml", "networkpolicy.yaml", "agent.yaml"} {
 		var out bytes.Buffer
 		if err := chart.ExecuteTemplate(&out, name, input); err != nil {
 			return nil, fmt.Errorf("cannot render the agent's manifest: %w", err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -48,6 +49,12 @@ type typedValues struct {
 	PriorityQuota      bool                          `json:"priorityQuota"`
 	PodSecurityContext corev1.PodSecurityContext     `json:"podSecurityContext"`
 	PodSecurity        string                        `json:"podSecurity"`
+	NetworkPolicy      networkPolicyValues           `json:"networkPolicy"`
+}
+
+type networkPolicyValues struct {
+	Enabled  bool           `json:"enabled"`
+	Networks []netip.Prefix `json:"networks"`
 }
 
 const selectorLabel = "app.kubernetes.io/name"

@@ -18,6 +18,7 @@ func TestBadValuesAreNamed(t *testing.T) {
 		"resources: {limits: {memory: 2 GB}}":    "value resources",
 		"resources: {requests: {memory: 2Gi}}":   "raise resources.limits.memory",
 		"podLabels: {app.kubernetes.io/name: a}": "podLabels",
+		"networkPolicy: {networks: [10.0.0.1]}":  "value networkPolicy",
 		"replicas: 0":                            "Use 2",
 		"logLevel: loud":                         "value logLevel",
 		"registry: https://example.test":         "HOST/PATH",

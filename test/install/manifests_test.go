@@ -62,6 +62,8 @@ func TestHelmAndTripodctlMakeTheSameObjects(t *testing.T) {
 		"",
 		string(must(os.ReadFile("testdata/values.yaml"))),
 		"peerPort: 30743\ndirect: true\nreplicas: 3\nlogLevel: debug\njoinToken: x\nhubAPI: ['a:1']\nimage: a/b:c\npodSecurityContext: {runAsUser: 1000680000}",
+		"networkPolicy: {enabled: true}",
+		"networkPolicy: {enabled: true, networks: [192.0.2.0/24, '2001:db8::/32']}",
 		"peerPort: 443\nwithout: [roles]\npriorityClassName: ''\narchitectures: []\nresources: {limits: null}",
 	} {
 		p.write("values.yaml", joining+values)

@@ -44,3 +44,10 @@ podSecurityContext:
   seccompProfile: {type: RuntimeDefault}
 # The level of Pod Security to enforce in tripod-system. The agent passes "restricted".
 podSecurity: ""
+
+# A NetworkPolicy that allows the agent's connections, for a namespace that denies all others.
+networkPolicy:
+  enabled: false
+  # If set, the only CIDRs that the agent may exchange traffic with, besides the cluster's pods.
+  # Include the hub members, the API server, and the nodes and load balancers of every cluster.
+  networks: []

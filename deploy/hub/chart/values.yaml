@@ -40,3 +40,10 @@ podSecurityContext:
   seccompProfile: {type: RuntimeDefault}
   fsGroup: 65532  # omitted on OpenShift, which assigns its own
   fsGroupChangePolicy: OnRootMismatch
+
+# A NetworkPolicy that allows the member's connections, for a namespace that denies all others.
+networkPolicy:
+  enabled: false
+  # If set, the only CIDRs that the member may exchange traffic with, besides the cluster's pods.
+  # Include the other members, every cluster, the hub's users and its identity provider.
+  networks: []
