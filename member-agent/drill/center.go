@@ -109,6 +109,9 @@ func (c *Center) begin(ctx context.Context, o Order) (*appsv1.StatefulSet, *core
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := c.useClaim(ctx, pod, set); err != nil {
+		return nil, nil, err
+	}
 	secret, err := c.client.CoreV1().Secrets(o.Namespace).Get(ctx, o.Secret, metav1.GetOptions{})
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot read Secret %s/%s: %w", o.Namespace, o.Secret, err)

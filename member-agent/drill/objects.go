@@ -63,7 +63,7 @@ func podOf(o Order, set *appsv1.StatefulSet) (*corev1.Pod, error) {
 		Spec: corev1.PodSpec{
 			RestartPolicy: corev1.RestartPolicyNever, ActiveDeadlineSeconds: &end, AutomountServiceAccountToken: &no, EnableServiceLinks: &no,
 			NodeSelector: template.NodeSelector, Tolerations: template.Tolerations,
-			InitContainers: []corev1.Container{{Name: "guard", Image: install.Image, ImagePullPolicy: install.ImagePullPolicy,
+			InitContainers: []corev1.Container{{Name: "guard", Image: install.Image, ImagePullPolicy: install.ImagePullPolicy, Resources: database.Resources,
 				Command: []string{"/tripod-guard", "install", programs + "/tripod-guard"}, SecurityContext: install.SecurityContext, VolumeMounts: mounts(false)}},
 			Containers: []corev1.Container{{Name: podName, Image: database.Image, ImagePullPolicy: database.ImagePullPolicy,
 				Command:         []string{programs + "/tripod-guard", "drill", "--source=" + o.Source, "--volume=/var/lib/tripod-drill", "--secrets=/etc/tripod-db"},

@@ -60,6 +60,8 @@ func (c *Center) awaitPod(ctx context.Context, o Order, name string, deadline ti
 			return pod, nil
 		case !deadline.IsZero() && time.Now().After(deadline):
 			return pod, errPodTimeout
+		case pod.Spec.NodeName == "": // For example, a quota rejects its claim.
+			err = errors.New(describe(pod, strings.Clone))
 		}
 		if ended := wait(ctx); ended != nil {
 			return nil, fmt.Errorf("gave up waiting for the drill's pod %s in namespace %s: %w", name, o.Place(), errors.Join(ended, err))
