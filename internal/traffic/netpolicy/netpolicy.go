@@ -2,6 +2,7 @@
 package netpolicy
 
 import (
+	"net/netip"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -30,6 +31,24 @@ func Isolating(policies []*networkingv1.NetworkPolicy, pod map[string]string, di
 func Matches(selector *metav1.LabelSelector, set map[string]string) bool {
 	parsed, err := metav1.LabelSelectorAsSelector(selector)
 	return selector == nil || err == nil && parsed.Matches(labels.Set(set))
+}
+
+// CoversPod is true if the peers of a rule include a pod by its labels. namespace has the labels of the pod's namespace,
+// including kubernetes.io/metadata.name.
+func CoversPod(peers []networkingv1.NetworkPolicyPeer, policyNamespace string, namespace, pod map[string]string) bool {
+	return len(peers) == 0 || slices.ContainsFunc(peers, func(peer networkingv1.NetworkPolicyPeer) bool {
+		return peer.IPBlock == nil && Matches(peer.PodSelector, pod) && Matches(peer.NamespaceSelector, namespace) &&
+			(peer.NamespaceSelector != nil || policyNamespace == namespace[corev1.LabelMetadataName])
+	})
+}
+
+// CoversAddress is true if an address is in a block, and in none of its exceptions.
+func CoversAddress(block *networkingv1.IPBlock, address netip.Addr) bool {
+	contains := func(cidr string) bool {
+		network, _ := netip.ParsePrefix(cidr) // An invalid network contains nothing.
+		return network.Contains(address)
+	}
+	return contains(block.CIDR) && !slices.ContainsFunc(block.Except, contains)
 }
 
 // CoversPort is true if the ports of a rule include a container's TCP port. name may be empty.

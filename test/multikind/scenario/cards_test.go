@@ -125,7 +125,7 @@ func TestS100AnUnchangedApplicationFollowsItsDatabase(t *testing.T) {
 
 func TestS101ServicesReachTheDatabaseFromEveryCluster(t *testing.T) {
 	c := fleet(t).deployCards(t, "debit")
-	c.tripodctl(t, "protect debit/cardsdb --cluster north-1 --to north-2,south-1 --port 30456 --convert-services=false --yes")
+	c.tripodctl(t, "protect debit/cardsdb --cluster north-1 --to north-2,south-1 --port 30456 --allow-from 0.0.0.0/0 --convert-services=false --yes")
 	c.applicationWrites(t, "north-1")
 	c.kubectl(t, "hub", "wait tapp/cardsdb --for condition=Ready --timeout 2m")
 	says(t, c.tripodctl(t, "switchover debit/cardsdb"), "Completed")

@@ -63,7 +63,8 @@ func (f *cnpgFleet) protectAgain(primary, replica string) {
 	must(f.t)(f.atHub(f.t, "-n", "shop", "delete", "globalservice", "orders"))
 	f.in(primary, "delete", "service/orders-primary")
 	protect := func(ctx context.Context) (string, error) {
-		_, err := f.Tripodctl(ctx, "protect", cnpgApplication, "--cluster", primary, "--to", replica, "--protection", "Asynchronous", "--yes")
+		_, err := f.Tripodctl(ctx, "protect", cnpgApplication, "--cluster", primary, "--to", replica, "--protection", "Asynchronous",
+			"--allow-from", "0.0.0.0/0", "--yes")
 		return "", err
 	}
 	f.eventually("the Cluster is protected again", protect)

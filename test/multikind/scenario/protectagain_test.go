@@ -57,7 +57,8 @@ func TestS193ADatabaseIsRedeployedAndProtectedAgain(t *testing.T) {
 	}
 	s.clientRuns(t, "north-2", "INSERT INTO orders VALUES (3) ON CONFLICT DO NOTHING")
 
-	t.Log(must(t)(s.Tripodctl(t.Context(), "protect", "again/postgres", "--cluster", "north-2", "--to", "north-1,south-1", "--port", "30611", "--restart-timeout", "1m", "--yes")))
+	t.Log(must(t)(s.Tripodctl(t.Context(), "protect", "again/postgres", "--cluster", "north-2", "--to", "north-1,south-1", "--port", "30611",
+		"--allow-from", "0.0.0.0/0", "--restart-timeout", "1m", "--yes")))
 	s.kubectl(t, "hub", "wait tapp/postgres --for condition=Ready --timeout 3m")
 	s.kubectl(t, "hub", "wait placements --all --for condition=Applied --timeout 1m")
 	says(t, s.kubectl(t, "hub", `get globalservice/postgres -o jsonpath={.spec.clusterServices[?(@.role=="Read")].name}{.spec.host}`), "postgres-read", "db.again.example.test")

@@ -103,7 +103,7 @@ func (f *Fleet) deployJavaClient(t *testing.T, proxyMode string, port int) *shop
 	s.apply(t, "direct-north-2", rename.Replace(string(plain)))
 	s.kubectl(t, "direct-north-2", "rollout status statefulset/postgres --timeout 3m")
 	cards{s}.awaitKubectl(t, "north-2", []string{"exec", "postgres-0", "--", "psql", "-U", "shop", "-c", "CREATE TABLE orders (key text PRIMARY KEY)"})
-	cards{s}.tripodctl(t, fmt.Sprintf("protect %s/postgres --cluster north-2 --to north-1,south-1 --port %d --yes --address north-1=%s,north-2=%s --proxy %s",
+	cards{s}.tripodctl(t, fmt.Sprintf("protect %s/postgres --cluster north-2 --to north-1,south-1 --port %d --allow-from 0.0.0.0/0 --yes --address north-1=%s,north-2=%s --proxy %s",
 		s.namespace, s.port, f.address("north-1"), f.address("north-2"), proxyMode))
 	s.kubectl(t, "hub", "wait tapp/postgres --for condition=Ready --timeout 3m")
 	s.kubectl(t, "direct-north-1", "create configmap writer --from-file testdata/Writer.java")

@@ -46,7 +46,7 @@ func (p *plan) prepare(ctx context.Context) error {
 		return fmt.Errorf("cannot read the Cluster's Secrets and ConfigMaps: %w", err)
 	}
 	p.hosts = map[string]string{}
-	var problems []error
+	problems := []error{p.checkNodePort(ctx)}
 	for _, name := range p.members() {
 		err := errors.Join(takeover.CheckReusedName(ctx, p.clusters[name], p.Set), p.findHost(ctx, name))
 		if err == nil && name != p.Cluster {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -26,7 +27,7 @@ func newPlan(t *testing.T) *plan {
 	scheme := runtime.NewScheme()
 	must(t, v1alpha1.AddToScheme(scheme))
 	p := &plan{source: cnpg.New("shop", "orders"), hub: fake.NewClientBuilder().WithScheme(scheme).Build(), Request: takeover.Request{
-		Set: client.ObjectKey{Namespace: "shop", Name: "orders"}, Cluster: "north", To: []string{"south"}, Port: 30432,
+		Set: client.ObjectKey{Namespace: "shop", Name: "orders"}, Cluster: "north", To: []string{"south"}, Port: 30432, Host: "orders.example.test",
 		Addresses: map[string]string{"north": "192.0.2.1", "south": "192.0.2.2"}}}
 	p.source.Set(cnpg.PhaseHealthy, "status", "phase")
 	p.clusters = map[string]client.Client{"south": fake.NewFakeClient(), "north": fake.NewFakeClient(
@@ -52,11 +53,20 @@ func TestConflictsAreRefusedBeforeAnyChange(t *testing.T) {
 		"existing Service": func(p *plan) {
 			must(t, p.clusters["north"].Create(t.Context(), &corev1.Service{ObjectMeta: p.named("orders-primary"), Spec: p.nodePort().Spec}))
 		},
-		"another driver":     func(p *plan) { must(t, p.hub.Create(t.Context(), &v1alpha1.Dataset{ObjectMeta: p.named("orders")})) },
-		"has a spec.replica": func(p *plan) { p.source.Follow("west") },
-		"was deleted":        func(p *plan) { p.source.SetAnnotations(map[string]string{cnpg.AnnotationState: "{}"}) },
-		"when it is healthy": func(p *plan) { p.source.Remove("status") },
-		"--address south=IP": func(p *plan) { delete(p.Addresses, "south") },
+		"NetworkPolicy clients": func(p *plan) {
+			pod := &corev1.Pod{ObjectMeta: p.named("orders-1")}
+			pod.Labels = cnpg.PrimarySelector("orders")
+			must(t, p.clusters["north"].Create(t.Context(), pod))
+			must(t, p.clusters["north"].Create(t.Context(), &networkingv1.NetworkPolicy{ObjectMeta: p.named("clients"),
+				Spec: networkingv1.NetworkPolicySpec{PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeIngress}}}))
+		},
+		"--allow-from 0.0.0.0/0": func(p *plan) { p.Host = "" },
+		"--node-port-firewalled": func(p *plan) { p.AllowFrom = []string{"192.0.2.0/24"} },
+		"another driver":         func(p *plan) { must(t, p.hub.Create(t.Context(), &v1alpha1.Dataset{ObjectMeta: p.named("orders")})) },
+		"has a spec.replica":     func(p *plan) { p.source.Follow("west") },
+		"was deleted":            func(p *plan) { p.source.SetAnnotations(map[string]string{cnpg.AnnotationState: "{}"}) },
+		"when it is healthy":     func(p *plan) { p.source.Remove("status") },
+		"--address south=IP":     func(p *plan) { delete(p.Addresses, "south") },
 	} {
 		p := newPlan(t)
 		arrange(p)

@@ -31,6 +31,9 @@ database that was taken over earlier, run the command again; it does not restart
 An HAProxy behind the Services closes the clients' connections to a former primary. The command
 refuses if that would change the effect of address rules or NetworkPolicies; see --proxy.
 
+The other clusters reach each replica through a node port or a load balancer. The command refuses
+if that would admit clients that cannot connect today; see --allow-from.
+
 If the database does not start after the restart, or you interrupt the restart, the command rolls
 back to the original StatefulSet. --rollback abandons an unfinished takeover.
 
@@ -93,6 +96,7 @@ func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 	}
 	fs := c.Flags()
 	addTakeoverFlags(fs, &r)
+	addNetworkFlags(fs, &r)
 	fs.BoolVar(&convert, "convert-services", true,
 		"make the database's Services connect to the primary from every cluster; "+
 			"pass this flag explicitly to fail instead of skipping a Service that cannot be converted")
@@ -118,10 +122,6 @@ func addTakeoverFlags(fs *pflag.FlagSet, r *takeover.Request) {
 	fs.StringSliceVar(&r.To, "to", nil, "the clusters that get a standby: synchronous in the same region, asynchronous in another (default: prompt)")
 	fs.StringVar((*string)(&r.Protection), "protection", string(v1alpha1.ZeroLoss), "the replication mode: ZeroLoss, MaxAvailability or Asynchronous")
 	fs.StringVar(&r.Host, "host", "", "the DNS name that points clients to the primary, in one of the hub's DNS zones")
-	fs.Int32Var(&r.Port, "port", 30432, "the node port of every replica")
-	fs.BoolVar(&r.NodePortFirewalled, "node-port-firewalled", false, "confirm that a firewall lets only the clusters' nodes reach --port; "+
-		"required if address rules or network policies restrict the database's clients")
-	fs.StringToStringVar(&r.Addresses, "address", nil, "the address of a cluster's node ports, as CLUSTER=IP; if omitted, the IP address of one node is used")
 	fs.StringVar(&r.TLSSecret, "tls-secret", "", `a Secret with the tls.crt and tls.key for clients, or "none" for a self-signed certificate`)
 	fs.StringVar(&r.GuardImage, "guard-image", "", "the image of tripod-guard, which runs the database (default: from the same registry as the agent's image)")
 	fs.BoolVar(&r.RunAsRoot, "run-as-root", false, "run tripod-guard as root, and only the database as its own user "+
@@ -140,4 +140,19 @@ func addTakeoverFlags(fs *pflag.FlagSet, r *takeover.Request) {
 		"or auto, which chooses by the clusters' sizes and versions and leaves Services that are already converted as they are")
 	fs.StringVar(&r.ProxyImage, "proxy-image", "", "the proxy's HAProxy image, for clusters that cannot pull "+v1alpha1.DefaultProxyImage)
 	fs.BoolVar(&r.Rollback, "rollback", false, "undo an unfinished run of this command, and restore the original StatefulSet")
+}
+
+func addNetworkFlags(fs *pflag.FlagSet, r *takeover.Request) {
+	fs.StringVar(&r.ReplicaService, "replica-service", takeover.ReplicaNodePort, "how the other clusters reach each replica: node-port or load-balancer")
+	fs.Int32Var(&r.Port, "port", 30432, "the port of every replica, on its nodes or its load balancer")
+	fs.StringToStringVar(&r.Addresses, "address", nil,
+		"the address of a cluster's replica, as CLUSTER=IP; if omitted, the IP address of the load balancer or of one node is used")
+	fs.StringToStringVar(&r.LoadBalancerAnnotations, "load-balancer-annotations", nil,
+		"annotations of the replicas' LoadBalancer Services, as KEY=VALUE, for example to request an internal load balancer")
+	fs.StringSliceVar(&r.AllowFrom, "allow-from", nil, "the networks that may connect to the replicas, as CIDRs; "+
+		"they must include the addresses from which the clusters connect to each other")
+	fs.BoolVar(&r.NodePortFirewalled, "node-port-firewalled", false,
+		"confirm that a firewall lets only the clusters' nodes or load balancers reach the replicas' node ports")
+	fs.BoolVar(&r.AllowAllPods, "allow-all-pods", false,
+		"accept that pods with unrestricted egress can bypass the database's NetworkPolicies through another cluster's replica")
 }

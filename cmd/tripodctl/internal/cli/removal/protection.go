@@ -100,7 +100,7 @@ func (db *database) guardedSteps(ctx context.Context, key client.ObjectKey) (*St
 	s.Add(db.restartPlain, "restart pod %s as a plain database, and remove the roles, replication slots and files that Tripod added; "+
 		"clients must reconnect", db.pod().Name)
 	s.Add(db.dropGuard, "remove tripod-guard, which supervised the database, from StatefulSet %s, without another restart", db.set.Name)
-	if err := db.removeBudget(ctx, s); err != nil {
+	if err := errors.Join(db.removeBudget(ctx, s), db.removePolicies(ctx, s)); err != nil {
 		return nil, err
 	}
 	db.leaveApplications(s, apps)
@@ -317,6 +317,16 @@ func (db *database) removeBudget(ctx context.Context, s *Steps) error {
 			"delete PodDisruptionBudget %s, which `tripodctl protect` created", key)
 	} else if db.there.Get(ctx, key, &policyv1.PodDisruptionBudget{}) == nil {
 		s.Note("PodDisruptionBudget %s is kept and may block node drains from now on. Delete the budget to allow drains.", key)
+	}
+	return err
+}
+
+// removePolicies deletes the NetworkPolicies that admitted the agent and the other clusters.
+func (db *database) removePolicies(ctx context.Context, s *Steps) error {
+	added, err := takeover.PolicyObjects(ctx, db.hub.api, client.ObjectKeyFromObject(&db.set))
+	if len(added) > 0 {
+		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, db.hub.api, added...) },
+			"delete the NetworkPolicies that `tripodctl protect` created for pod %s; only your own policies then admit clients", db.pod().Name)
 	}
 	return err
 }

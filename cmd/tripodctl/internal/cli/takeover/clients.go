@@ -47,8 +47,10 @@ func (t *Takeover) planClients(ctx context.Context, members []v1alpha1.DatasetMe
 		rules.restricted = restrictedHBARules(members[0].Parameters[parameters.Rules])
 	}
 	t.services.plan(ctx, t.hubOutdated, rules)
-	if t.replicas == nil { // Otherwise the hub has the manifests, so the node ports are open already.
-		t.services.checkNodePort(ctx, rules)
+	if t.replicas == nil { // Otherwise the hub has the manifests, so the replicas are exposed already.
+		t.keepSource = t.services.checkReplicaAccess(ctx, rules)
+	} else if len(t.AllowFrom) > 0 {
+		t.note("The hub already has Service %s, so --allow-from changes nothing now. To change who can connect, see docs/replica-access.md.", t.service())
 	}
 	t.url = applicationURL{clientScope: scope}
 	if err := t.url.plan(ctx); err != nil {

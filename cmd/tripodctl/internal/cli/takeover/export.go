@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 
+	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
@@ -24,7 +25,7 @@ func (t *Takeover) Export(ctx context.Context, out io.Writer) error {
 	group, name := v1alpha1.GroupVersion.String(), t.Set.Name
 	queue := []v1alpha1.ResourceSelector{{APIVersion: group, Kind: "Dataset", Name: name}, {APIVersion: group, Kind: "GlobalService", Name: name},
 		{APIVersion: group, Kind: "GlobalService", Name: name + webSuffix}, {APIVersion: group, Kind: "Application", Name: name}}
-	for _, suffix := range []string{"", needsSuffix, budgetSuffix} {
+	for _, suffix := range []string{"", needsSuffix, budgetSuffix, policySuffix(networkingv1.PolicyTypeIngress), policySuffix(networkingv1.PolicyTypeEgress)} {
 		queue = append(queue, v1alpha1.ResourceSelector{APIVersion: group, Kind: "Placement", Name: name + suffix})
 	}
 	for ; len(queue) > 0; queue = queue[1:] {

@@ -14,7 +14,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
@@ -45,7 +44,7 @@ func (r Request) datasetSpec(driver string, members []v1alpha1.DatasetMember) v1
 
 // manifests are the hub's objects. The StatefulSet comes last: a hub that has it has all.
 func (r Request) manifests(set *appsv1.StatefulSet, s survey, members []v1alpha1.DatasetMember, needs []client.Object,
-	budget ...client.Object) []client.Object {
+	extra ...client.Object) []client.Object {
 	name := r.Set.Name
 	app := &v1alpha1.Application{ObjectMeta: r.named(name), Spec: v1alpha1.ApplicationSpec{Placements: []string{name}, Datasets: []string{name},
 		Objectives: r.objectives(members)}}
@@ -53,16 +52,14 @@ func (r Request) manifests(set *appsv1.StatefulSet, s survey, members []v1alpha1
 		&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: r.Set.Namespace}},
 		&corev1.Secret{ObjectMeta: r.named(r.credentials()),
 			StringData: map[string]string{"database": s.Largest, "monitor-password": server.RandomPassword(), "replication-password": server.RandomPassword()}},
-		&corev1.Service{ObjectMeta: r.named(r.service()), Spec: corev1.ServiceSpec{
-			Type: corev1.ServiceTypeNodePort, Selector: map[string]string{appsv1.StatefulSetPodNameLabel: name + "-0"}, PublishNotReadyAddresses: true,
-			Ports: []corev1.ServicePort{{Name: s.driver(), Port: s.standardPort(), TargetPort: intstr.FromInt(s.Port), NodePort: r.Port}}}},
+		r.replicaService(s),
 		r.placement(name, r.all(), r.placed()),
 		&v1alpha1.Dataset{ObjectMeta: r.named(name), Spec: r.datasetSpec(s.driver(), members)},
 	}
 	if r.Host != "" {
 		objects, app.Spec.Services = append(objects, r.globalService(members)), []string{name}
 	}
-	objects = append(slices.Concat(objects, needs, budget), app)
+	objects = append(slices.Concat(objects, needs, extra), app)
 	for _, o := range objects[1:] { // a rollback keeps the namespace
 		annotations := map[string]string{v1alpha1.AnnotationCreatedBy: "protect"}
 		maps.Copy(annotations, o.GetAnnotations())
@@ -143,6 +140,9 @@ func (t *Takeover) PrintManifests(out io.Writer) error {
 			"Use --yes instead of -o to continue", t.Set)
 	case t.needsCleanup():
 		return fmt.Errorf("the manifests would conflict with what an earlier protection of %s has left. Run the command with --yes first, "+
+			"and then with -o yaml", t.Set)
+	case t.awaitsLoadBalancers():
+		return fmt.Errorf("the manifests of %s need the addresses of load balancers that do not exist yet. Run the command with --yes first, "+
 			"and then with -o yaml", t.Set)
 	}
 	comment, err := t.restrictionsComment()

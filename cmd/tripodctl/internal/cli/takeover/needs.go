@@ -121,7 +121,7 @@ func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1
 	_ = api.List(ctx, &services)
 	for _, s := range services.Items {
 		ours := s.Namespace == set.Namespace && s.Name == t.service()
-		if !ours && slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == t.Port }) {
+		if !ours && !t.usesLoadBalancer() && slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == t.Port }) {
 			t.miss("Service %s/%s in cluster %s already has the node port %d. Choose another port for the database with --port",
 				s.Namespace, s.Name, cluster, t.Port)
 		}
@@ -138,10 +138,14 @@ func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1
 	}
 }
 
-// address is where a cluster's node ports are reached.
+// address is where the other clusters reach a cluster's replica.
 func (t *Takeover) address(ctx context.Context, cluster string) string {
 	if given := t.Addresses[cluster]; given != "" {
 		return given
+	}
+	if t.usesLoadBalancer() {
+		address, _ := t.loadBalancerAddress(ctx, cluster) // createLoadBalancers waits for a missing address.
+		return address
 	}
 	var nodes corev1.NodeList
 	_ = t.clusters[cluster].List(ctx, &nodes, client.Limit(2)) // the flag is asked for below

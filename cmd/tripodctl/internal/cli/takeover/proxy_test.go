@@ -61,34 +61,6 @@ func TestTheProxyIsRefusedIfItWouldChangeWhoCanConnect(t *testing.T) {
 	}
 }
 
-func TestANodePortThatWouldBypassRestrictionsIsRefused(t *testing.T) {
-	const flag = "--node-port-firewalled"
-	ingress := policy("cards", "podSelector: {}, policyTypes: [Ingress], ingress: [{from: [{podSelector: {}}]}]")
-	for name, c := range map[string]struct {
-		cardsCase
-		refusals int
-		asksFlag bool
-	}{
-		"no restrictions":            {cardsCase{rules: "host all all all md5"}, 0, false},
-		"a NetworkPolicy":            {cardsCase{inA: ingress, inB: ingress}, 1, true},
-		"the same without a proxy":   {cardsCase{inA: ingress, inB: ingress, request: Request{Proxy: proxyNone}}, 1, true},
-		"the same without Services":  {cardsCase{inA: ingress, inB: ingress, request: Request{KeepServices: true}}, 1, true},
-		"an address rule":            {cardsCase{rules: "host all all 10.1.0.0/16 md5", request: Request{Proxy: proxyNone}}, 1, true},
-		"a firewall":                 {cardsCase{inA: ingress, inB: ingress, request: Request{NodePortFirewalled: true}}, 0, false},
-		"a standby that gets a copy": {cardsCase{inA: ingress, request: Request{NodePortFirewalled: true}}, 0, false},
-		"a standby without a policy": {cardsCase{inA: ingress, inB: otherPod, request: Request{NodePortFirewalled: true}}, 1, false},
-		"that one without a proxy":   {cardsCase{inA: ingress, inB: otherPod, request: Request{NodePortFirewalled: true, Proxy: proxyNone}}, 1, false},
-	} {
-		taken, _ := c.plan(t)
-		members := taken.replicas
-		taken.replicas, taken.missing = nil, nil // The hub has no Dataset yet.
-		noError(t, taken.planClients(t.Context(), members))
-		if len(taken.missing) != c.refusals || strings.Contains(strings.Join(taken.missing, "\n"), flag) != c.asksFlag {
-			t.Errorf("%s: the refusals are %q", name, taken.missing)
-		}
-	}
-}
-
 func TestOnlyAFlagChangesTheProxyOfConvertedServices(t *testing.T) {
 	taken, _ := cardsCase{request: Request{Proxy: proxyNone}}.plan(t)
 	noError(t, taken.services.enable(t.Context()))

@@ -142,11 +142,7 @@ func (c *serviceConversion) checkEgress(ctx context.Context, cluster string, pol
 	namespaceLabels := labels.Merge(namespace.Labels, labels.Set{corev1.LabelMetadataName: c.Set.Namespace})
 	allows := func(policy *networkingv1.NetworkPolicy, pod map[string]string) bool {
 		return slices.ContainsFunc(policy.Spec.Egress, func(rule networkingv1.NetworkPolicyEgressRule) bool {
-			return netpolicy.CoversPort(rule.Ports, c.proxy.Port, c.proxy.PortName) &&
-				(len(rule.To) == 0 || slices.ContainsFunc(rule.To, func(peer networkingv1.NetworkPolicyPeer) bool {
-					return peer.IPBlock == nil && netpolicy.Matches(peer.PodSelector, pod) && netpolicy.Matches(peer.NamespaceSelector, namespaceLabels) &&
-						(peer.NamespaceSelector != nil || policy.Namespace == c.Set.Namespace)
-				}))
+			return netpolicy.CoversPort(rule.Ports, c.proxy.Port, c.proxy.PortName) && netpolicy.CoversPod(rule.To, policy.Namespace, namespaceLabels, pod)
 		})
 	}
 	for _, policy := range policies {

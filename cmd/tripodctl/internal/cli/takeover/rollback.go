@@ -100,7 +100,9 @@ func (t *Takeover) findRollback(ctx context.Context) (possible bool, _ error) {
 			"run this command with --cluster %[2]s", t.Set, by)
 	}
 	t.rollingBack = marked || t.Rollback
-	return marked || noDataset == nil, nil
+	// A takeover that waits for load balancers has only created their Placement.
+	onlyPlaced := CreatedByProtect(&placement) && len(placement.Spec.Overrides) == 0 && apierrors.IsNotFound(t.hub.Get(ctx, t.Set, &appsv1.StatefulSet{}))
+	return marked || noDataset == nil || onlyPlaced, nil
 }
 
 func (t *Takeover) markPlacement(ctx context.Context, rollingBack bool) error {
@@ -203,7 +205,8 @@ func (t *Takeover) awaitOriginal(ctx context.Context) error {
 // deleteHubObjects keeps the objects that were there before the takeover. The main Placement goes last.
 func (t *Takeover) deleteHubObjects(ctx context.Context) error {
 	budget, err := BudgetObjects(ctx, t.hub, t.Set)
-	if err := cmp.Or(err, procedure.DeleteAndAwait(ctx, t.hub, budget...)); err != nil {
+	policies, policiesErr := PolicyObjects(ctx, t.hub, t.Set)
+	if err := cmp.Or(err, policiesErr, procedure.DeleteAndAwait(ctx, t.hub, slices.Concat(budget, policies)...)); err != nil {
 		return err
 	}
 	needs, main := &v1alpha1.Placement{ObjectMeta: t.named(t.Set.Name + needsSuffix)}, &v1alpha1.Placement{ObjectMeta: t.named(t.Set.Name)}

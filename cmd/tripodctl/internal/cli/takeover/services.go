@@ -100,7 +100,7 @@ func (c *serviceConversion) checkFleet(ctx context.Context, hubOutdated bool) er
 			return fmt.Errorf("the agent in cluster %s lacks the permissions of the feature \"traffic\" (ClusterRole tripod-agent-traffic). "+
 				"Apply the output of `tripodctl agent-manifest %[1]s --upgrade` there, and run this command again", e.Cluster)
 		}
-		if err := checkAddress(ctx, api, e); err != nil {
+		if err := checkAddress(ctx, api, e); err != nil && !c.hasLoadBalancers(ctx) { // The agent accepts a load balancer's address.
 			return err
 		}
 	}

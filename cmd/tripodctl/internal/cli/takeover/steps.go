@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -44,6 +45,7 @@ func (t *Takeover) addDatabaseSteps(s *procedure.Steps) {
 	t.addRestrictionSteps(s)
 	s.Add(t.optIn, "label namespace %s in %s, so that the hub may manage objects in it", t.Set.Namespace, strings.Join(t.all(), ", "))
 	t.addCleanupSteps(s)
+	t.addLoadBalancerStep(s)
 	if len(t.objects) > 0 {
 		var names []string
 		for _, o := range t.objects {
@@ -57,9 +59,11 @@ func (t *Takeover) addDatabaseSteps(s *procedure.Steps) {
 		"Clients must reconnect. If the database does not start, the command rolls back", t.pod().Name)
 }
 
-// create leaves what is there: the passwords of an earlier attempt may be in use.
-func (t *Takeover) create(ctx context.Context) error {
-	for _, o := range t.objects {
+func (t *Takeover) create(ctx context.Context) error { return t.createAll(ctx, t.objects) }
+
+// createAll leaves what is there: the passwords of an earlier attempt may be in use.
+func (t *Takeover) createAll(ctx context.Context, objects []*unstructured.Unstructured) error {
+	for _, o := range objects {
 		if err := t.createOnce(ctx, o); err != nil {
 			return fmt.Errorf("cannot create %s %s in the hub: %w", o.GetKind(), o.GetName(), err)
 		}

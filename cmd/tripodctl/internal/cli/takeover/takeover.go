@@ -49,6 +49,15 @@ type Request struct {
 	Proxy, ProxyImage string
 	// NodePortFirewalled is the user's statement that only the clusters' nodes can reach Port.
 	NodePortFirewalled bool
+	// ReplicaService is a value of --replica-service, or empty for ReplicaNodePort.
+	ReplicaService          string
+	LoadBalancerAnnotations map[string]string
+	// AllowFrom lists the networks that may connect to the replicas' addresses.
+	AllowFrom []string
+	// AllowAllPods accepts that pods can bypass the database's NetworkPolicies through another cluster's replica.
+	AllowAllPods bool
+	// keepSource is the result of checkReplicaAccess.
+	keepSource bool
 	// Workloads selects the workloads that move with the primary, by keyword or as KIND/NAME. Empty means workloadsAuto.
 	Workloads []string
 	// URL is a URL of the application that responds only if the application can use the database. It may be empty.
@@ -79,7 +88,9 @@ type Takeover struct {
 	// objects are for the hub; there are none when an earlier attempt, or the user, has applied them.
 	objects []*unstructured.Unstructured
 	// printed are objects with the changes that services and workloads make in the hub.
-	printed   []*unstructured.Unstructured
+	printed []*unstructured.Unstructured
+	// render sets objects and printed from the replicas' current addresses.
+	render    func(context.Context) error
 	services  serviceConversion
 	workloads standbyWorkloads
 	url       applicationURL
@@ -221,6 +232,7 @@ func (t *Takeover) plan(ctx context.Context) error {
 	if t.GuardImage != "" {
 		t.checkAdmission(ctx, set)
 	}
+	t.checkEarlierLoadBalancers(ctx)
 	given := s.parameters(&t.findings)
 	given["credentialsSecret"] = t.credentials()
 	for i, m := range members {
@@ -241,7 +253,14 @@ func (t *Takeover) plan(ctx context.Context) error {
 	if t.services.detached {
 		request.Host = "" // The GlobalService exists, and joins the Application after the restart.
 	}
-	objects := request.manifests(set, s, members, needs, t.budgetManifests(ctx, set)...)
+	budget := t.budgetManifests(ctx, set)
+	t.render = func(ctx context.Context) error {
+		return t.setManifests(request.manifests(set, s, members, needs, slices.Concat(budget, t.services.policyManifests(ctx))...))
+	}
+	return t.render(ctx)
+}
+
+func (t *Takeover) setManifests(objects []client.Object) (err error) {
 	if t.objects, err = allWritten(t.hub, objects); err != nil {
 		return err
 	}

@@ -83,6 +83,8 @@ func (a *applicationURL) plan(ctx context.Context) error {
 		a.probe = probe
 	case slices.ContainsFunc(routes.Items, func(g v1alpha1.GlobalService) bool { return g.Name == probe.Service && !CreatedByProtect(&g) }):
 		a.miss("GlobalService %s already exists for another host. Use that host in --url, or create a GlobalService for %s", probe.Service, host)
+	case a.hasLoadBalancers(ctx):
+		a.miss("--url needs the application's addresses, which the replicas' load balancers do not provide. First create a GlobalService for %s", host)
 	default:
 		a.probe, a.generated = probe, Request{Set: client.ObjectKey{Namespace: a.Set.Namespace, Name: probe.Service}, Host: host}.globalService(a.members)
 		for i := range a.generated.Spec.Endpoints {
