@@ -150,6 +150,11 @@ test-mysql: ## Real MySQL 8.0 and 8.4 under real guards: failures, errant transa
 test-applications: toolbox build clients gitea miniflux ## Miniflux, MediaWiki, Gitea and a Java service, from protect to a second protect; ONLY=Gitea; needs micromamba
 	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 1h -v -run '^TestS196$(ONLY)'
 
+.PHONY: test-hardened
+test-hardened: SETS = tests
+test-hardened: toolbox build clients policy-controller ## Default-deny policies, Pod Security restricted, quotas and a private registry; who can connect after protect
+	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 30m -v -run '^TestS20[89]'
+
 .PHONY: test-mcs
 test-mcs: toolbox build mcs-conformance ## Multi-cluster Services in a lab: failures, and the upstream conformance suite, whose report goes to _scenarios/mcs
 	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 30m -v -run '^TestS10[23]'

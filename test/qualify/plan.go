@@ -80,7 +80,7 @@ func targets() []check {
 }
 
 // subsetTargets only select tests that the plan has anyway: the first is a part of `make test`, and the others run scenarios.
-var subsetTargets = []string{"test-unit", "test-applications", "test-cloudnativepg", "test-mcs"}
+var subsetTargets = []string{"test-unit", "test-applications", "test-cloudnativepg", "test-hardened", "test-mcs"}
 
 // notTests matches the test functions that are benchmarks or tools. They are skipped unless a flag asks for them.
 var notTests = regexp.MustCompile(`^Test(Bench.*|Cost.*|KeepFleet|Replay)$`)

@@ -47,6 +47,13 @@ func takeovers() []Scenario {
 			Passes: "The [application starts](drills.md#start-the-application) only with enforcement, and the wrong password fails the drill. " +
 				"No write reaches production, no connection reaches a partner, and no CronJob starts. A client that a policy denies cannot use the proxy.",
 			Proofs: []Proof{sometimes("TestS200ADrillStartsTheApplicationOnlyInIsolation")}},
+		{ID: "S208", Disaster: "Clients that a database rejected try each of its addresses after `tripodctl protect`, and after a switchover",
+			Passes: "No such client [can log in](replica-access.md), whether the replicas have node ports or load balancers. The application still can.",
+			Proofs: []Proof{sometimes("TestS208ProtectionAdmitsNoNewClient")}},
+		{ID: "S209", Disaster: "The clusters [deny all traffic by default](replica-access.md#default-deny-clusters), enforce Pod Security `restricted` and quotas, " +
+			"and pull from a private registry",
+			Passes: "Both charts install. `tripodctl protect`, a drill, a release and a failover succeed, and no row is lost.",
+			Proofs: []Proof{sometimes("TestS209TripodWorksInHardenedClusters")}},
 		{ID: "S100", Disaster: "A database moves while an unmodified application uses its Services",
 			Passes: "The application moves with the primary, and keeps writing through the same Service names.",
 			Proofs: []Proof{sometimes("TestS100AnUnchangedApplicationFollowsItsDatabase")}},

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/registry"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
 	"tripod.dev/tripod/deploy/image"
@@ -96,13 +97,15 @@ func TestS136APulledImageStartsWithoutItsRegistry(t *testing.T) {
 	expect(direct, "pods", "{.items[*].status.containerStatuses}", `"ready":true`)
 }
 
+var registryUser = &authn.Basic{Username: "puller", Password: "secret"}
+
 // startImageRegistry serves the image web:1, whose layer no node has, and requires a password.
 func startImageRegistry(t *testing.T, host string) *http.Server {
 	socket, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 	noError(t, err)
-	store, user := registry.New(registry.Logger(log.New(io.Discard, "", 0))), &authn.Basic{Username: "puller", Password: "secret"}
+	store := registry.New(registry.Logger(log.New(io.Discard, "", 0)))
 	server := &http.Server{Addr: socket.Addr().String(), Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, password, _ := r.BasicAuth(); password != user.Password {
+		if _, password, _ := r.BasicAuth(); password != registryUser.Password {
 			w.Header().Set("WWW-Authenticate", `Basic realm="lab"`)
 			w.WriteHeader(http.StatusUnauthorized)
 			return
@@ -111,15 +114,23 @@ func startImageRegistry(t *testing.T, host string) *http.Server {
 	})}
 	t.Cleanup(func() { server.Close() })
 	go server.Serve(socket)
+	pushImage(t, server.Addr+"/web:1", newPauseImage(t))
+	return server
+}
 
+// newPauseImage has a layer that no node has.
+func newPauseImage(t *testing.T) v1.Image {
 	binary, err := os.ReadFile(filepath.Join(binDir(t), "pause"))
 	noError(t, err)
 	web, err := image.Of(1, image.File{Path: "pause", Mode: 0o755, Content: binary}, image.File{Path: "built", Content: []byte(time.Now().String())})
 	noError(t, err)
-	tag, err := name.NewTag(server.Addr+"/web:1", name.Insecure)
+	return web
+}
+
+func pushImage(t *testing.T, reference string, content v1.Image) {
+	tag, err := name.NewTag(reference, name.Insecure)
 	noError(t, err)
-	noError(t, remote.Write(tag, web, remote.WithAuth(user), remote.WithContext(t.Context()), remote.WithTransport(&http.Transport{})))
-	return server
+	noError(t, remote.Write(tag, content, remote.WithAuth(registryUser), remote.WithContext(t.Context()), remote.WithTransport(&http.Transport{})))
 }
 
 func (f *Fleet) allowPlainHTTPRegistry(t *testing.T, node, host string) {

@@ -25,6 +25,7 @@ var topics = []struct{ title, feature, scenarios string }{
 	{"Volumes and standby applications", "volumes", "S50 S51 S52 S53 S54 S55 S124 S125 S126 S127 S128"},
 	{"Backups", "backups", "S56 S57 S58 S59 S120 S121 S203"},
 	{"Adopting, upgrading and removing Tripod", "install", "S47 S48 S49 S63 S64 S65 S148 S149 S193 S204 S205"},
+	{"Hardened clusters", "install", "S208 S209"},
 	{"Other projects' applications", "applications", "S192 S196"},
 	{"CloudNativePG", "cloudnativepg", "S146 S147 S150"},
 	{"MariaDB", "mariadb", "S70 S71 S72 S79"},
@@ -47,7 +48,7 @@ var programs = []struct{ target, scenarios string }{
 	{"mcs-conformance", "S103"},
 	{"miniflux", "S195 S196 S200"},
 	{"otlp-receiver", "S69"},
-	{"policy-controller", "S200"},
+	{"policy-controller", "S200 S208 S209"},
 	{"velero", "S56 S57 S58 S59 S62 S120 S121 S203"},
 }
 
