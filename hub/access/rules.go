@@ -43,12 +43,11 @@ type Catalog interface {
 	WaitSynced(ctx context.Context) error
 	Clusters() []*v1alpha1.Cluster
 	Namespace(name string) *corev1.Namespace
-	Namespaces() []*corev1.Namespace
 	PlacementsIn(namespace string) []*v1alpha1.Placement
 	Resource(kind schema.GroupVersionKind) (placement.Resource, bool, error)
 }
 
-// Config configures Rules. Every field except CanStage, SupportsOrders and SupportsApprovals is required.
+// Config configures Rules. Every field except CanStage, SupportsOrders, SupportsApprovals and Namespaces is required.
 type Config struct {
 	Server  Server
 	Catalog Catalog
@@ -66,6 +65,8 @@ type Config struct {
 	SupportsOrders func() bool
 	// SupportsApprovals reports whether every hub member enforces required approvals. The default is true.
 	SupportsApprovals func() bool
+	// Namespaces lists the namespaces of the Catalog. Without it, the Jobs of recovery plans need no approvals.
+	Namespaces func() []*corev1.Namespace
 	// Reach limits the addresses of steps.
 	Reach reach.Limits
 	// EvidenceKey is the ConfigMap of tripod-system that verifies evidence, and EvidenceOf names
