@@ -21,7 +21,7 @@ func (f *fleet) asUser(c *center) []string {
 		return nil
 	}
 	passwd := filepath.Join(c.dir, "passwd")
-	must(f.t, os.WriteFile(passwd, nil, 0o666))
+	must(f.t, os.WriteFile(passwd, []byte("root:x:0:0::/:\n"), 0o666)) // The tests log in to MySQL as UID 0.
 	must(f.t, os.Chmod(passwd, 0o666))
 	must(f.t, applyFSGroup(f.volume(c.name), arbitraryUID))
 	return []string{"sh", "-c", `mount --bind "$0" /etc/passwd && exec "$@"`, passwd,
