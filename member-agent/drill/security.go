@@ -11,15 +11,23 @@ import (
 // runLikeStandby gives the drill's pod the users and groups of the standby's pod.
 func runLikeStandby(pod, standby *corev1.PodSpec) {
 	pod.SecurityContext = standby.SecurityContext.DeepCopy()
-	// The guard of an earlier release creates no passwd file, so only a standby that mounts one proves that it exists.
-	if slices.ContainsFunc(standby.Containers[0].VolumeMounts, guardpod.IsPasswdMount) {
+	nonRoot := guardpod.IsNonRoot(pod, &pod.Containers[0])
+	if mountsGuardsPasswd(standby) {
 		guardpod.MountPasswd(&pod.Containers[0], pod.InitContainers[0].VolumeMounts[0].Name)
 	}
 	for _, volume := range pod.Volumes {
 		if volume.Secret != nil {
-			volume.Secret.DefaultMode = guardpod.SecretMode(guardpod.IsNonRoot(pod, &pod.Containers[0]))
+			volume.Secret.DefaultMode = guardpod.SecretMode(nonRoot)
 		}
 	}
+}
+
+// mountsGuardsPasswd proves that the standby's guard creates a passwd file, which that of an earlier release does not.
+func mountsGuardsPasswd(standby *corev1.PodSpec) bool {
+	return slices.ContainsFunc(standby.Containers[0].VolumeMounts, func(m corev1.VolumeMount) bool {
+		return guardpod.IsPasswdMount(m) &&
+			slices.ContainsFunc(standby.InitContainers[0].VolumeMounts, func(installed corev1.VolumeMount) bool { return installed.Name == m.Name })
+	})
 }
 
 // helperUser is the UID of the containers that only run tripod-guard. It is nil if the standby leaves its UID to an

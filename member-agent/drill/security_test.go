@@ -14,7 +14,8 @@ import (
 func TestTheDrillOfARestrictedStandbyIsRestricted(t *testing.T) {
 	set := &appsv1.StatefulSet{}
 	standby := &set.Spec.Template.Spec
-	*standby = corev1.PodSpec{InitContainers: []corev1.Container{{Name: "guard"}}, Containers: []corev1.Container{{Name: "database"}},
+	*standby = corev1.PodSpec{InitContainers: []corev1.Container{{Name: "guard", VolumeMounts: []corev1.VolumeMount{{Name: "program"}}}},
+		Containers:      []corev1.Container{{Name: "database"}},
 		SecurityContext: &corev1.PodSecurityContext{SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault}}}
 	guardpod.Restrict(standby, &standby.InitContainers[0], guardpod.User{Assigned: true})
 	guardpod.Restrict(standby, &standby.Containers[0], guardpod.User{Assigned: true})

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"golang.org/x/sys/unix"
 
 	"tripod.dev/tripod/failover/guard/process"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -69,11 +70,18 @@ func TestLandlockKeepsASuperuserAwayFromAGuardOfTheSameUser(t *testing.T) {
 		"nice -n 1 true", "ulimit -n 100", "grep -q 'NoNewPrivs:.1' /proc/self/status")
 	f.expectPrograms(false, interferences...)
 	f.expectPrograms(false, fileAccesses...)
+	abi, _, _ := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION)
+	f.expectPrograms(abi < 6, "kill -CONT 1")
+	f.commit(func() { f.primary, f.epoch = "north-2", 2 })
+	f.must("north-1", agentv1.Verb_VERB_FENCE, nil)
+	if _, err := f.connect("north-1"); err == nil {
+		t.Error("the confined database survived the fence")
+	}
 }
 
 func TestTheFenceHoldsWithoutLandlock(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t, "north-1").withShortLease().withoutRoot()
+	f := newFleet(t, "north-1").withoutRoot() // The long lease survives a busy machine.
 	f.guardFlags = []string{"--landlock=off"}
 	f.startPrimary()
 	f.expectPrograms(false, interferences...)

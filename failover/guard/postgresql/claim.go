@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"syscall"
 
 	"tripod.dev/tripod/failover/guard/internal/dirmode"
 	"tripod.dev/tripod/failover/guard/internal/passwd"
@@ -16,7 +17,8 @@ func (p *place) claim() error {
 	if err := p.checkOwner(); err != nil {
 		return err
 	}
-	errs := []error{dirmode.UndoFSGroup(p.data())}
+	dirmode.UndoFSGroup(p.data())
+	var errs []error
 	for path, mode := range map[string]fs.FileMode{p.data(): 0o700, p.volume.Path("run"): 0o700, p.passfile(): 0o600, p.served(): 0o600} {
 		if info, err := os.Stat(path); err == nil && info.Mode()&0o027 != 0 {
 			errs = append(errs, os.Chmod(path, mode))
@@ -29,15 +31,18 @@ func (p *place) claim() error {
 	for _, directory := range append(dirmode.ParentsOnClaim(p.volume.Path()), p.volume.Path(), p.volume.Path("tripod")) {
 		errs = append(errs, dirmode.AllowTraversal(directory))
 	}
-	_, err := passwd.Ensure(uid, gid, "postgres")
-	return errors.Join(append(errs, err)...)
+	if _, err := passwd.Ensure(uid, gid, "postgres"); os.Getenv("NSS_WRAPPER_PASSWD") == "" { // nss_wrapper can supply the name instead.
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
 }
 
 // checkOwner explains what PostgreSQL would refuse at its start. Only root could change the owner.
 func (p *place) checkOwner() error {
-	if info, err := os.Stat(p.data()); err == nil && os.Geteuid() != 0 && dirmode.Owner(info) != os.Geteuid() {
+	var data syscall.Stat_t
+	if syscall.Stat(p.data(), &data) == nil && os.Geteuid() != 0 && int(data.Uid) != os.Geteuid() {
 		return fmt.Errorf("the data directory %s belongs to UID %d, but tripod-guard runs as UID %d. Set the container's runAsUser to %[2]d, "+
-			"or change the owner of the volume's files, as docs/non-root.md describes", p.data(), dirmode.Owner(info), os.Geteuid())
+			"or change the owner of the volume's files, as docs/non-root.md describes", p.data(), data.Uid, os.Geteuid())
 	}
 	return nil
 }

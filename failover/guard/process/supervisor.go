@@ -16,7 +16,7 @@ import (
 )
 
 // Spec is a program to run. It gets a session of its own, and SIGKILL when the
-// guard dies.
+// guard dies, either directly or with the PID namespace.
 type Spec struct {
 	Path string
 	Args []string // without the program's own name

@@ -34,10 +34,7 @@ func Open(dir string) (*Volume, error) {
 		lock.Close()
 		return nil, fmt.Errorf("volume %s is locked by another tripod-guard process, which must be stopped first: %w", dir, err)
 	}
-	if err := dirmode.UndoFSGroup(filepath.Join(dir, "tripod")); err != nil {
-		lock.Close()
-		return nil, openError(dir, err)
-	}
+	dirmode.UndoFSGroup(filepath.Join(dir, "tripod"))
 	return &Volume{dir: dir, lock: lock}, nil
 }
 

@@ -3,12 +3,9 @@
 package dirmode
 
 import (
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 )
@@ -37,33 +34,21 @@ func ParentsOnClaim(volume string) (parents []string) {
 }
 
 // UndoFSGroup removes the group permissions that the kubelet has added to a directory and to the files
-// directly in it. PostgreSQL rejects a data directory, a key or a password file that has them. A file of
-// another user stays as it is, because a guard without root needs those permissions to use it.
-func UndoFSGroup(directory string) error {
-	entries, err := os.ReadDir(directory)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+// directly in it. PostgreSQL rejects a data directory, a key or a password file that has them.
+// It ignores errors, because some storage has fixed modes, and a guard without root cannot change root's files.
+func UndoFSGroup(directory string) {
+	entries, _ := os.ReadDir(directory)
 	for _, entry := range entries {
-		if info, statErr := entry.Info(); statErr == nil && info.Mode().IsRegular() {
-			err = errors.Join(err, resetGroup(filepath.Join(directory, entry.Name()), info))
+		if entry.Type().IsRegular() {
+			resetGroup(filepath.Join(directory, entry.Name()))
 		}
 	}
-	info, statErr := os.Stat(directory)
-	if statErr != nil {
-		return statErr
-	}
-	return errors.Join(err, resetGroup(directory, info))
+	resetGroup(directory)
 }
 
 // resetGroup gives the group of a group-writable file the permissions of other users.
-func resetGroup(path string, info fs.FileInfo) error {
-	mode, self := info.Mode().Perm(), os.Geteuid()
-	if mode&0o020 == 0 || self != 0 && self != Owner(info) {
-		return nil
+func resetGroup(path string) {
+	if info, err := os.Stat(path); err == nil && info.Mode()&0o020 != 0 {
+		_ = os.Chmod(path, info.Mode()&0o707|info.Mode()&0o007<<3)
 	}
-	return os.Chmod(path, mode&0o707|mode&0o007<<3)
 }
-
-// Owner returns the UID that owns a file.
-func Owner(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }
