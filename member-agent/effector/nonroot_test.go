@@ -55,7 +55,7 @@ var interferences = []string{"cat /proc/1/environ", "true </proc/1/mem", "true >
 	"renice -n 19 -p 1", "renice -n 19 -u $(id -u)", "chrt --idle -p 0 1", "taskset -p 1 1", "ionice -c 3 -p 1"}
 
 // Only Landlock makes these programs fail.
-var fileAccesses = []string{"cat CENTER/credentials/tls.key", "cat CENTER/secrets/client-password", "true >>STATE", "truncate -s +0 STATE",
+var fileAccesses = []string{"true <CENTER/credentials/tls.key", "true <CENTER/secrets/client-password", "true >>STATE", "truncate -s +0 STATE",
 	"ln STATE link", "cp STATE copy && mv copy STATE", "mv VOLUME/tripod VOLUME/moved && mv VOLUME/moved VOLUME/tripod"}
 
 func TestLandlockKeepsASuperuserAwayFromAGuardOfTheSameUser(t *testing.T) {
@@ -101,12 +101,15 @@ func TestTheFenceHoldsWithoutLandlock(t *testing.T) {
 	f.powerOff("north-1")
 	must(t, os.WriteFile(f.volume("north-1", "tripod", "state.json"), []byte(`{"incarnation": 1, "epoch": 1, "held": 1, "formed": true}`), 0o600))
 	f.comeBack("north-1")
-	r := f.direct("north-1", agentv1.Verb_VERB_PROMOTE, 5*time.Second, func(d *agentv1.Directive) {
-		d.Epoch, d.Role.Epoch, d.Role.Role, d.Role.Primary = 1, 1, agentv1.Role_ROLE_PRIMARY, "north-1"
+	wait(t, time.Minute, "a promotion at the old epoch is refused", func() bool { // It fails until the guard has reconnected.
+		r := f.direct("north-1", agentv1.Verb_VERB_PROMOTE, 5*time.Second, func(d *agentv1.Directive) {
+			d.Epoch, d.Role.Epoch, d.Role.Role, d.Role.Primary = 1, 1, agentv1.Role_ROLE_PRIMARY, "north-1"
+		})
+		if _, err := f.connect("north-1"); r.GetOutcome() == agentv1.Outcome_OUTCOME_DONE || err == nil {
+			t.Fatal("the former primary runs again")
+		}
+		return r.GetOutcome() == agentv1.Outcome_OUTCOME_REFUSED
 	})
-	if _, err := f.connect("north-1"); r.GetOutcome() != agentv1.Outcome_OUTCOME_REFUSED || err == nil {
-		t.Errorf("the promotion at the old epoch was %v, and a client got %v", r.GetOutcome(), err)
-	}
 }
 
 func TestASignalThatEndsTheGuardEndsTheDatabase(t *testing.T) {
