@@ -114,6 +114,7 @@ func run(ctx context.Context, f flags, kind guard.Kind) error {
 	if f.confinement, err = f.sandbox(); err != nil {
 		return err
 	}
+	f.guard.KeyExposure = keyExposure(credentials.Key, f.place.User, f.confinement)
 	return f.with(ctx, kind, func(d guard.Database) error {
 		g, err := guard.New(f.guard, d.Parts)
 		if err != nil {

@@ -3,9 +3,10 @@ package main
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
+	"syscall"
 
 	"tripod.dev/tripod/failover/guard/process"
 )
@@ -31,8 +32,22 @@ func (f *flags) sandbox() (*process.Sandbox, error) {
 		return nil, errors.New("--landlock is require, but Landlock is unavailable. Use a node with Linux 6.2 or newer that has Landlock enabled, " +
 			"and a seccomp profile that allows it")
 	}
-	if !landlock {
-		slog.Warn("Landlock is not in use, so a database superuser can read the guard's key and edit its state file; see docs/non-root.md")
-	}
 	return &process.Sandbox{Landlock: landlock, Secret: []string{f.credentials, f.place.Secrets}, State: filepath.Join(f.volume, "tripod")}, nil
+}
+
+// keyExposure says why a program that a database superuser starts could read the guard's key, or returns "".
+func keyExposure(key string, database *syscall.Credential, sandbox *process.Sandbox) string {
+	const risk = "a database superuser can read the key of tripod-guard and falsely confirm a fence, because "
+	if sandbox != nil && !sandbox.Landlock {
+		return risk + "the guard has the database's user and does not use Landlock. Use a node with Linux 6.2 or newer (see docs/non-root.md)"
+	}
+	var file syscall.Stat_t
+	if database == nil || syscall.Stat(key, &file) != nil {
+		return ""
+	}
+	inGroup := file.Gid == database.Gid || slices.Contains(database.Groups, file.Gid)
+	if file.Mode&syscall.S_IROTH != 0 || inGroup && file.Mode&syscall.S_IRGRP != 0 {
+		return risk + "the pod's fsGroup or the Secret's defaultMode lets the database's user read it. Run `tripodctl drop-root`"
+	}
+	return ""
 }

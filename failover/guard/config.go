@@ -25,6 +25,8 @@ type Config struct {
 	// Address is HOST:PORT where the pods of this cluster reach the database.
 	Address string
 	Version string
+	// KeyExposure says why the database can read the guard's key, or is empty. Preflight shows it as a warning.
+	KeyExposure string
 
 	Tick   time.Duration
 	Margin time.Duration

@@ -318,6 +318,9 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 	if len(m.Alternates) > 0 {
 		status.WaitsFor, status.Quorum = nil, slices.Concat(m.WaitsFor, m.Alternates)
 	}
+	if g.cfg.KeyExposure != "" {
+		status.Checks = append(status.Checks, &agentv1.CopyCheck{Name: "GuardKey", Problem: g.cfg.KeyExposure, Advisory: true})
+	}
 	g.parts.Dialect.Tell(status)
 	return status
 }

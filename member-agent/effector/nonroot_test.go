@@ -70,6 +70,9 @@ func TestLandlockKeepsASuperuserAwayFromAGuardOfTheSameUser(t *testing.T) {
 		"nice -n 1 true", "ulimit -n 100", "grep -q 'NoNewPrivs:.1' /proc/self/status")
 	f.expectPrograms(false, interferences...)
 	f.expectPrograms(false, fileAccesses...)
+	if warning := f.check("north-1", "GuardKey"); warning != nil {
+		t.Errorf("preflight warns although the key is safe: %v", warning)
+	}
 	abi, _, _ := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION)
 	f.expectPrograms(abi < 6, "kill -CONT 1")
 	f.commit(func() { f.primary, f.epoch = "north-2", 2 })
@@ -86,6 +89,7 @@ func TestTheFenceHoldsWithoutLandlock(t *testing.T) {
 	f.startPrimary()
 	f.expectPrograms(false, interferences...)
 	f.expectPrograms(true, fileAccesses...)
+	f.checks("north-1", "GuardKey", "Landlock")
 
 	t.Log("the superuser signals the guard, detaches a process and forges the state file, and the lease still ends everything")
 	l := &ledger{}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/failover/driver/internal/eta"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -73,7 +74,7 @@ func (d *Driver) explain(set driver.Dataset, status *agentv1.GuardStatus, o *dri
 			}
 		}
 		o.Checks = slices.Concat(guardChecks(set, status, r.size, r.inspection.LowVolumes), withUnarchivedWAL(r.checks, r.inspection.UnarchivedWAL),
-			r.inspection.collationChecks(set), commitModuleCheck(o))
+			r.inspection.collationChecks(set), commitModuleCheck(o), guardclient.Checks(status))
 	})
 	if o.Message == "" {
 		o.Message = dataRisk(o.Checks)

@@ -59,7 +59,7 @@ func (d *Driver) checks(set driver.Dataset, status *agentv1.GuardStatus) []drive
 	if d.flavor.ChecksCrashes {
 		checks = append(checks, crashRecoveryCheck(status.GetCrashCheck()))
 	}
-	return withEnginesAsHazard(slices.Concat(checks, guardChecks(status), found.server, found.schema))
+	return withEnginesAsHazard(slices.Concat(checks, guardclient.Checks(status), found.server, found.schema))
 }
 
 // withEnginesAsHazard makes a failed check Engines fail DataSafety too, so that the hub withdraws the condition Protected.

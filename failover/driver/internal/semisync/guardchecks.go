@@ -4,22 +4,13 @@ import (
 	"context"
 	"fmt"
 
-	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/guardclient"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// guardChecks returns the preflight checks that the guard has run.
-func guardChecks(status *agentv1.GuardStatus) (checks []driver.Check) {
-	for _, c := range status.GetChecks() {
-		checks = append(checks, driver.Check{Name: c.GetName(), Problem: c.GetProblem(), Advisory: c.GetAdvisory()})
-	}
-	return checks
-}
-
 // promotionRefusal says why the guard would refuse to promote its replica, or is empty.
 func promotionRefusal(status *agentv1.GuardStatus) string {
-	for _, c := range guardChecks(status) {
+	for _, c := range guardclient.Checks(status) {
 		if c.Problem != "" && !c.Advisory {
 			return c.Problem
 		}
