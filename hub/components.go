@@ -3,6 +3,7 @@ package hub
 import (
 	"fmt"
 
+	"tripod.dev/tripod/hub/internal/datasettls"
 	"tripod.dev/tripod/hub/internal/fleetquota"
 	"tripod.dev/tripod/hub/term"
 	"tripod.dev/tripod/internal/cells/celltemplate"
@@ -28,6 +29,7 @@ var components = []component.Component{
 	capacity.Component,
 	cronjobs.Component,
 	history.Component,
+	datasettls.Component,
 }
 
 func (m *Member) componentMember() component.Member {

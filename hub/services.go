@@ -16,6 +16,7 @@ import (
 	"tripod.dev/tripod/failover/traffic/switchboard"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/hub/identity"
+	"tripod.dev/tripod/hub/internal/datasettls"
 	"tripod.dev/tripod/hub/internal/traffic"
 	"tripod.dev/tripod/hub/internal/verification"
 	"tripod.dev/tripod/hub/reach"
@@ -113,6 +114,7 @@ func (m *Member) openLeaderWork(context.Context) error {
 	if err != nil {
 		return err
 	}
+	signer.SignDatabases(datasettls.Issuer{Client: m.client})
 	notices, err := m.newNotices()
 	if err != nil {
 		return err

@@ -273,3 +273,17 @@ func (e *enrolment) GuardCertificate(ctx context.Context, namespace, dataset str
 	}
 	return certificate, present.authorityPEM, nil
 }
+
+// DatabaseCertificate implements effector.DatabaseCertificateSource.
+func (e *enrolment) DatabaseCertificate(ctx context.Context, namespace, dataset string, request []byte) ([]byte, error) {
+	hub, err := e.withCertificate()
+	if err != nil {
+		return nil, err
+	}
+	name := requestName(e.cluster, signerDatabase, namespace+"/"+dataset, request)
+	certificates, err := sign(ctx, hub, name, signerDatabase, request, certificatesv1.UsageServerAuth)
+	if err != nil {
+		return nil, fmt.Errorf("cannot request a server certificate for dataset %s/%s: %w", namespace, dataset, err)
+	}
+	return certificates, nil
+}

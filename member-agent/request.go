@@ -28,8 +28,9 @@ import (
 
 // Signers and names that the hub's policy for signing requests knows.
 const (
-	signerAgent = "tripod.dev/agent"
-	signerGuard = "tripod.dev/guard"
+	signerAgent    = "tripod.dev/agent"
+	signerGuard    = "tripod.dev/guard"
+	signerDatabase = "tripod.dev/database"
 
 	agentPrefix       = "tripod:agent:"
 	organisationAgent = "tripod:agents"

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/user"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -17,6 +18,7 @@ import (
 	"tripod.dev/tripod/failover/guard/builtin"
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/failover/guard/volume"
+	"tripod.dev/tripod/internal/dbtls"
 )
 
 // database is the flags that say which database runs where.
@@ -79,6 +81,9 @@ func (d *database) choose(fs *pflag.FlagSet) (kind guard.Kind, err error) {
 // with holds the volume and supervises the processes while work is done on the copy.
 func (d *database) with(ctx context.Context, kind guard.Kind, work func(guard.Database) error) (err error) {
 	at := d.place
+	if at.Apart { // a drill's pod has no guard Secret
+		at.IssuedTLS = filepath.Join(at.Secrets, dbtls.MaterialKey)
+	}
 	// 1. The volume first: its lock says that no other guard runs this copy.
 	if at.Volume, err = volume.Open(d.volume); err != nil {
 		return err

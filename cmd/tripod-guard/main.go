@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/internal/dbtls"
 	"tripod.dev/tripod/internal/drill/netcheck"
 )
 
@@ -110,7 +111,7 @@ func run(ctx context.Context, f flags, kind guard.Kind) error {
 		f.guard.Address += ":" + strconv.Itoa(f.place.Port)
 	}
 	f.guard.Identity, f.guard.Credentials, f.guard.Version, f.guard.Log = identity, credentials, version, log
-	f.guard.Driver, f.place.Cluster = kind.Name, identity.Cluster
+	f.guard.Driver, f.place.Cluster, f.place.IssuedTLS = kind.Name, identity.Cluster, filepath.Join(f.credentials, dbtls.MaterialKey)
 	if f.confinement, err = f.sandbox(); err != nil {
 		return err
 	}

@@ -397,6 +397,20 @@ groups:
     annotations:
       summary: Dataset {{ $labels.namespace }}/{{ $labels.dataset }} is not accepting writes.
       runbook: tripodctl apps
+  - alert: TripodDatabaseCertificateExpires
+    expr: max by (namespace, dataset, cluster) (tripod_dataset_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: The server certificate of {{ $labels.namespace }}/{{ $labels.dataset }} in cluster {{ $labels.cluster }} expires within 14 days.
+      runbook: docs/database-tls.md
+  - alert: TripodPeersNotVerified
+    expr: max by (namespace, dataset) (tripod_dataset_peers_verified) == 0
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: The replicas of {{ $labels.namespace }}/{{ $labels.dataset }} have a certificate problem. See the Dataset's condition PeersVerified.
+      runbook: docs/database-tls.md
   - alert: TripodDatasetUnprotected
     expr: min by (namespace, dataset) (tripod_dataset_condition{condition="Protected"}) == 0
     for: 10m

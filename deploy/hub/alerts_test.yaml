@@ -235,6 +235,22 @@ tests:
     exp_samples: [{labels: '{kind="agent",name="a"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_dataset_certificate_expiry_timestamp_seconds{namespace="pay",dataset="db",cluster="a"}', values: '1300000+0x9 1200000+0x60'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodDatabaseCertificateExpires"}', exp_samples: []}
+  - eval_time: 70m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodDatabaseCertificateExpires", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",dataset="db",cluster="a"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_dataset_peers_verified{namespace="pay",dataset="db"}', values: '1+0x9 0+0x60'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodPeersNotVerified"}', exp_samples: []}
+  - eval_time: 70m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodPeersNotVerified", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",dataset="db"}', value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'tripod_traffic_routes_behind{driver="DNS"}', values: '0+0x9 1+0x2'}
   promql_expr_test:
   - {eval_time: 9m, expr: 'ALERTS{alertname="TripodTrafficDriverBehind"}', exp_samples: []}

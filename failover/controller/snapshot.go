@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -220,7 +221,7 @@ func fromWire(d *agentv1.DatasetObservation, age time.Duration) failover.Observe
 	o.Synchronized, o.FencedPeers, o.VolumeID = d.GetSynchronized(), d.GetFencedPeers(), d.GetVolumeId()
 	o.FenceCIDRs, o.NodeAddresses = d.GetFenceCidrs(), d.GetNodeAddresses()
 	o.Crashes, o.GuardSilent, o.HeldEpoch, o.GuardPledges = d.GetCrashes(), d.GetGuardSilent(), d.GetHeldEpoch(), d.GetGuardPledges()
-	o.WriteLatency = time.Duration(d.GetWriteMillis()) * time.Millisecond
+	o.WriteLatency, o.Certificate = time.Duration(d.GetWriteMillis())*time.Millisecond, certificateFromWire(d.GetCertificate())
 	if f := d.GetFault(); f != nil {
 		o.Fault = failover.Fault{Reason: v1alpha1.FaultReason(f.GetReason()), Message: f.GetMessage(),
 			Lasted: time.Duration(f.GetMillis()) * time.Millisecond, Epoch: f.GetEpoch()}
@@ -238,6 +239,20 @@ func fromWire(d *agentv1.DatasetObservation, age time.Duration) failover.Observe
 		}
 	}
 	return o
+}
+
+func certificateFromWire(c *agentv1.ServerCertificate) *v1alpha1.MemberCertificate {
+	if c == nil {
+		return nil
+	}
+	certificate := &v1alpha1.MemberCertificate{Phase: v1alpha1.TLSPhase(c.GetPhase()), Revision: c.GetRevision(), Problem: c.GetProblem()}
+	if c.GetNotAfterUnix() != 0 {
+		certificate.NotAfter, certificate.Trust = new(metav1.Unix(c.GetNotAfterUnix(), 0)), v1alpha1.CertificateUntrusted
+	}
+	if c.GetTrusted() {
+		certificate.Trust = v1alpha1.CertificateTrusted
+	}
+	return certificate
 }
 
 var roles = map[agentv1.Role]v1alpha1.Role{

@@ -27,6 +27,9 @@ func (p Parts) withDefaults() Parts {
 	if p.Unqueryable == nil {
 		p.Unqueryable = absent{}
 	}
+	if p.Certificates == nil {
+		p.Certificates = absent{}
+	}
 	if p.TestWrite == nil {
 		p.TestWrite = func() error { return nil }
 	}
@@ -51,6 +54,8 @@ func (absent) Hear(*agentv1.GuardCommand)              {}
 func (absent) Tell(*agentv1.GuardStatus)               {}
 func (absent) State() *agentv1.UnqueryableStandby      { return nil }
 func (absent) StopServingWAL()                         {}
+
+func (absent) Report() (*agentv1.ServerCertificate, string) { return nil, "" }
 
 func (absent) ServeWAL(context.Context) error {
 	return errors.New("tripod-guard cannot serve the log of this kind of database")

@@ -21,7 +21,7 @@ const watchInterval = 25 * time.Millisecond
 // stopTimeout bounds the orderly stop when the container is told to end.
 const stopTimeout = 20 * time.Second
 
-// Parts are what a guard acts through. Waits, Gate, Gauge, Tuner, Dialect, Verifier, Cell, Unqueryable and TestWrite may be nil.
+// Parts are what a guard acts through. Waits, Gate, Gauge, Tuner, Dialect, Verifier, Cell, Unqueryable, TestWrite and Certificates may be nil.
 type Parts struct {
 	Engine    Engine
 	Copier    Copier
@@ -47,7 +47,14 @@ type Parts struct {
 	// Unqueryable stands in for a standby that accepts no connections.
 	Unqueryable Unqueryable
 	// TestWrite writes durably to the volumes, other than the guard's own, that a commit waits for.
-	TestWrite func() error
+	TestWrite    func() error
+	Certificates Certificates
+}
+
+// Certificates describes the TLS certificates of a database.
+type Certificates interface {
+	// Report returns the server certificate, and the CAs with which the replica verifies others. It must not block.
+	Report() (served *agentv1.ServerCertificate, peerCA string)
 }
 
 // Guard runs one database. Its methods other than Run are called by the
@@ -298,6 +305,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 	_, reason := g.parts.Waits.Enforced()
 	awaits, settings, crashCheck := g.parts.Gate.Awaits(), g.parts.Tuner.SettingFacts(), g.parts.CrashCheck()
 	unqueryable := g.parts.Unqueryable.State()
+	certificate, peerCA := g.parts.Certificates.Report()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	m := g.core.Memory()
@@ -314,6 +322,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 		CopyId: m.CopyID, CanVerify: g.parts.Verifier != nil, Verifying: g.cancelVerify != nil || crashCheck != nil && !crashCheck.GetReplayStopped(),
 		Health: g.health.report(g.cfg.Clock(), g.cfg.Tick), SupportsQuorum: true, CanOwnSlots: g.parts.Cell != nil,
 		SupportsSemisyncQuorum: g.parts.SemisyncQuorum, CrashCheck: crashCheck, UnqueryableStandby: unqueryable, ConfirmsPledges: true,
+		Certificate: certificate, PeerCa: peerCA,
 	}
 	if len(m.Alternates) > 0 {
 		status.WaitsFor, status.Quorum = nil, slices.Concat(m.WaitsFor, m.Alternates)

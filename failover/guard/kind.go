@@ -46,6 +46,8 @@ type Place struct {
 	Port              int
 	// TLS is the directory that may hold the tls.crt and tls.key for clients.
 	TLS string
+	// IssuedTLS is the file in which the agent delivers the Dataset's CAs and the replica's certificate. It may be missing.
+	IssuedTLS string
 	// Adopt is the data directory of a database to take over, or is empty. AdoptBinlog is the base
 	// name of the binlog in it, if the database is a MySQL or MariaDB that writes one.
 	Adopt, AdoptBinlog string

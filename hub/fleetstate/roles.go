@@ -38,6 +38,7 @@ func roleGrant(d *v1alpha1.Dataset, self *v1alpha1.DatasetMember) *agentv1.RoleG
 		Protection: protection(d.EffectiveProtection()),
 
 		LosslessEpochs: slices.Clone(d.Status.LosslessEpochs),
+		Tls:            datasetTLS(d),
 	}
 	// Until a role change has settled, the committed set is the epoch before's:
 	// a replica must not take it for this one's.
@@ -58,6 +59,18 @@ func roleGrant(d *v1alpha1.Dataset, self *v1alpha1.DatasetMember) *agentv1.RoleG
 		}
 	}
 	return grant
+}
+
+func datasetTLS(d *v1alpha1.Dataset) *agentv1.DatasetTLS {
+	phase := d.TLSPhase()
+	if phase == "" {
+		return nil
+	}
+	granted := &agentv1.DatasetTLS{Phase: string(phase)}
+	if status := d.Status.TLS; status != nil {
+		granted.Revision, granted.Issuer = status.Revision, status.Issuer
+	}
+	return granted
 }
 
 func hasPrimary(d *v1alpha1.Dataset) bool {

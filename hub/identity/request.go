@@ -91,6 +91,8 @@ func (r request) judge() (grant, error) {
 		g, err = r.judgeAgent(peer)
 	case SignerGuard:
 		g, err = r.judgeGuard(peer)
+	case SignerDatabase:
+		g, err = r.judgeDatabase(peer)
 	default:
 		err = fmt.Errorf("signer %q is not one of the hub's certificate signers. Create a new request with another spec.signerName", r.signer)
 	}
@@ -136,7 +138,7 @@ func (r request) judgeAgent(peer Peer) (grant, error) {
 func (r request) judgeGuard(peer Peer) (grant, error) {
 	if peer.Kind != KindGuard {
 		return grant{}, fmt.Errorf("signer %s issues certificates to guards only (tripod-guard in database pods), not to %q. Request the common name %q",
-			SignerGuard, r.csr.Subject.CommonName, Guard("CLUSTER", "NAMESPACE", "DATASET"))
+			r.signer, r.csr.Subject.CommonName, Guard("CLUSTER", "NAMESPACE", "DATASET"))
 	}
 	if r.user != Agent(peer.Cluster) || !slices.Contains(r.groups, OrganisationAgents) {
 		return grant{}, fmt.Errorf("user %q may not request a certificate for tripod-guard in a database pod of cluster %q; only that cluster's "+
@@ -186,7 +188,7 @@ func (r request) checkUsages(l leaf) error {
 			return fmt.Errorf("key usage %q is not allowed in the certificate of %q: the allowed usages are %q", usage, l.commonName, allowed)
 		}
 	}
-	if !slices.Contains(r.usages, certificatesv1.UsageClientAuth) {
+	if slices.Contains(l.usages, x509.ExtKeyUsageClientAuth) && !slices.Contains(r.usages, certificatesv1.UsageClientAuth) {
 		return fmt.Errorf("the certificate of %q needs usage %q. Add it to spec.usages", l.commonName, certificatesv1.UsageClientAuth)
 	}
 	return nil

@@ -46,6 +46,7 @@ type Signer struct {
 	client    client.Client
 	now       func() time.Time
 	logger    *slog.Logger
+	databases DatabaseIssuer
 }
 
 // NewSigner makes a signer that works through the API server at config.
@@ -94,7 +95,7 @@ func (s *Signer) Run(ctx context.Context) error {
 }
 
 func isOurs(r *certificatesv1.CertificateSigningRequest) bool {
-	return r.Spec.SignerName == SignerAgent || r.Spec.SignerName == SignerGuard || isVouched(r)
+	return r.Spec.SignerName == SignerAgent || r.Spec.SignerName == SignerGuard || r.Spec.SignerName == SignerDatabase || isVouched(r)
 }
 
 // isOpen: neither signed nor refused.
@@ -134,6 +135,10 @@ func (s *Signer) handle(ctx context.Context, name string) error {
 		return s.signPerson(ctx, request)
 	}
 	parsed, granted, err := s.admit(ctx, request)
+	var certificate []byte
+	if err == nil {
+		certificate, err = s.issue(ctx, request, parsed, granted)
+	}
 	var no *refused
 	if errors.As(err, &no) {
 		s.logger.Info("refused a certificate signing request", "request", name, "user", request.Spec.Username, "reason", no.message)
@@ -142,7 +147,7 @@ func (s *Signer) handle(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return s.sign(ctx, request, parsed, granted)
+	return s.sign(ctx, request, certificate, granted)
 }
 
 // admit judges the request by itself and by what the hub knows, and consumes
@@ -167,7 +172,8 @@ func (s *Signer) admit(ctx context.Context, object *certificatesv1.CertificateSi
 		return request{}, grant{}, err
 	}
 	if granted.peer.Kind == KindGuard {
-		return parsed, granted, s.guarded(ctx, granted.peer)
+		_, err := s.guarded(ctx, granted.peer)
+		return parsed, granted, err
 	}
 	if secret == nil {
 		return parsed, granted, nil
@@ -192,41 +198,50 @@ func (s *Signer) cluster(ctx context.Context, name string) (*v1alpha1.Cluster, e
 	return cluster, nil
 }
 
-// guarded: a guard's certificate is good for one dataset that the cluster holds.
-func (s *Signer) guarded(ctx context.Context, peer Peer) error {
+// guarded returns the Dataset of a guard, whose cluster must be one of its members.
+func (s *Signer) guarded(ctx context.Context, peer Peer) (*v1alpha1.Dataset, error) {
 	dataset := &v1alpha1.Dataset{}
 	err := s.client.Get(ctx, client.ObjectKey{Namespace: peer.Namespace, Name: peer.Dataset}, dataset)
 	if apierrors.IsNotFound(err) {
-		return refuse("the hub has no dataset %s/%s, for which a database pod in cluster %q requested a certificate. Check whether the Dataset was deleted",
+		return nil, refuse("the hub has no dataset %s/%s, for which a database pod in cluster %q requested a certificate. "+
+			"Check whether the Dataset was deleted",
 			peer.Namespace, peer.Dataset, peer.Cluster)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot read dataset %s/%s: %w", peer.Namespace, peer.Dataset, err)
+		return nil, fmt.Errorf("cannot read dataset %s/%s: %w", peer.Namespace, peer.Dataset, err)
 	}
 	for _, member := range dataset.Spec.Members {
 		if member.Cluster == peer.Cluster {
-			return nil
+			return dataset, nil
 		}
 	}
-	return refuse("no certificate was issued, because dataset %s/%s has no replica in cluster %q. Add the cluster to the Dataset's spec.members",
+	return nil, refuse("no certificate was issued, because dataset %s/%s has no replica in cluster %q. Add the cluster to the Dataset's spec.members",
 		peer.Namespace, peer.Dataset, peer.Cluster)
 }
 
-// sign approves the request and issues the certificate.
-func (s *Signer) sign(ctx context.Context, object *certificatesv1.CertificateSigningRequest, parsed request, granted grant) error {
+// issue returns the certificate of an admitted request, in PEM.
+func (s *Signer) issue(ctx context.Context, object *certificatesv1.CertificateSigningRequest, parsed request, granted grant) ([]byte, error) {
+	if parsed.signer == SignerDatabase {
+		return s.issueDatabase(ctx, parsed, granted.peer)
+	}
+	granted.leaf.validity = validity(object)
+	der, err := s.authority().issue(granted.leaf, parsed.csr.PublicKey, s.now())
+	if err != nil {
+		return nil, fmt.Errorf("cannot sign the certificate: %w", err)
+	}
+	return encodeCertificate(der), nil
+}
+
+// sign approves the request and stores its certificate.
+func (s *Signer) sign(ctx context.Context, object *certificatesv1.CertificateSigningRequest, certificate []byte, granted grant) error {
 	requests := s.kube.CertificatesV1().CertificateSigningRequests()
 	approved, err := requests.UpdateApproval(ctx, object.Name, withCondition(object, certificatesv1.CertificateApproved,
 		reasonSigned, "the hub approved the certificate request for "+granted.leaf.commonName, s.now()), metav1.UpdateOptions{})
 	if err != nil {
 		return fmt.Errorf("cannot approve the certificate signing request: %w", err)
 	}
-	granted.leaf.validity = validity(object)
-	der, err := s.authority().issue(granted.leaf, parsed.csr.PublicKey, s.now())
-	if err != nil {
-		return fmt.Errorf("cannot sign the certificate: %w", err)
-	}
 	approved = approved.DeepCopy()
-	approved.Status.Certificate = encodeCertificate(der)
+	approved.Status.Certificate = certificate
 	if _, err := requests.UpdateStatus(ctx, approved, metav1.UpdateOptions{}); err != nil {
 		return fmt.Errorf("cannot store the certificate: %w", err)
 	}

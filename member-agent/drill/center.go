@@ -38,6 +38,8 @@ type Order struct {
 	Namespace, Dataset string
 	// Source is HOST:PORT of the standby in this cluster.
 	Source string
+	// TLS is the encoded dbtls.Material with which the drill verifies that standby and serves the application, or is nil.
+	TLS []byte
 	// StatefulSet whose pods run the standby: the drill takes its images.
 	StatefulSet string
 	// Driver is the dataset's.

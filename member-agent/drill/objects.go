@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/internal/dbtls"
 	"tripod.dev/tripod/internal/traffic/netpolicy"
 )
 
@@ -39,6 +40,9 @@ func secretOf(o Order, from *corev1.Secret) *corev1.Secret {
 	data := map[string][]byte{}
 	for _, name := range o.SecretKeys {
 		data[name] = from.Data[name]
+	}
+	if o.TLS != nil {
+		data[dbtls.MaterialKey] = o.TLS
 	}
 	return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: podName, Namespace: o.Place()}, Data: data}
 }

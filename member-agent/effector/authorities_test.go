@@ -81,7 +81,7 @@ func TestGuardsFollowTheHubsCA(t *testing.T) {
 	probe := func(want ...string) {
 		t.Helper()
 		s.certified = time.Time{} // a minute has passed
-		if err := (certifier{e}).certify(t.Context(), s); (err != nil) != (r.broken != nil) {
+		if err := (certifier{e}).certify(t.Context(), s, nil); (err != nil) != (r.broken != nil) {
 			t.Fatal(err)
 		}
 		if got := e.GuardsBehind(); !slices.Equal(got, want) {

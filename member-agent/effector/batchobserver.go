@@ -72,7 +72,7 @@ func (t *batchObserver) observeBatch(ctx context.Context, many driver.ManyObserv
 	for i, o := range many.ObserveMany(ctx, datasets) {
 		s := t.effector.replica(keyOf(roles[i].GetDataset()))
 		if o != nil {
-			s.keep(*o, started)
+			s.keep(*o, nil, started)
 			continue
 		}
 		once(&s.observing, t.work, func() { t.effector.observe(ctx, s, roles[i]) })

@@ -3,12 +3,9 @@ package effector
 import (
 	"bytes"
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,6 +14,8 @@ import (
 
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/dbtls"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 // GuardSecret is the name of the Secret that a database's pod mounts for its
@@ -29,6 +28,8 @@ const (
 	// maxCertificateChecks limits concurrent checks. If a thousand were due together, each would time out waiting
 	// for the API server.
 	maxCertificateChecks = 8
+	// firstCATimeout is how long a new database pod waits for the hub to create its Dataset's CA.
+	firstCATimeout = 15 * time.Second
 )
 
 // certifier gives each guard its certificate.
@@ -36,10 +37,10 @@ type certifier struct{ *Effector }
 
 // certify keeps the guard's Secret current, in this tick or a later one. The pod waits until the Secret
 // exists, and the guard rereads it at each dial.
-func (e certifier) certify(ctx context.Context, s *replica) error {
+func (e certifier) certify(ctx context.Context, s *replica, role *agentv1.RoleGrant) error {
 	now := time.Now()
 	s.mu.Lock()
-	good := now.Sub(s.certified) < certificateCheckInterval
+	good := now.Sub(s.certified) < certificateCheckInterval && s.certifiedFor == tlsRequirements(role)
 	s.mu.Unlock()
 	if good || e.Caretaker() {
 		return nil
@@ -48,63 +49,97 @@ func (e certifier) certify(ctx context.Context, s *replica) error {
 	if e.certifying.Add(1) > maxCertificateChecks {
 		return nil
 	}
-	return e.refresh(ctx, s, now)
+	return e.refresh(ctx, s, role, now)
 }
 
-// refresh checks the guard's Secret, and fills it.
-func (e certifier) refresh(ctx context.Context, s *replica, now time.Time) (err error) {
-	behind := ""
-	defer func() {
-		if err != nil {
-			behind = fmt.Sprintf("the database pod of dataset %s is waiting for a certificate update: %v", s.key, err)
-		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.whyCAsStale = behind
-	}()
+// tlsRequirements changes whenever a grant requires another dbtls.Material.
+func tlsRequirements(role *agentv1.RoleGrant) string {
+	return role.GetTls().GetPhase() + " " + role.GetTls().GetRevision() + " " + role.GetAddress()
+}
+
+// refresh checks the guard's Secret, and fills it. If only the database's certificate fails, it writes the rest and retries
+// after certificateCheckInterval, so that a hub that does not sign delays the replica's other work only rarely.
+func (e certifier) refresh(ctx context.Context, s *replica, role *agentv1.RoleGrant, now time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	identity := guard.Identity{Cluster: e.cfg.Cluster, Namespace: s.key.namespace, Dataset: s.key.name}
-	name := GuardSecret(s.key.name)
-	data, err := e.cfg.Secrets.Secret(ctx, s.key.namespace, name)
+	stored, err := e.cfg.Secrets.Secret(ctx, s.key.namespace, GuardSecret(s.key.name))
 	if err != nil {
-		return err
+		return s.recordCertification("", err)
 	}
+	if stored == nil && role.GetTls() != nil && role.GetTls().GetRevision() == "" && s.awaitsCA(now) {
+		return nil
+	}
+	data := map[string][]byte{}
+	maps.Copy(data, stored)
+	behind, err := e.updateGuardFiles(ctx, identity, data, now)
+	if err != nil {
+		return s.recordCertification("", err)
+	}
+	material, materialErr := e.databaseMaterial(ctx, identity, role, stored[dbtls.MaterialKey], now)
+	if material != nil {
+		data[dbtls.MaterialKey] = material
+	}
+	if !maps.EqualFunc(data, stored, bytes.Equal) {
+		if err := e.cfg.Secrets.PutSecret(ctx, s.key.namespace, GuardSecret(s.key.name), data); err != nil {
+			return s.recordCertification("", err)
+		}
+	}
+	if stored != nil && e.cfg.Pods != nil && !bytes.Equal(data[dbtls.MaterialKey], stored[dbtls.MaterialKey]) {
+		_ = e.cfg.Pods.Remount(ctx, statefulSet(role)) // without it, the kubelet updates the mount within about a minute
+	}
+	s.mu.Lock()
+	s.certified, s.certifiedFor = now, tlsRequirements(role)
+	s.mu.Unlock()
+	return errors.Join(s.recordCertification(behind, nil), materialErr)
+}
+
+// awaitsCA delays a new pod for up to firstCATimeout, so that the replica's first clone already verifies its source.
+func (s *replica) awaitsCA(now time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.awaitsCASince.IsZero() {
+		s.awaitsCASince = now
+	}
+	return now.Sub(s.awaitsCASince) < firstCATimeout
+}
+
+// recordCertification records why the guard does not follow the hub's CAs yet, and returns err.
+func (s *replica) recordCertification(behind string, err error) error {
+	if err != nil {
+		behind = fmt.Sprintf("the database pod of dataset %s is waiting for a certificate update: %v", s.key, err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.whyCAsStale = behind
+	return err
+}
+
+// updateGuardFiles updates the guard's own credentials in data. behind says why the guard does not follow the hub's CAs yet.
+func (e certifier) updateGuardFiles(ctx context.Context, identity guard.Identity, data map[string][]byte, now time.Time) (behind string, _ error) {
 	good := usable(data, identity, e.cfg.Identity.Authority(), now)
 	outdated, due := false, false
 	if good {
 		outdated, due = e.cfg.Identity.Outdated(leafOf(data))
 	}
-	hubs := e.hubs()
+	if hubs := e.hubs(); len(hubs) > 0 || !good {
+		data[guard.HubsFile] = hubs
+	}
 	switch authority := e.cfg.Identity.AuthorityPEM(); {
 	case !good || due:
-		if err := e.issue(ctx, identity, name, hubs); err != nil {
-			return err
+		request, key, err := newSigningRequest(identity)
+		if err == nil {
+			data["tls.key"] = key
+			data["tls.crt"], data["ca.crt"], err = e.cfg.Certificates.GuardCertificate(ctx, identity.Namespace, identity.Dataset, request)
 		}
+		return "", err
 	case !bytes.Equal(data["ca.crt"], authority):
-		data = maps.Clone(data)
 		data["ca.crt"] = authority
-		if len(hubs) > 0 {
-			data[guard.HubsFile] = hubs
-		}
-		if err := e.put(ctx, identity, name, data); err != nil {
-			return err
-		}
-		behind = fmt.Sprintf("the database pod of dataset %s has not received the new CA yet", s.key)
-	case len(hubs) > 0 && !bytes.Equal(hubs, data[guard.HubsFile]):
-		data = maps.Clone(data)
-		data[guard.HubsFile] = hubs
-		if err := e.put(ctx, identity, name, data); err != nil {
-			return err
-		}
+		return fmt.Sprintf("the database pod of dataset %s has not received the new CA yet", identity.Key()), nil
+	case outdated:
+		return fmt.Sprintf("the database pod of dataset %s still has a certificate from the old CA", identity.Key()), nil
 	}
-	if outdated && !due && behind == "" {
-		behind = fmt.Sprintf("the database pod of dataset %s still has a certificate from the old CA", s.key)
-	}
-	s.mu.Lock()
-	s.certified = now
-	s.mu.Unlock()
-	return nil
+	return "", nil
 }
 
 // hubs returns the addresses at which a guard finds the hub if no agent answers.
@@ -112,36 +147,6 @@ func (e certifier) hubs() []byte {
 	members := slices.Clone(e.cfg.Hubs())
 	slices.Sort(members)
 	return []byte(strings.Join(members, "\n"))
-}
-
-func (e certifier) issue(ctx context.Context, identity guard.Identity, name string, hubs []byte) error {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return err
-	}
-	request, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{
-		Subject: pkix.Name{CommonName: identity.CommonName(), Organization: []string{guard.GuardsOrganization}},
-	}, key)
-	if err != nil {
-		return err
-	}
-	private, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return err
-	}
-	certificate, authority, err := e.cfg.Certificates.GuardCertificate(ctx, identity.Namespace, identity.Dataset,
-		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: request}))
-	if err != nil {
-		return err
-	}
-	return e.put(ctx, identity, name, map[string][]byte{
-		"tls.crt": certificate, "tls.key": pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), "ca.crt": authority,
-		guard.HubsFile: hubs,
-	})
-}
-
-func (e certifier) put(ctx context.Context, identity guard.Identity, name string, data map[string][]byte) error {
-	return e.cfg.Secrets.PutSecret(ctx, identity.Namespace, name, data)
 }
 
 // GuardsBehind describes the guards that do not trust all of the hub's CAs yet, or whose certificate is

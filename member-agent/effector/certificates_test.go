@@ -72,7 +72,7 @@ func TestGuardsAreToldWhereTheHubIs(t *testing.T) {
 	s := e.replica(ledgerKey)
 	for _, want := range []string{"10.0.0.1:6444\n10.0.0.2:6444", "10.0.0.1:6444\n10.0.0.2:6444\n10.0.0.3:6444"} {
 		s.certified = time.Time{}
-		if err := (certifier{e}).certify(t.Context(), s); err != nil {
+		if err := (certifier{e}).certify(t.Context(), s, nil); err != nil {
 			t.Fatal(err)
 		}
 		if got := string(o.secret[guard.HubsFile]); got != want {
@@ -143,13 +143,13 @@ func TestFewCertificatesAreLookedAtAtOnce(t *testing.T) {
 	}
 	var looking sync.WaitGroup
 	for i := range maxCertificateChecks {
-		looking.Go(func() { _ = certifier{e}.certify(t.Context(), e.replica(key{"pay", fmt.Sprint(i)})) })
+		looking.Go(func() { _ = certifier{e}.certify(t.Context(), e.replica(key{"pay", fmt.Sprint(i)}), nil) })
 	}
 	for range maxCertificateChecks {
 		<-secrets.entered
 	}
 	for i := range maxCertificateChecks {
-		if err := (certifier{e}).certify(t.Context(), e.replica(key{"pay", fmt.Sprint(maxCertificateChecks + i)})); err != nil {
+		if err := (certifier{e}).certify(t.Context(), e.replica(key{"pay", fmt.Sprint(maxCertificateChecks + i)}), nil); err != nil {
 			t.Error(err)
 		}
 	}
@@ -158,7 +158,7 @@ func TestFewCertificatesAreLookedAtAtOnce(t *testing.T) {
 	}
 	close(secrets.release)
 	looking.Wait()
-	if err := (certifier{e}).certify(t.Context(), e.replica(key{"pay", fmt.Sprint(maxCertificateChecks)})); err == nil {
+	if err := (certifier{e}).certify(t.Context(), e.replica(key{"pay", fmt.Sprint(maxCertificateChecks)}), nil); err == nil {
 		t.Error("one that was left out is not looked at later")
 	}
 }

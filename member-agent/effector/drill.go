@@ -38,6 +38,9 @@ func (e *Effector) startDrill(ctx context.Context, d *agentv1.Directive, role *a
 		return nil, "", fmt.Errorf("dataset %s/%s: a drill requires a running standby: %w", o.Namespace, o.Dataset, driver.ErrRefused)
 	}
 	o.Source = address
+	if o.TLS, err = e.drillMaterial(ctx, o); err != nil {
+		return nil, "", err
+	}
 	message, err := e.cfg.Drills.Start(ctx, o)
 	return nil, message, err
 }

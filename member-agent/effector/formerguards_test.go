@@ -14,7 +14,7 @@ func TestAGuardsSecretGoesWithItsCopy(t *testing.T) {
 	secrets := NewClusterSecrets(fake.NewClientset())
 	certify := func(e *Effector, datasets ...string) {
 		for _, name := range datasets {
-			if err := (certifier{e}).certify(t.Context(), e.replica(key{"pay", name})); err != nil {
+			if err := (certifier{e}).certify(t.Context(), e.replica(key{"pay", name}), nil); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -22,8 +22,8 @@ func (e reconciler) reconcile(ctx context.Context, s *replica, role *agentv1.Rol
 	if d != nil && (d.Identity().Unfenced || d.Identity().Empty) {
 		return
 	}
-	if err := certifier(e).certify(ctx, s); err != nil {
-		e.cfg.Log.Warn("cannot issue the TLS certificate for tripod-guard in the database pod", "dataset", s.key.String(), "error", err)
+	if err := certifier(e).certify(ctx, s, role); err != nil {
+		e.cfg.Log.Warn("cannot issue the TLS certificates for the database pod", "dataset", s.key.String(), "error", err)
 	}
 	if err != nil {
 		return // the observation reports it

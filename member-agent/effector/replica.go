@@ -50,6 +50,8 @@ type replica struct {
 	backoff         time.Duration
 	followed        int64     // the epoch at which it was last seen to have the primary's history
 	certified       time.Time // when the guard's certificate was last found valid
+	certifiedFor    string    // what the database's certificate had to satisfy then; see tlsRequirements
+	awaitsCASince   time.Time // when the guard's first Secret was first delayed for the database's certificate
 	whyCAsStale     string    // why the guard does not follow the hub's CAs yet
 	unreachableAddr string    // the address that accepted no connection while the replica was reported running; see probe.go
 }
@@ -228,13 +230,15 @@ func (e *Effector) keep(s *replica, o driver.Observation) *agentv1.DatasetObserv
 	o.GuardSilent = o.GuardKnown && !o.Guarded && (status == nil || status.GetInit())
 	o.Epoch = max(o.Epoch, s.foreignEpoch(e.grants.proof(s.key, time.Now())))
 	o.GuardPledges, o.WriteLatency = status.GetConfirmsPledges(), time.Duration(status.GetHealth().GetWriteMillis())*time.Millisecond
-	return s.keep(o, time.Now())
+	o.Checks = slices.Concat(o.Checks, peerVerificationCheck(status.GetCertificate()))
+	return s.keep(o, status.GetCertificate(), time.Now())
 }
 
 // keep stores an observation, unless a later one is known.
-func (s *replica) keep(o driver.Observation, at time.Time) *agentv1.DatasetObservation {
+func (s *replica) keep(o driver.Observation, certificate *agentv1.ServerCertificate, at time.Time) *agentv1.DatasetObservation {
 	s.pod.Load().addTo(&o)
 	seen := observed(s.key, o)
+	seen.Certificate = certificate
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if seen.Uid = s.uid; at.Before(s.at) {

@@ -202,6 +202,7 @@ type fleet struct {
 	guardFlags []string
 	// clientPassword replaces the one in passwords, which parallel tests share.
 	clientPassword string
+	tls            datasetTLS
 }
 
 func newFleet(t *testing.T, names ...string) *fleet {
@@ -255,7 +256,7 @@ func (f *fleet) build(name string) *center {
 	c.secrets = &secrets{data: map[string]map[string][]byte{"pay/ledger-db-credentials": data}, dir: filepath.Join(c.dir, "credentials")}
 	c.effector, err = effector.New(effector.Config{
 		Pledges: c.pledges, Serve: c.pledges.Register,
-		Cluster: name, Replica: "agent-" + name, Listen: "127.0.0.1:0", Identity: who, Certificates: f.ca,
+		Cluster: name, Replica: "agent-" + name, Listen: "127.0.0.1:0", Identity: who, Certificates: signer{f.ca, f},
 		Secrets: c.secrets,
 		Active:  func() bool { return true }, Tick: tick, Sockets: map[string]string{besideName: c.beside()},
 	})
@@ -386,7 +387,7 @@ func (f *fleet) grantAll() {
 
 func (f *fleet) roleLocked(name string) *agentv1.RoleGrant {
 	r := &agentv1.RoleGrant{Dataset: dataset, Epoch: f.epoch, Role: agentv1.Role_ROLE_REPLICA, Driver: cmp.Or(f.driver, "postgresql"),
-		Address: f.centers[name].address, Parameters: f.parameters, Primary: f.primary, SyncSet: f.syncSet, Protection: f.protection}
+		Address: f.centers[name].address, Parameters: f.parameters, Primary: f.primary, SyncSet: f.syncSet, Protection: f.protection, Tls: f.tls.granted}
 	if c := f.centers[f.primary]; c != nil {
 		r.PrimaryAddress = c.address
 	}

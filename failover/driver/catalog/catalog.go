@@ -94,6 +94,10 @@ func (l List) Check(d *v1alpha1.Dataset) field.ErrorList {
 		errs = append(errs, field.Invalid(field.NewPath("spec", "fencing"), d.Spec.Fencing,
 			"driver "+entry.Name+" cannot block a cluster's storage access: remove the field, or use the driver shared-volume or hook"))
 	}
+	if d.Spec.TLS != nil && entry.Guard == nil {
+		errs = append(errs, field.Forbidden(field.NewPath("spec", "tls"),
+			"Tripod issues certificates only for databases that run under tripod-guard: remove the field"))
+	}
 	if entry.Check != nil {
 		errs = append(errs, entry.Check(d)...)
 	}

@@ -109,7 +109,7 @@ func (d *dialer) credentialsCheck(ctx context.Context, set driver.Dataset, prima
 			c.Problem = err.Error()
 			return c
 		}
-		conn, err := as.open(ctx, primary, passwords[0])
+		conn, err := as.open(ctx, primary, guardclient.PeerCA(d.hosts, set, primary), passwords[0])
 		if wrongPassword(err) {
 			c.Problem = "the primary " + catalog.RefusesPassword(set, as.key)
 		}

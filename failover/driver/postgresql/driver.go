@@ -43,7 +43,7 @@ var _ driver.Driver = (*Driver)(nil)
 // New returns a driver that connects to nothing yet.
 func New(hosts Hosts, secrets Secrets) *Driver {
 	return &Driver{hosts: hosts, findings: newFindings(),
-		dialer: &dialer{secrets: secrets, sessions: sessions{open: map[string]*session{}}}}
+		dialer: &dialer{hosts: hosts, secrets: secrets, sessions: sessions{open: map[string]*session{}}}}
 }
 
 // Close ends the driver's connections.

@@ -2,7 +2,6 @@ package postgresql
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -13,7 +12,9 @@ import (
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/catalog"
+	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+	"tripod.dev/tripod/internal/dbtls"
 )
 
 // login is a user and the key of its password in the credentials Secret.
@@ -25,7 +26,7 @@ var (
 )
 
 // open connects with one password, which is never put into a URL.
-func (l login) open(ctx context.Context, address, password string) (*pgx.Conn, error) {
+func (l login) open(ctx context.Context, address, peerCA, password string) (*pgx.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, fmt.Errorf("the database address %q is not HOST:PORT: %w", address, err)
@@ -41,9 +42,8 @@ func (l login) open(ctx context.Context, address, password string) (*pgx.Conn, e
 	config.Host, config.Port = host, uint16(number)
 	config.User, config.Password, config.Database = l.user, password, maintenance
 	config.Fallbacks = nil
-	// The database's certificate is its own: the channel is private, and
-	// SCRAM proves to each side that the other knows the secret.
-	config.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, ServerName: host}
+	// A server whose certificate is not verified never receives the password. SCRAM makes it prove that it knows the password.
+	config.TLSConfig, config.RequireAuth = dbtls.Trust{CA: peerCA}.ClientConfig(address), "scram-sha-256"
 	config.RuntimeParams = parameters.Session()
 	config.RuntimeParams["application_name"] = "tripod-agent"
 	if l == asSender {
@@ -62,7 +62,7 @@ func (d *dialer) open(ctx context.Context, set driver.Dataset, address string, a
 		return nil, err
 	}
 	for _, password := range passwords {
-		if conn, err := as.open(ctx, address, password); !wrongPassword(err) {
+		if conn, err := as.open(ctx, address, guardclient.PeerCA(d.hosts, set, address), password); !wrongPassword(err) {
 			return conn, err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/catalog"
+	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/failover/driver/internal/eta"
 )
 
@@ -91,6 +92,7 @@ func (s *session) closeLocked() {
 
 // dialer makes connections to copies with the passwords of their Secrets.
 type dialer struct {
+	hosts    guardclient.Hosts
 	secrets  Secrets
 	sessions sessions
 

@@ -48,7 +48,7 @@ func (c copies) Copy(ctx context.Context, source *agentv1.SourceFacts, epoch int
 	if err != nil {
 		return err
 	}
-	login := server.Login{Address: source.GetAddress(), User: server.ReplicationUser, Password: password}
+	login := c.SourceLogin(source.GetAddress(), server.ReplicationUser, password)
 	if err := (clone{place: c.place, source: from, login: login, sourceVersion: version}).run(ctx); err != nil {
 		return err
 	}

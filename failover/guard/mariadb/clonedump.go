@@ -129,7 +129,7 @@ func (c clone) loadThroughProxy(ctx context.Context, dump process.Spec, floats d
 		return err
 	}
 	relayed := make(chan error, 1)
-	go func() { relayed <- dumpproxy.Serve(ctx, listener, c.login.Address, floats) }()
+	go func() { relayed <- dumpproxy.Serve(ctx, listener, c.login, floats) }()
 	dump.Args = append(dump.Args, "--protocol=socket", "--socket="+socket, "--skip-ssl")
 	if err = c.Own(socket); err == nil {
 		err = c.load(ctx, dump)

@@ -110,7 +110,7 @@ func (c *crashChecker) poll(ctx context.Context) (own, theirs []string, err erro
 	ctx, cancel := context.WithTimeout(ctx, crashPollTimeout)
 	defer cancel()
 	if c.primary == nil {
-		c.login = server.Login{Address: c.address, User: server.ReplicationUser}
+		c.login = c.SourceLogin(c.address, server.ReplicationUser, "")
 		if c.primary, c.login.Password, err = c.ConnectToSource(ctx, c.address); err != nil {
 			return nil, nil, err
 		}

@@ -15,6 +15,7 @@ import (
 
 var flavor = mysqlfamily.Flavor{
 	SourcePrefix: "rpl_semi_sync_master_", ProcessList: "information_schema.PROCESSLIST", EventCatalog: "mysql.event",
+	ReloadTLS:    func(ctx context.Context, db *server.Client) error { return db.Exec(ctx, "FLUSH LOCAL SSL") },
 	AdmitClients: "SET GLOBAL init_connect = ''", Managed: managed, CountReceived: countReceived, CountLogged: countLogged,
 	CanCommit: func(context.Context, *server.Client) bool { return true }, // a waiting commit does not block a dump
 }

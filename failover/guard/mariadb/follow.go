@@ -110,10 +110,11 @@ func changeSource(ctx context.Context, replica *server.Client, source server.Log
 	if err != nil {
 		return fmt.Errorf("the primary's address %q is not HOST:PORT", source.Address)
 	}
-	// Each copy makes its own certificate, so there is nothing to verify it against.
-	return replica.Exec(ctx, `CHANGE MASTER TO MASTER_HOST = ?, MASTER_PORT = ?, MASTER_USER = ?, MASTER_PASSWORD = ?, MASTER_SSL = 1,
-		MASTER_SSL_VERIFY_SERVER_CERT = 0, MASTER_USE_GTID = slave_pos, MASTER_CONNECT_RETRY = 1, MASTER_HEARTBEAT_PERIOD = 1`,
-		host, port, source.User, source.Password)
+	// MariaDB can compare the certificate only with MASTER_HOST. A drill connects to a pod's address, which no certificate includes.
+	verifyHost := source.Trust.Verifies() && source.Trust.ServerName == ""
+	return replica.Exec(ctx, `CHANGE MASTER TO MASTER_HOST = ?, MASTER_PORT = ?, MASTER_USER = ?, MASTER_PASSWORD = ?, MASTER_SSL = 1, MASTER_SSL_CA = ?,
+		MASTER_SSL_VERIFY_SERVER_CERT = ?, MASTER_USE_GTID = slave_pos, MASTER_CONNECT_RETRY = 1, MASTER_HEARTBEAT_PERIOD = 1`,
+		host, port, source.User, source.Password, source.Trust.File, verifyHost)
 }
 
 // detach ends replication after everything that was received is applied. MariaDB would throw the

@@ -75,7 +75,11 @@ func (c copier) clone(ctx context.Context, address string) error {
 	if err := errors.Join(removeBuild(target), os.RemoveAll(temporary), c.MakeDirectory(temporary), c.initialize(ctx, data)); err != nil {
 		return err
 	}
-	recipient, err := c.launch(ctx, data, options, slices.Concat(isolated, []string{fmt.Sprintf("--clone-valid-donor-list=%s:%d", host, port)}))
+	arguments := slices.Concat(isolated, []string{fmt.Sprintf("--clone-valid-donor-list=%s:%d", host, port)})
+	if trust := c.Certificates.Trust(); trust.Verifies() {
+		arguments = append(arguments, "--clone-ssl-ca="+trust.File)
+	}
+	recipient, err := c.launch(ctx, data, options, arguments)
 	if err != nil {
 		return err
 	}

@@ -24,6 +24,7 @@ const (
 
 var flavor = mysqlfamily.Flavor{
 	SourcePrefix: "rpl_semi_sync_source_", ProcessList: "performance_schema.processlist", EventCatalog: eventCatalog,
+	ReloadTLS:    reloadTLS,
 	AdmitClients: admitClients, Managed: managed, CanCommit: canCommit, CountReceived: countReceived, CountLogged: countLogged,
 }
 

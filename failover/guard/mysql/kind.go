@@ -39,7 +39,8 @@ func open(at guard.Place) (guard.Database, error) {
 	return guard.Database{
 		Releaser: adopter,
 		Parts: guard.Parts{Engine: e, Copier: adopter, Probe: p.Listening, Waits: e.Early, Gate: e, Tuner: e.Options, Dialect: e.Checks,
-			Gauge: &mysqlfamily.Gauge{Place: shared}, Vacant: adopter.Vacant, Verifier: newVerifier(e), SemisyncQuorum: true},
+			Gauge: &mysqlfamily.Gauge{Place: shared}, Vacant: adopter.Vacant, Verifier: newVerifier(e), SemisyncQuorum: true,
+			Certificates: shared.Certificates},
 		Wait: e.Wait, Rehearse: mysqlfamily.Rehearsal{Place: shared, Engine: e, Copier: adopter}.Run,
 	}, nil
 }

@@ -44,9 +44,10 @@ func (l *link) Connect(ctx context.Context, primary *server.Client, login server
 	}
 	// A canceled statement continues in the server, and could take effect after a promotion.
 	ctx = context.WithoutCancel(ctx)
-	err = l.db.Exec(ctx, `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_USER = ?, SOURCE_PASSWORD = ?, SOURCE_SSL = 1,
+	// With a CA, MySQL verifies the source's chain. It cannot verify the name, because it may connect through the proxy.
+	err = l.db.Exec(ctx, `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_USER = ?, SOURCE_PASSWORD = ?, SOURCE_SSL = 1, SOURCE_SSL_CA = ?,
 		SOURCE_AUTO_POSITION = 1, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 1000000000, SOURCE_HEARTBEAT_PERIOD = 1`,
-		host, port, login.User, login.Password)
+		host, port, login.User, login.Password, login.Trust.File)
 	if err != nil {
 		return err
 	}

@@ -65,48 +65,33 @@ func (p *place) ownSettings(s *agentv1.DatabaseSettings, replica bool) (map[stri
 
 // writeConfiguration puts every file in place that a start or a reload reads.
 func (p *place) writeConfiguration(s *agentv1.DatabaseSettings, replica bool) error {
-	own, err := p.ownSettings(s, replica)
-	if err != nil {
+	if err := errors.Join(p.certificates.Install(), p.ensureInspectionFile()); err != nil {
 		return err
 	}
-	if _, err := p.serveCertificate(); err != nil {
-		return err
-	}
-	if err := p.ensureInspectionFile(); err != nil {
+	if err := p.writeServerConfig(s, replica); err != nil {
 		return err
 	}
 	options := s.GetOptions()
-	chosen, _ := userSettings(options) // vet has named what is left out
-	if _, set := options["wal_receiver_timeout"]; !set && !replica {
-		// In a primary it applies only to subscriptions, whose source can be silent while it decodes a large transaction.
-		delete(chosen, "wal_receiver_timeout")
-	}
-	text := "# Written by tripod-guard before every start; edits are lost.\ninclude_if_exists = 'slots.conf'\n" +
-		"include_if_exists = '" + inspectionFile + "'\n" +
-		parameters.Format(chosen) + parameters.Format(own) + least(options[parameters.Commits])
-	if p.cfg.Apart {
-		text += apart
-	}
-	if p.cfg.Apart && !p.cfg.Listens {
-		text += noNetwork
-	}
 	p.follows.Store(new(s.GetPrimaryAddress()))
 	p.gate.choose(options[parameters.Rules])
 	for path, content := range map[string]string{
-		p.configuration():                        text,
 		p.clients():                              p.gate.rules(),
 		p.chosenRules():                          options[parameters.Rules],
 		p.volume.Path("tripod", "pg_ident.conf"): options[parameters.UserMaps],
 	} {
-		// Each write waits for the disk, and a promotion for the writes.
-		if was, err := os.ReadFile(path); err == nil && string(was) == content {
-			continue
-		}
-		if err := p.writeOwned(path, []byte(content), 0o600); err != nil {
+		if err := p.writeIfChanged(path, content); err != nil {
 			return err
 		}
 	}
 	return p.ownFolder(p.volume.Path("run"))
+}
+
+// writeIfChanged avoids a write if it can, because each write waits for the disk, and a promotion waits for the writes.
+func (p *place) writeIfChanged(path, content string) error {
+	if was, err := os.ReadFile(path); err == nil && string(was) == content {
+		return nil
+	}
+	return p.writeOwned(path, []byte(content), 0o600)
 }
 
 // awaited are the standbys whose acknowledgement counts.
@@ -136,8 +121,9 @@ func (p *place) conninfo(address string, more ...string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("the primary's address %q is not HOST:PORT: %w", address, err)
 	}
-	return strings.Join(append([]string{"host=" + host, "port=" + port, "user=" + ReplicationUser, "dbname=postgres",
-		"passfile=" + p.passfile(), "sslmode=require", "connect_timeout=2", "keepalives_idle=2", "keepalives_interval=1",
+	server, verification := hostOptions(host, p.certificates.Trust())
+	return strings.Join(append([]string{server, "port=" + port, "user=" + ReplicationUser, "dbname=postgres",
+		"passfile=" + p.passfile(), verification, "connect_timeout=2", "keepalives_idle=2", "keepalives_interval=1",
 		"keepalives_count=3", "tcp_user_timeout=4000"}, more...), " "), nil
 }
 

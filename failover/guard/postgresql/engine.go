@@ -18,6 +18,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"tripod.dev/tripod/failover/guard/internal/servertls"
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/failover/guard/volume"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -30,6 +31,8 @@ type Config struct {
 	Programs string
 	// TLS is a folder with the tls.crt and tls.key that clients are shown. It may be missing.
 	TLS string
+	// IssuedTLS is that of guard.Place.
+	IssuedTLS string
 	// Adopt is the folder on the volume in which the first primary has a database already, or is empty.
 	Adopt string
 	// Secrets is a folder with the files of the credentials Secret:
@@ -49,14 +52,13 @@ type Config struct {
 
 // place is one copy's folder and what is around it.
 type place struct {
-	cfg       Config
-	volume    *volume.Volume
-	processes *process.Supervisor
-	installed []installation
-	gate      gate
-	// serving orders the writers of the certificate; badCertificate is why the given one is not served.
-	serving        sync.Mutex
-	badCertificate atomic.Pointer[error]
+	cfg          Config
+	volume       *volume.Volume
+	processes    *process.Supervisor
+	installed    []installation
+	gate         gate
+	certificates *servertls.Keeper
+	serverConfig serverConfig
 	// transferred is the progress of the copy or rewind under way, or nil.
 	transferred atomic.Pointer[agentv1.WorkProgress]
 	// follows is the primary's address in the configuration that was written last.
@@ -91,6 +93,7 @@ type Copies struct{ *place }
 // New finishes a swap of copies that a crash interrupted. The supervisor must not run yet.
 func New(cfg Config, v *volume.Volume, p *process.Supervisor) (*Engine, *Copies, error) {
 	at := &place{cfg: cfg, volume: v, processes: p, installed: installed(cfg.Programs)}
+	at.certificates = at.newCertificateKeeper()
 	copies := &Copies{at}
 	if err := errors.Join(at.claim(), copies.recoverSwap()); err != nil {
 		return nil, nil, fmt.Errorf("cannot prepare the database volume at startup: %w", err)

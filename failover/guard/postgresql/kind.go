@@ -16,6 +16,7 @@ func Kind() guard.Kind {
 	configAt := func(at guard.Place) Config {
 		cfg.Programs, cfg.Secrets, cfg.Port, cfg.Cluster, cfg.Apart, cfg.User = at.Programs, at.Secrets, at.Port, at.Cluster, at.Apart, at.User
 		cfg.TLS, cfg.Adopt, cfg.Listens = cmp.Or(at.TLS, cfg.TLS), cmp.Or(at.Adopt, cfg.Adopt), at.Listens
+		cfg.IssuedTLS = at.IssuedTLS
 		return cfg
 	}
 	return guard.Kind{
@@ -44,6 +45,7 @@ func openAt(cfg Config, at guard.Place) (guard.Database, error) {
 			Engine: engine, Copier: copies, Probe: engine.Listening, Waits: engine, Gate: engine,
 			Gauge: NewGauge(engine), Tuner: Tuner{Engine: engine}, Vacant: copies.Vacant, Dialect: dialect{},
 			Verifier: verifier{engine.place}, Cell: engine.cells, Unqueryable: &engine.unqueryable, TestWrite: engine.testWALVolume,
+			Certificates: engine.certificates,
 		},
 		Wait: engine.Wait,
 		Rehearse: func(ctx context.Context, source string, options map[string]string) (any, error) {

@@ -92,8 +92,8 @@ func (e Tuner) SetOptions(ctx context.Context, wanted map[string]string) error {
 func (e Tuner) SettingFacts() *agentv1.SettingFacts {
 	facts := &agentv1.SettingFacts{BelowPrimary: e.belowPrimary.Load()}
 	proto.Merge(facts, e.facts.Load())
-	if err := e.badCertificate.Load(); err != nil && facts.GetRefusal() == "" {
-		facts.Refusal = (*err).Error()
+	if err := e.certificates.Refusal(); err != nil && facts.GetRefusal() == "" {
+		facts.Refusal = err.Error()
 	}
 	return facts
 }

@@ -44,7 +44,7 @@ func (t trial) prepare() error {
 			return err
 		}
 	}
-	_, err := t.serveCertificate()
+	err := t.certificates.Install()
 	return err
 }
 

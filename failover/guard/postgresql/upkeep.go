@@ -51,11 +51,17 @@ func (u *upkeep) run(ctx context.Context) {
 }
 
 func (u *upkeep) renewCertificate() error {
-	changed, err := u.serveCertificate()
+	changed, err := u.updateSourceVerification()
 	if changed {
 		u.database.Signal(syscall.SIGHUP)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return u.certificates.Refresh(func() error {
+		u.database.Signal(syscall.SIGHUP)
+		return nil
+	})
 }
 
 func (u *upkeep) renewPasswords(ctx context.Context, primary bool) error {

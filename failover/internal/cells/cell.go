@@ -119,6 +119,14 @@ func (c *cell) address() string {
 	return ""
 }
 
+// caBundle returns the CAs with which other cells verify this one, or is empty while its own replicas do not verify each other.
+func (c *cell) caBundle() string {
+	if c.dataset.TLSPhase() != v1alpha1.TLSVerifying {
+		return ""
+	}
+	return c.dataset.Status.TLS.CABundle
+}
+
 // whyCannotMove explains why the cell cannot take part in a move now, or is empty.
 func (c *cell) whyCannotMove() string {
 	if why := c.whyNotReady(); why != "" {

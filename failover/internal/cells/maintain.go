@@ -46,7 +46,7 @@ func (c *cell) maintain(reference *cell) {
 		request.Lane, request.Floors = lane, c.floors
 	}
 	if reference != c && reference.audit.done() {
-		request.SourceAddress, request.Password = reference.address(), reference.audit.Password
+		request.SourceAddress, request.SourceCA, request.Password = reference.address(), reference.caBundle(), reference.audit.Password
 	}
 	// A cell that cannot copy the reference tables may need a new password.
 	busy := func(other *cell) bool { return (other == c || c == reference) && len(other.audit.Problems) > 0 }

@@ -74,7 +74,8 @@ func (x mover) copyRows() {
 }
 
 func (x mover) subscription(published call) cellcommand.Request {
-	return cellcommand.Request{Step: cellcommand.Subscribe, SourceAddress: x.source.address(), Password: published.Password, Floors: x.floors}
+	return cellcommand.Request{Step: cellcommand.Subscribe, SourceAddress: x.source.address(), SourceCA: x.source.caBundle(),
+		Password: published.Password, Floors: x.floors}
 }
 
 func (x mover) compare() {

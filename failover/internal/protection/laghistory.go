@@ -50,6 +50,10 @@ func MemberStatusFrom(s *snapshot.Snapshot, ms v1alpha1.DatasetMemberStatus, o s
 	ms.Waits = o.Waits // progress does not count as a change, because ObservedAt paces the sync set
 	if o.Guarded != v1alpha1.GuardUnknown && !o.GuardSilent {
 		ms.LastGuarded = o.Guarded == v1alpha1.Guarded
+		// A restarted guard reports an empty certificate until its database runs.
+		if ms.Certificate == nil || o.Certificate == nil || o.Certificate.NotAfter != nil {
+			ms.Certificate = o.Certificate.DeepCopy()
+		}
 	}
 	old := ms
 	ms.State, ms.Epoch, ms.Guarded, ms.Copy = o.State, o.Epoch, o.Guarded, replicas.VolumeState(s, ms.Copy, o)

@@ -88,6 +88,9 @@ func (p *reconciler) bootstrap() {
 		return
 	}
 	st := &p.next.Status
+	if phase := p.committed.TLSPhase(); phase != "" && st.TLS == nil { // this distinguishes a new Dataset from one of an earlier release
+		st.TLS = &v1alpha1.DatasetTLSStatus{Phase: phase}
+	}
 	st.Primary, st.Epoch, st.Phase = first, 1, v1alpha1.DatasetPromoting
 }
 

@@ -81,7 +81,7 @@ func OnlyObservationsDiffer(now, was *v1alpha1.DatasetStatus) bool {
 		ms, old := &same.Members[i], &was.Members[i]
 		ms.State, ms.Epoch, ms.Timeline, ms.Message, ms.ObservedAt = old.State, old.Epoch, old.Timeline, old.Message, old.ObservedAt
 		ms.Position, ms.LagBytes, ms.LagSeconds, ms.Acknowledges = old.Position, old.LagBytes, old.LagSeconds, old.Acknowledges
-		ms.Waits, ms.Fault, ms.LagHistory = old.Waits, old.Fault, old.LagHistory
+		ms.Waits, ms.Fault, ms.LagHistory, ms.Certificate = old.Waits, old.Fault, old.LagHistory, old.Certificate
 	}
 	return !snapshot.Differ(same, was)
 }

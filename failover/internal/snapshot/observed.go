@@ -152,6 +152,8 @@ type Observed struct {
 	GuardPledges bool
 	// WriteLatency is the median duration of the guard's recent test writes, or 0 if they are fast.
 	WriteLatency time.Duration
+	// Certificate is nil if the guard or the agent does not report the database's certificate.
+	Certificate *v1alpha1.MemberCertificate
 	// ClientsAwait lists the standbys that must receive the WAL written before the primary's last start,
 	// before the primary accepts connections.
 	ClientsAwait []string

@@ -237,10 +237,6 @@ spec:
                 to Asynchronous on the others'
               rule: '!has(self.fencing) || self.fencing != ''Storage'' || self.members.filter(m,
                 m.link == ''Synchronous'').size() <= 2'
-            - message: 'tls applies only to the drivers postgresql, mysql and mariadb:
-                remove it'
-              rule: '!has(self.tls) || self.driver in [''postgresql'', ''mysql'',
-                ''mariadb'']'
           status:
             description: Status is the observed state of the Dataset.
             properties:

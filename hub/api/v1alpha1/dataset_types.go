@@ -69,13 +69,13 @@ const (
 )
 
 // DatasetSpec declares the replicas and how they replicate.
+// Admission also checks it against the driver.
 // +kubebuilder:validation:XValidation:rule="self.protection != 'ZeroLoss' || self.driver != 'postgresql' || self.members.all(m, !has(m.parameters) || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit'] == 'on')",message="protection ZeroLoss requires synchronous_commit 'on': remove the parameter, or choose another protection"
 // +kubebuilder:validation:XValidation:rule="self.driver != 'postgresql' || self.members.all(m, !has(m.parameters) || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit'] in ['on', 'session'])",message="synchronous_commit must be 'on', or 'session' to let sessions lower it while commits wait for no standby"
 // +kubebuilder:validation:XValidation:rule="!has(self.minimumReplicas) || self.minimumReplicas < 2 || self.protection == 'ZeroLoss' && size(self.members) > 1",message="minimumReplicas 2 requires the protection ZeroLoss and at least two members: lower it in the same change"
 // +kubebuilder:validation:XValidation:rule="(has(self.fencing) && self.fencing == 'Storage') == (has(oldSelf.fencing) && oldSelf.fencing == 'Storage')",message="fencing cannot be changed: create a new Dataset"
 // +kubebuilder:validation:XValidation:rule="!has(self.fencing) || self.fencing != 'Storage' || self.protection == 'MaxAvailability'",message="fencing Storage requires the protection MaxAvailability, because the storage system decides whether writes continue with one replica"
 // +kubebuilder:validation:XValidation:rule="!has(self.fencing) || self.fencing != 'Storage' || self.members.filter(m, m.link == 'Synchronous').size() <= 2",message="fencing Storage supports two Synchronous members: set link to Asynchronous on the others"
-// +kubebuilder:validation:XValidation:rule="!has(self.tls) || self.driver in ['postgresql', 'mysql', 'mariadb']",message="tls applies only to the drivers postgresql, mysql and mariadb: remove it"
 type DatasetSpec struct {
 	// Driver is the name of a built-in driver, such as postgresql or mariadb, or of an external driver's socket.
 	// +kubebuilder:validation:MinLength=1

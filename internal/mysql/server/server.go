@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha1"
-	"crypto/tls"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"tripod.dev/tripod/internal/dbtls"
 	"tripod.dev/tripod/internal/mysql/gtid"
 )
 
@@ -58,6 +58,8 @@ type Login struct {
 	Address        string
 	Local          bool
 	User, Password string
+	// Trust says how the certificate of a server that is not Local is verified.
+	Trust dbtls.Trust
 	// Logged lets writes into the log. Others stay on this copy, and wait for no standby.
 	Logged bool
 	// Guard marks the sessions as the guard's own. Each holds the named lock GuardSessionLock followed by its ID.
@@ -81,8 +83,7 @@ func (l Login) config() *mysql.Config {
 	cfg.Net, cfg.Addr, cfg.User, cfg.Passwd = "unix", l.Address, l.User, l.Password
 	cfg.Timeout, cfg.InterpolateParams, cfg.Logger = dialTimeout, true, &mysql.NopLogger{}
 	if !l.Local {
-		// Each copy makes its own certificate.
-		cfg.Net, cfg.TLS = "tcp", &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}
+		cfg.Net, cfg.TLS = "tcp", l.Trust.ClientConfig(l.Address)
 	}
 	cfg.Params = map[string]string{"autocommit": "1, " + SessionSettings} // the driver joins them into one SET statement
 	if !l.Logged {

@@ -13,6 +13,7 @@ import (
 	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/failover/driver/traits"
+	"tripod.dev/tripod/internal/dbtls"
 	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -110,7 +111,8 @@ func (d *Driver) credentialsCheck(ctx context.Context, set driver.Dataset, prima
 			check.Problem = err.Error()
 			return check
 		}
-		c, _, err := server.Connect(ctx, server.Login{Address: primary, User: user}, []string{password})
+		login := server.Login{Address: primary, User: user, Trust: dbtls.Trust{CA: guardclient.PeerCA(d.guards, set, primary)}}
+		c, _, err := server.Connect(ctx, login, []string{password})
 		if server.WrongPassword(err) {
 			check.Problem = "the primary " + catalog.RefusesPassword(set, passwordKeys[user])
 		}

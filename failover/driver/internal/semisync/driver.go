@@ -39,7 +39,7 @@ type finding struct {
 
 // New returns a driver that connects to nothing yet.
 func New(flavor *Flavor, guards guardclient.Hosts, secrets catalog.Secrets) *Driver {
-	return &Driver{flavor: flavor, guards: guards, monitors: &monitors{secrets: secrets, open: map[string]monitor{}}}
+	return &Driver{flavor: flavor, guards: guards, monitors: &monitors{hosts: guards, secrets: secrets, open: map[string]monitor{}}}
 }
 
 // Identity says what the driver can do.

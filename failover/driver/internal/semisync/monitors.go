@@ -7,11 +7,13 @@ import (
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/catalog"
+	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // monitors keep a client for each dataset's copy in this cluster.
 type monitors struct {
+	hosts     guardclient.Hosts
 	secrets   catalog.Secrets
 	passwords catalog.RecentPasswords
 
@@ -33,6 +35,7 @@ func (m *monitors) connect(ctx context.Context, set driver.Dataset, login server
 	if err != nil {
 		return nil, err
 	}
+	login.Trust.CA = guardclient.PeerCA(m.hosts, set, login.Address)
 	c, _, err := server.Connect(ctx, login, passwords)
 	if server.WrongPassword(err) {
 		err = errors.New("the database " + catalog.RefusesPassword(set, passwordKeys[login.User]))

@@ -36,6 +36,8 @@ type Follower struct {
 
 	primary  *server.Client
 	password string
+	// verifies is true if the connections to the primary verify its certificate.
+	verifies bool
 	// account is the one that the replica logs in to; empty until it is connected.
 	account  string
 	reported int64
@@ -64,6 +66,10 @@ func (f *Follower) hangUp() {
 func (f *Follower) step(ctx context.Context) (err error) {
 	asking, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
+	if verifies := f.Certificates.Trust().Verifies(); verifies != f.verifies {
+		f.hangUp()
+		f.verifies, f.account = verifies, "" // the replica reconnects as well
+	}
 	if f.primary == nil {
 		if f.primary, f.password, err = f.ConnectToSource(asking, f.Address); err != nil {
 			return err
@@ -108,7 +114,7 @@ func (f *Follower) connect(ctx context.Context, account string) error {
 		defer f.Instance.EndClientSessionsAfter(reconnectGrace)()
 	}
 	defer f.Replay.Preempt()()
-	err := f.Replica.Connect(ctx, f.primary, server.Login{Address: f.Address, User: account, Password: f.password})
+	err := f.Replica.Connect(ctx, f.primary, f.SourceLogin(f.Address, account, f.password))
 	if err == nil {
 		f.account = account
 	}

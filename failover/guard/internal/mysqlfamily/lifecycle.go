@@ -18,6 +18,8 @@ type Flavor struct {
 	ProcessList, EventCatalog string
 	// AdmitClients is the statement after which clients can log in.
 	AdmitClients string
+	// ReloadTLS makes the server read its certificate again. It writes nothing to the binlog.
+	ReloadTLS func(context.Context, *server.Client) error
 	// Managed are the settings that the guard restores on every server.
 	Managed []Setting
 	// CanCommit is false while a restarted primary must not begin a commit that would wait for its standby.
@@ -77,6 +79,7 @@ func (l *Lifecycle) Begin(d *Daemon, exited func(error)) *Instance {
 	})
 	in.Run(in.watch)
 	in.Run(in.restoreSettings)
+	in.Run(in.renewCertificate)
 	return in
 }
 

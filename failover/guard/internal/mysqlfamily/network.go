@@ -1,21 +1,19 @@
 package mysqlfamily
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
+	"context"
+	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"tripod.dev/tripod/failover/guard/internal/servertls"
+	"tripod.dev/tripod/internal/dbtls"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/mycnf"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // Network returns the arguments of a server that others reach. It requires TLS unless my.cnf says otherwise.
@@ -23,42 +21,52 @@ func (p *Place) Network(options map[string]string) ([]string, error) {
 	if p.Apart && !p.Listens {
 		return []string{"--skip-networking"}, nil
 	}
-	pair := p.Volume.Path("tripod", strings.ToLower(p.Product)+".pem")
-	if certificate, err := os.ReadFile(filepath.Join(p.TLS, "tls.crt")); err == nil {
-		// The database's user cannot read the mounted Secret.
-		key, err := os.ReadFile(filepath.Join(p.TLS, "tls.key"))
-		if err == nil {
-			err = durable.WriteFile(pair, slices.Concat(certificate, []byte("\n"), key), 0o600)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("cannot install the certificate from %s: %w", p.TLS, err)
-		}
-	} else if !Exists(pair) {
-		content, err := selfSigned(p.Cluster)
-		if err == nil {
-			err = durable.WriteFile(pair, content, 0o600)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("cannot create the database's certificate: %w", err)
-		}
+	if err := p.Certificates.Install(); err != nil {
+		return nil, err
 	}
-	args := []string{fmt.Sprint("--port=", p.Port), "--ssl-cert=" + pair, "--ssl-key=" + pair, "--require-secure-transport"}
-	return append(args, namedArguments(options[mycnf.Parameter], secureTransport)...), p.Own(pair)
+	args := []string{fmt.Sprint("--port=", p.Port), "--ssl-cert=" + p.served(), "--ssl-key=" + p.served(), "--require-secure-transport"}
+	return append(args, namedArguments(options[mycnf.Parameter], secureTransport)...), p.Own(p.served())
 }
 
-// selfSigned returns a certificate and its key.
-func selfSigned(name string) ([]byte, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, err
+// served is the file with the certificate and the key that the server presents.
+func (p *Place) served() string { return p.Volume.Path("tripod", strings.ToLower(p.Product)+".pem") }
+
+func (p *Place) newCertificateKeeper() *servertls.Keeper {
+	return servertls.New(servertls.Config{
+		MaterialFile: p.IssuedTLS, CustomDirectory: p.TLS, Drill: p.Apart,
+		ServedFile: p.served(), CAFile: p.Volume.Path("tripod", "peer-ca.crt"), SelfSigned: p.lastOrSelfSignedCertificate,
+		WriteFile: func(path string, content []byte) error {
+			temporary := path + ".tripod"
+			if err := durable.WriteFile(temporary, content, 0o600); err != nil {
+				return err
+			}
+			if err := p.Own(temporary); err != nil {
+				return err
+			}
+			return durable.Rename(temporary, path)
+		},
+	})
+}
+
+func (p *Place) lastOrSelfSignedCertificate() ([]byte, error) {
+	if last, err := os.ReadFile(p.served()); !errors.Is(err, os.ErrNotExist) {
+		return last, err
 	}
-	now := time.Now()
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(20, 0, 0)}
-	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		return nil, err
+	certificate, key, err := dbtls.SelfSigned(p.Cluster, time.Now())
+	return slices.Concat(certificate, key), err
+}
+
+// SourceLogin returns a login to another replica, which verifies that replica's certificate if the Dataset requires it.
+func (p *Place) SourceLogin(address, user, password string) server.Login {
+	return server.Login{Address: address, User: user, Password: password, Trust: p.Certificates.Trust()}
+}
+
+// renewCertificate makes the running server present a new certificate. Open sessions are not affected.
+func (in *Instance) renewCertificate(ctx context.Context) {
+	if in.lifecycle.place.Apart {
+		return
 	}
-	private, err := x509.MarshalPKCS8PrivateKey(key)
-	return append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}),
-		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...), err
+	KeepUp(ctx, time.Second, "update the database's certificate", func() error {
+		return in.lifecycle.place.Certificates.Refresh(func() error { return in.lifecycle.flavor.ReloadTLS(ctx, in.Client) })
+	})
 }

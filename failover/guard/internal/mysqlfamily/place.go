@@ -20,6 +20,7 @@ import (
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/dirmode"
 	"tripod.dev/tripod/failover/guard/internal/passwd"
+	"tripod.dev/tripod/failover/guard/internal/servertls"
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/server"
@@ -32,6 +33,8 @@ type Place struct {
 	Product string
 	// OSUser runs the guard, and Admin is the account that it logs in to over the local socket.
 	OSUser, Admin string
+	// Certificates keeps the server's certificate and the CAs of its sources.
+	Certificates *servertls.Keeper
 	// Replay keeps a verification from pausing the SQL thread while the guard reconfigures replication.
 	Replay ReplayLock
 	// guardPassword is set if the guard logs in to its own account instead of Admin.
@@ -49,6 +52,7 @@ func NewPlace(at guard.Place, product string) (*Place, error) {
 		return nil, err
 	}
 	p := &Place{Place: at, Product: product, OSUser: self, Admin: self}
+	p.Certificates = p.newCertificateKeeper()
 	if p.User != nil {
 		for _, directory := range append(dirmode.ParentsOnClaim(p.Volume.Path()), p.Volume.Path()) {
 			err = errors.Join(err, dirmode.AllowTraversal(directory))
@@ -156,7 +160,7 @@ func (p *Place) ConnectToSource(ctx context.Context, address string) (*server.Cl
 	if err == nil {
 		passwords = slices.Compact(append(passwords, string(last)))
 	}
-	source, password, err := server.Connect(ctx, server.Login{Address: address, User: server.ReplicationUser}, passwords)
+	source, password, err := server.Connect(ctx, p.SourceLogin(address, server.ReplicationUser, ""), passwords)
 	if err != nil {
 		return nil, "", fmt.Errorf("cannot log in to the database at %s: %w", address, err)
 	}

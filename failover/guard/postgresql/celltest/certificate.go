@@ -1,23 +1,25 @@
 package celltest
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"encoding/pem"
 	"time"
+
+	"tripod.dev/tripod/internal/dbtls"
 )
 
-// writeCertificate writes a self-signed certificate and its key to one file, as a guard does.
-func (s *Server) writeCertificate(path string) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+// certify gives the server a certificate for its address from a CA of its own, as a Dataset has it.
+func (s *Server) certify() {
+	caCertificate, caKey, err := dbtls.NewCA("cell", time.Now())
 	s.must(err)
-	template := &x509.Certificate{NotBefore: time.Now(), NotAfter: time.Now().AddDate(0, 0, 1)}
-	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	ca, err := dbtls.ParseCA(caCertificate, caKey)
 	s.must(err)
-	private, err := x509.MarshalPKCS8PrivateKey(key)
+	key, keyPEM, err := dbtls.NewKey()
 	s.must(err)
-	s.must(s.writeFile(path, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}),
-		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...)))
+	certificate, err := ca.Issue("cell", []string{dbtls.Host(s.Address())}, key.Public(), time.Now())
+	s.must(err)
+	s.must(s.writeFile(s.Path("data/tls.pem"), append(certificate, keyPEM...)))
+	s.must(s.writeFile(s.Path("ca.crt"), caCertificate))
+	s.ca = string(caCertificate)
 }
+
+// CA returns the certificate of the server's CA in PEM. It is also in the file Path("ca.crt").
+func (s *Server) CA() string { return s.ca }

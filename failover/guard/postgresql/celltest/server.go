@@ -40,6 +40,7 @@ type Server struct {
 	service *cell.Service
 	log     *cell.ServerLog
 	process *exec.Cmd
+	ca      string
 }
 
 // Binary returns the path of a binary of PostgreSQL 15, or of the version in the directory $POSTGRESQL_PROGRAMS.
@@ -56,7 +57,7 @@ func Start(t testing.TB, settings ...string) *Server {
 	}
 	s.must(s.writeFile(s.Path("data/pg_hba.conf"),
 		[]byte("local all,replication all trust\nhost all +app 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")))
-	s.writeCertificate(s.Path("data/tls.pem"))
+	s.certify()
 	s.Run(GuardConfig)
 	s.exec(s.SuperuserDSN()+" dbname=postgres", "CREATE ROLE tripod_monitor", "CREATE ROLE app LOGIN", "CREATE DATABASE app OWNER app")
 	return s

@@ -91,6 +91,8 @@ type Request struct {
 	// reference cell. The password must never be logged.
 	SourceAddress string `json:"sourceAddress,omitempty"`
 	Password      string `json:"password,omitempty"`
+	// SourceCA holds the PEM certificates with which the server at SourceAddress is verified, if its Dataset verifies certificates.
+	SourceCA string `json:"sourceCA,omitempty"`
 	// Comparison is a positive number that identifies one comparison of a move, for Hold and Digest.
 	Comparison int64 `json:"comparison,omitempty"`
 	// Replicas are the clusters of all other replicas of the cell's Dataset, for Close and Seal.

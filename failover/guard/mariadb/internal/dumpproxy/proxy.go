@@ -27,16 +27,16 @@ import (
 // server.Quote does it, and a table has its database.
 type Columns map[string][]string
 
-// Serve relays one connection from listener to the server at address, over TLS, and returns when
+// Serve relays one connection from listener to the server of login, over TLS, and returns when
 // the client has hung up. It fails if the client has not read every table of floats.
-func Serve(ctx context.Context, listener net.Listener, address string, floats Columns) error {
+func Serve(ctx context.Context, listener net.Listener, login server.Login, floats Columns) error {
 	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
 	client, err := listener.Accept()
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	plain, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	plain, err := new(net.Dialer).DialContext(ctx, "tcp", login.Address)
 	if err != nil {
 		return err
 	}
@@ -44,9 +44,9 @@ func Serve(ctx context.Context, listener net.Listener, address string, floats Co
 	defer answers.Wait()
 	defer plain.Close()
 	defer context.AfterFunc(ctx, func() { _ = plain.Close() })()
-	source, err := logIn(client, plain)
+	source, err := logIn(client, plain, login.Trust.ClientConfig(login.Address))
 	if err != nil {
-		return fmt.Errorf("cannot log in to the source database at %s for the dump: %w", address, err)
+		return fmt.Errorf("cannot log in to the source database at %s for the dump: %w", login.Address, err)
 	}
 	answers.Go(func() {
 		_, _ = io.Copy(client, source) // the client reports an answer that is cut short
@@ -102,7 +102,7 @@ func relay(from io.Reader, to io.Writer, shift int) ([]byte, error) {
 
 // logIn relays the handshake of a client without TLS. It inserts the request for TLS, which is the
 // beginning of the client's response, so the server counts one packet more than the client.
-func logIn(client, plain net.Conn) (net.Conn, error) {
+func logIn(client, plain net.Conn, config *tls.Config) (net.Conn, error) {
 	const clientSSL, requestSize = 0x800, 32
 	if _, err := relay(plain, client, 0); err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func logIn(client, plain net.Conn) (net.Conn, error) {
 	if err := (packet{response.sequence, response.payload[:requestSize]}).write(plain); err != nil {
 		return nil, err
 	}
-	source := tls.Client(plain, &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}) // each copy makes its own certificate
+	source := tls.Client(plain, config)
 	response.sequence++
 	for err = response.write(source); err == nil; _, err = relay(client, source, 1) {
 		answer, err := relay(source, client, -1)

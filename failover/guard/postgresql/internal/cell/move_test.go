@@ -42,6 +42,7 @@ var cases = map[string]func(*rig){
 	"a rollback keeps rows that a superuser wrote to the target": keepBypassingWrites,
 	"an older guard's record of a finished cleanup expires":      staleCopyRecord,
 	"the target authenticates the source":                        unauthenticatedSource,
+	"the target verifies the source's certificate":               unverifiedSource,
 }
 
 var isolationLevels = []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"}
@@ -314,6 +315,19 @@ func unauthenticatedSource(r *rig) {
 	r.superuser("a").run("REVOKE app FROM tripod_move")
 	r.finish("b", cellcommand.Subscribe)
 	r.superuser("b").returns(true, "SELECT subconninfo LIKE '%channel_binding=require%' FROM pg_subscription")
+}
+
+func unverifiedSource(r *rig) {
+	r.createLedger()
+	r.beginMove(0, 4, "a", "b")
+	r.publish()
+	r.SourceCA = r.servers["b"].CA()
+	r.expect(r.request("b", cellcommand.Subscribe), cellcommand.Pending, "x509")
+	r.SourceCA = r.servers["a"].CA()
+	r.finish("b", cellcommand.Subscribe)
+	r.superuser("b").returns(true, "SELECT subconninfo LIKE '%sslmode=verify-full%' FROM pg_subscription")
+	r.SourceCA = "" // a change of the source's spec does not interrupt the move
+	r.finish("b", cellcommand.Subscribe)
 }
 
 // PostgreSQL skips a change whose row it cannot find, and reports no error.

@@ -89,6 +89,11 @@ func (r *references) follow(ctx context.Context, c *command, all []referenceTabl
 	if err != nil {
 		return err
 	}
+	authentication, err := c.authenticateSource("reference-ca.crt")
+	if err != nil {
+		return err
+	}
+	server += " " + authentication
 	readable := oids
 	for i, t := range all {
 		users, err := records[struct {
@@ -195,7 +200,7 @@ func startFollower(cfg Config, source referenceSource) *follower {
 
 // connectAndCopy returns at the first error, with the duration of the copy that has failed.
 func (f *follower) connectAndCopy(ctx context.Context, cfg Config, attempt *time.Duration) error {
-	config, err := pgx.ParseConfig(f.source.server + " connect_timeout=3 user=" + ReferenceUser + " " + authenticateSource)
+	config, err := pgx.ParseConfig(f.source.server + " connect_timeout=3 user=" + ReferenceUser)
 	if err != nil {
 		return err
 	}

@@ -109,9 +109,10 @@ func (c target) subscribe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	server, _ := c.sourceServer() // connectionString has returned its error
 	if password, err := c.cfg.storedPassword(); err != nil {
 		return err
-	} else if password != c.Password || !strings.HasPrefix(s.Connection, connection) {
+	} else if password != c.Password || !strings.HasPrefix(s.Connection, server) {
 		return interrupted("the primary of cell %s changed during the copy", c.Move.From)
 	}
 	if err := c.estimateRows(ctx, s); err != nil {
@@ -170,10 +171,6 @@ func (c target) estimateRows(ctx context.Context, s subscription) error {
 	return nil
 }
 
-// authenticateSource makes the source prove that it knows the move's random password, in a SCRAM exchange that is bound to its
-// TLS certificate. This authenticates a self-signed certificate too.
-const authenticateSource = "sslmode=require channel_binding=require"
-
 // keepalives are understood by libpq, but not by pgx.
 const keepalives = " keepalives_idle=5 keepalives_interval=2 keepalives_count=3 tcp_user_timeout=10000"
 
@@ -188,8 +185,12 @@ func (c target) streamOptions(ctx context.Context) (string, error) {
 // connectionString has an application name that no cluster can have, so the source never counts the target as a standby.
 func (c target) connectionString() (string, error) {
 	server, err := c.sourceServer()
+	if err != nil {
+		return "", err
+	}
+	authentication, err := c.authenticateSource("move-ca.crt")
 	return fmt.Sprintf("%s passfile='%s' user=%s %s application_name=%s connect_timeout=3 options='%s'",
-		server, quoteOption(c.cfg.Passfile), MoveUser, authenticateSource, objectName(c.Move), sourceOptions), err
+		server, quoteOption(c.cfg.Passfile), MoveUser, authentication, objectName(c.Move), sourceOptions), err
 }
 
 var quoteOption = strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace
