@@ -49,7 +49,7 @@ func InSlice(test string) bool {
 func disasters() []Scenario {
 	return slices.Concat(losses(), controlPlaneFailures(), fencingFailures(), isolationScenarios(),
 		singleFailures(), nodeFailures(), operations(), runbooks(), backups(), databases(), adoption(), volumes(),
-		standbys(), applications(), takeovers(), viewing(), monitoring(), mariadbs(), verifications(), maintenances(), console(), hubOutages(),
+		standbys(), applications(), takeovers(), hardening(), viewing(), monitoring(), mariadbs(), verifications(), maintenances(), console(), hubOutages(),
 		multiClusterServices(), inspectionScenarios(), gatewayRoutes(), cellScenarios(), releaseScenarios(), cloudNativePGScenarios(), regionScenarios())
 }
 

@@ -2,9 +2,8 @@ package scenario
 
 import (
 	"context"
-	"crypto/x509"
+	"crypto/tls"
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -13,8 +12,7 @@ import (
 
 	"tripod.dev/tripod/deploy/ledger"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/dbtls"
-	"tripod.dev/tripod/test/authority"
+	"tripod.dev/tripod/test/multikind/center/pki"
 )
 
 // S206: docs/database-tls.md.
@@ -28,11 +26,18 @@ func TestS206ReplicasAndClientsVerifyCertificates(t *testing.T) {
 	noError(t, load.AwaitTransfers(t.Context(), 50, time.Minute))
 	f.connectVerified(t, primary, bundle)
 
-	patch := func(tls string) {
-		must(t)(f.atHub(t, "-n", ledger.Namespace, "patch", "dset", "ledger-db", "--type", "merge", "-p", `{"spec":{"tls":`+tls+`}}`))
+	patch := func(spec string) {
+		must(t)(f.atHub(t, "-n", ledger.Namespace, "patch", "dset", "ledger-db", "--type", "merge", "-p", `{"spec":{"tls":`+spec+`}}`))
 	}
 	patch(`{"verification":"Disabled","dnsNames":["more.example.test"]}`)
 	f.awaitPeers(t, "VerificationDisabled", "require")
+	noError(t, f.await(t.Context(), time.Minute, "an Event reports that the verification is off", func(context.Context) (string, error) {
+		events, err := f.atHub(t, "-n", ledger.Namespace, "get", "events", "--field-selector", "reason=VerificationDisabled,type=Warning", "-o", "name")
+		if strings.Contains(events, "ledger-db") {
+			return "", nil
+		}
+		return "there is no such Event", err
+	}))
 	f.follows(t, "database-tls", "Turn verification on or off")
 	f.awaitPeers(t, "PeersVerified", "verify-full")
 	if d, err := f.Dataset(t.Context()); err != nil || d.Status.Primary != primary {
@@ -52,8 +57,8 @@ func TestS206ReplicasAndClientsVerifyCertificates(t *testing.T) {
 
 	f.follows(t, "database-tls", "Expiry and rotation")
 	patch(`null`) // the controller notices the deletion at once
-	if trusted, err := dbtls.Decode(f.awaitPeers(t, "PeersVerified", "verify-full").Status.TLS.CABundle); len(trusted) != 2 {
-		t.Errorf("the replicas trust %d CAs after a deletion of the CA: %v", len(trusted), err)
+	if trusted := strings.Count(f.awaitPeers(t, "PeersVerified", "verify-full").Status.TLS.CABundle, "BEGIN CERTIFICATE"); trusted != 2 {
+		t.Errorf("the replicas trust %d CAs after a deletion of the CA", trusted)
 	}
 	f.connectVerified(t, standby, bundle)
 	audit(t, load)
@@ -61,27 +66,25 @@ func TestS206ReplicasAndClientsVerifyCertificates(t *testing.T) {
 
 // S207: the user's certificate includes the addresses of all members.
 func TestS207ADatabaseKeepsItsOwnCertificate(t *testing.T) {
-	s, bank := fleet(t).openShop(t, "bitnami", 30440), authority.New(t, "bank")
-	key, keyPEM, err := dbtls.NewKey()
+	s := fleet(t).openShop(t, "bitnami", 30440)
+	bank, err := pki.OpenAuthority(t.TempDir(), "bank")
 	noError(t, err)
-	template := &x509.Certificate{NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(0, 1, 0).Truncate(time.Second)}
-	for _, center := range []string{"north-1", "north-2", "south-1"} {
-		template.IPAddresses = append(template.IPAddresses, net.ParseIP(s.address(center)))
-	}
-	der, err := bank.Sign(template, key.Public())
+	issued, err := bank.Issue("database", pki.Request{CommonName: "database", Hosts: []string{s.address("north-1"), s.address("north-2"), s.address("south-1")}})
+	noError(t, err)
+	pair, err := tls.X509KeyPair(issued.Certificate, issued.Key)
 	noError(t, err)
 	must(t)(s.Kubectl(t.Context(), nil, "--context", "direct-north-1", "-n", "bitnami", "create", "secret", "generic", "certificate",
-		"--from-literal=tls.crt="+dbtls.Encode(&x509.Certificate{Raw: der}), "--from-literal=tls.key="+string(keyPEM)))
+		"--from-literal=tls.crt="+string(issued.Certificate), "--from-literal=tls.key="+string(issued.Key)))
 	must(t)(s.Tripodctl(t.Context(), s.protection("--tls-secret", "certificate", "--yes")...))
 	s.kubectl(t, "hub", "wait tapp/postgres --for condition=Ready --timeout 3m")
 	says(t, s.kubectl(t, "hub", "get dset/postgres -o jsonpath={.status.tls.phase},{.status.conditions[*].reason}"), "Serving", "CertificateRejected")
 
-	must(t)(s.atHub(t, "-n", "bitnami", "patch", "dset/postgres", "--type", "merge", "-p", fmt.Sprintf(`{"spec":{"tls":{"caBundle":%q}}}`, bank.PEM())))
+	must(t)(s.atHub(t, "-n", "bitnami", "patch", "dset/postgres", "--type", "merge", "-p", fmt.Sprintf(`{"spec":{"tls":{"caBundle":%q}}}`, bank.Certificate)))
 	s.kubectl(t, "hub", "wait dset/postgres --for condition=PeersVerified --timeout 2m")
 	says(t, must(t)(s.Tripodctl(t.Context(), "switchover", "bitnami/postgres")), "Completed")
 	s.kubectl(t, "hub", "wait dset/postgres --for condition=Protected --timeout 2m")
 	for _, expiry := range strings.Fields(s.kubectl(t, "hub", "get dset/postgres -o jsonpath={.status.members[*].certificate.notAfter}")) {
-		if expiry != template.NotAfter.UTC().Format(time.RFC3339) {
+		if expiry != pair.Leaf.NotAfter.UTC().Format(time.RFC3339) {
 			t.Errorf("a replica presents another certificate, which expires at %s", expiry)
 		}
 	}
