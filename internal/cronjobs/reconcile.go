@@ -18,6 +18,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/controller/clusterjob"
+	"tripod.dev/tripod/internal/controller/component"
 	"tripod.dev/tripod/internal/cronjobs/plan"
 )
 
@@ -204,14 +205,10 @@ func (t *term) handBack(ctx context.Context, k key, holders []string) error {
 
 // recordEvent names the Event after its content, so that a retry does not repeat it.
 func (t *term) recordEvent(ctx context.Context, history *v1alpha1.CronJobHistory, warning plan.Warning) {
-	now := metav1.Now()
-	err := t.Client.Create(ctx, &corev1.Event{
-		ObjectMeta: metav1.ObjectMeta{Namespace: history.Namespace, Name: fmt.Sprintf("%s.%.8x", history.Name, sha256.Sum256([]byte(warning.Message)))},
-		InvolvedObject: corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "CronJobHistory",
-			Namespace: history.Namespace, Name: history.Name, UID: history.UID},
-		Type: corev1.EventTypeWarning, Reason: warning.Reason, Message: warning.Message,
-		Count: 1, FirstTimestamp: now, LastTimestamp: now, Source: corev1.EventSource{Component: fieldManager},
-	})
+	err := t.Client.Create(ctx, component.NewEvent(fieldManager, "CronJobHistory", history, corev1.Event{
+		ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("%s.%.8x", history.Name, sha256.Sum256([]byte(warning.Message)))},
+		Type:       corev1.EventTypeWarning, Reason: warning.Reason, Message: warning.Message,
+	}))
 	if client.IgnoreAlreadyExists(err) != nil {
 		t.Log.Debug("cannot record an Event", "cronJobHistory", history.Namespace+"/"+history.Name, "error", err)
 	}

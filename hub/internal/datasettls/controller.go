@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -162,7 +163,26 @@ func (c *controller) reconcile(ctx context.Context, name cache.ObjectName) error
 	if equality.Semantic.DeepEqual(d.Status, cached.Status) {
 		return nil
 	}
-	return client.IgnoreNotFound(c.WriteStatus(ctx, d))
+	if err := c.WriteStatus(ctx, d); err != nil {
+		return client.IgnoreNotFound(err)
+	}
+	if event, due := transition(cached, d); due {
+		if err := c.Client.Create(ctx, component.NewEvent("tripod-dataset-tls", "Dataset", d, event)); err != nil {
+			c.Log.Debug("cannot record an Event", "dataset", name.String(), "error", err)
+		}
+	}
+	return nil
+}
+
+// transition returns the Event for a new reason of the condition PeersVerified. Distributing certificates is routine, and has none.
+func transition(before, after *v1alpha1.Dataset) (_ corev1.Event, due bool) {
+	was := meta.FindStatusCondition(before.Status.Conditions, v1alpha1.ConditionPeersVerified)
+	is := meta.FindStatusCondition(after.Status.Conditions, v1alpha1.ConditionPeersVerified)
+	event := corev1.Event{Type: corev1.EventTypeWarning, Reason: is.Reason, Message: is.Message}
+	if is.Reason == reasonVerified {
+		event.Type = corev1.EventTypeNormal
+	}
+	return event, is.Reason != reasonDistributing && (was == nil || was.Reason != is.Reason)
 }
 
 // deleteOrphanedCA asks the API server first, because the cache of a new leader may lack a Dataset.

@@ -10,6 +10,7 @@ import (
 	"k8s.io/client-go/util/retry"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/controller/component"
 	"tripod.dev/tripod/internal/verify"
 )
 
@@ -59,13 +60,8 @@ func (j *job) record(ctx context.Context, d *v1alpha1.Dataset, cluster string, r
 	if result.Result == v1alpha1.VerificationEqual {
 		kind = corev1.EventTypeNormal
 	}
-	event := &corev1.Event{
-		ObjectMeta:     metav1.ObjectMeta{Namespace: d.Namespace, GenerateName: d.Name + "."},
-		InvolvedObject: corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Dataset", Namespace: d.Namespace, Name: d.Name, UID: d.UID},
-		Reason:         "Verification" + string(result.Result), Type: kind, Count: 1, FirstTimestamp: result.CheckedAt, LastTimestamp: result.CheckedAt,
-		Message: truncate(fmt.Sprintf("replica in cluster %s: %s", cluster, result.Summary()), 2*maxText),
-		Source:  corev1.EventSource{Component: "tripod-verification"},
-	}
+	event := component.NewEvent("tripod-verification", "Dataset", d, corev1.Event{Type: kind, Reason: "Verification" + string(result.Result),
+		Message: truncate(fmt.Sprintf("replica in cluster %s: %s", cluster, result.Summary()), 2*maxText)})
 	if err := j.Hub.Create(ctx, event); err != nil {
 		j.Log.Debug("cannot create the Kubernetes event for a replica verification", "dataset", j.name.String(), "error", err)
 	}

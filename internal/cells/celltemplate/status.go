@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/controller/component"
 	"tripod.dev/tripod/internal/controller/workloop"
 )
 
@@ -73,13 +74,7 @@ func (c *controller) updateStatus(ctx context.Context, k *v1alpha1.KeySpace, cha
 }
 
 func (c *controller) recordEvent(ctx context.Context, k *v1alpha1.KeySpace, reason, message string) {
-	now := metav1.Now()
-	event := &corev1.Event{
-		ObjectMeta:     metav1.ObjectMeta{GenerateName: k.Name + "."},
-		InvolvedObject: corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "KeySpace", Namespace: k.Namespace, Name: k.Name, UID: k.UID},
-		Type:           corev1.EventTypeWarning, Reason: reason, Message: message,
-		Count: 1, FirstTimestamp: now, LastTimestamp: now, Source: corev1.EventSource{Component: fieldManager},
-	}
+	event := component.NewEvent(fieldManager, "KeySpace", k, corev1.Event{Type: corev1.EventTypeWarning, Reason: reason, Message: message})
 	if reason == reasonApplied {
 		event.Type = corev1.EventTypeNormal
 	}

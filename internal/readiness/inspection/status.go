@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/controller/component"
 	"tripod.dev/tripod/internal/readiness/inspection/matrix"
 )
 
@@ -96,11 +97,7 @@ func transitions(previous, next *v1alpha1.InspectionStatus) (events []corev1.Eve
 }
 
 func (c *controller) recordEvent(ctx context.Context, about client.Object, kind string, event corev1.Event) {
-	event.Namespace, event.GenerateName = cmp.Or(about.GetNamespace(), metav1.NamespaceDefault), about.GetName()+"."
-	event.InvolvedObject = corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: kind,
-		Namespace: about.GetNamespace(), Name: about.GetName(), UID: about.GetUID()}
-	event.Source.Component, event.Count, event.FirstTimestamp, event.LastTimestamp = fieldManager, 1, metav1.Now(), metav1.Now()
-	if err := c.Client.Create(ctx, &event); err != nil {
+	if err := c.Client.Create(ctx, component.NewEvent(fieldManager, kind, about, event)); err != nil {
 		c.Log.Debug("cannot create the Event of an inspection", "error", err)
 	}
 }
