@@ -21,7 +21,7 @@ deps:
 	$(AS_ROOT) sh -c "apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-remove --no-install-recommends $$missing >/dev/null"
 
 .PHONY: clients
-clients: prometheus traefik ## Build the third-party clients that the tests use (Helm, grpcurl, a sample aggregated API)
+clients: prometheus s3-server traefik ## Build the third-party clients that the tests use (Helm, grpcurl, a sample aggregated API)
 	cd test/clients && $(GO) build -o ../../bin/ tool
 	[ -x bin/grpcurl ] || GOBIN=$(CURDIR)/bin $(GO) install github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.3
 
@@ -43,6 +43,10 @@ traefik: ## Put conda-forge's Traefik into bin/, for the lab's gateways; needs m
 
 bin/etcdutl:
 	@test/toolbox/etcd.sh $@
+
+.PHONY: s3-server
+s3-server:
+	cd test/multikind/velero && $(GO) build -ldflags '-s -w' -o ../../../bin/ github.com/versity/versitygw/cmd/versitygw
 
 .PHONY: velero
 velero: ## Build Velero, its AWS plugin and an S3 server for the lab's backups (about 5 minutes on 2 cores)
