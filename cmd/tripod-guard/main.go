@@ -47,7 +47,7 @@ func newCommand() *cobra.Command {
 		Use: "tripod-guard", Short: "Run a database, and stop it when it may no longer be the primary (fencing)", Long: help,
 		Version: version, SilenceUsage: true, SilenceErrors: true,
 	}
-	root.AddCommand(installCommand(), runCommand(), drillCommand(), releaseCommand(), savedCommand())
+	root.AddCommand(installCommand(), runCommand(), drillCommand(), releaseCommand(), savedCommand(), archiveCommand())
 	return root
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/x509"
 	"fmt"
+	"io/fs"
 	"net/url"
 	"strings"
 
@@ -57,6 +58,10 @@ func ParseStore(name string, data map[string][]byte) (Store, error) {
 			return Store{}, fmt.Errorf("the key %s of the Secret %s has more than one line. Correct it", key, name)
 		}
 	}
+	prefix := strings.Trim(value(KeyPrefix), "/")
+	if prefix != "" && !fs.ValidPath(prefix) || prefix == "." {
+		return Store{}, fmt.Errorf("the key %s of the Secret %s must be a path without empty elements, . or .., such as fleet/archive", KeyPrefix, name)
+	}
 	endpoint, err := url.Parse(strings.TrimRight(value(KeyEndpoint), "/"))
 	if err != nil || endpoint.Host == "" || endpoint.Scheme != "https" && endpoint.Scheme != "http" ||
 		*endpoint != (url.URL{Scheme: endpoint.Scheme, Host: endpoint.Host}) {
@@ -66,7 +71,7 @@ func ParseStore(name string, data map[string][]byte) (Store, error) {
 		return Store{}, fmt.Errorf("the key %s of the Secret %s has no PEM certificate. Correct or remove it", KeyCA, name)
 	}
 	return Store{
-		Name: name, Center: value(KeyCenter), Endpoint: endpoint.String(), Bucket: value(KeyBucket), Prefix: strings.Trim(value(KeyPrefix), "/"),
+		Name: name, Center: value(KeyCenter), Endpoint: endpoint.String(), Bucket: value(KeyBucket), Prefix: prefix,
 		Region: cmp.Or(value(KeyRegion), defaultRegion), AccessKeyID: value(KeyAccessKeyID), SecretAccessKey: value(KeySecretAccessKey), CA: value(KeyCA),
 	}, nil
 }

@@ -92,9 +92,9 @@ func (s *Server) Hang() { s.check(s.process.Process.Signal(syscall.SIGSTOP)) }
 func (s *Server) Restart() {
 	s.t.Helper()
 	s.Stop()
-	s.process = exec.Command(program(), "--quiet", "--port", s.address, "--cert", "tls.crt", "--key", "tls.key",
+	s.process = exec.Command(program(), "--quiet", "--port", s.address,
+		"--cert", filepath.Join(s.directory, "tls.crt"), "--key", filepath.Join(s.directory, "tls.key"),
 		"posix", "--versioning-dir", filepath.Join(s.directory, "versions"), filepath.Join(s.directory, "buckets"))
-	s.process.Dir = s.directory
 	s.process.Env = []string{"ROOT_ACCESS_KEY=" + s.Store.AccessKeyID, "ROOT_SECRET_KEY=" + s.Store.SecretAccessKey, "AWS_EC2_METADATA_DISABLED=true"}
 	if err := s.process.Start(); err != nil {
 		s.process = nil

@@ -1,0 +1,18 @@
+package main
+
+import (
+	"fmt"
+
+	"tripod.dev/tripod/failover/guard/archiver"
+)
+
+// archiveDrivers has the constructor of each driver that can be archived.
+var archiveDrivers = map[string]func(archiver.Place) archiver.Driver{}
+
+func archiveDriver(name string, place archiver.Place) (archiver.Driver, error) {
+	open, ok := archiveDrivers[name]
+	if !ok {
+		return nil, fmt.Errorf("this tripod-guard cannot archive or restore a database of the driver %q. Upgrade the guard's image", name)
+	}
+	return open(place), nil
+}
