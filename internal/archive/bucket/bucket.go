@@ -18,6 +18,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/oklog/ulid/v2"
 
 	"tripod.dev/tripod/internal/archive"
 )
@@ -102,7 +103,7 @@ func (b Bucket) List(ctx context.Context, prefix string) ([]Object, error) {
 		if info.Err != nil {
 			return nil, b.failed("list", prefix, info.Err)
 		}
-		if !b.AsOf.IsZero() && info.LastModified.After(b.AsOf) {
+		if info.LastModified = writtenAt(info); !b.AsOf.IsZero() && info.LastModified.After(b.AsOf) {
 			continue
 		}
 		if known, ok := newest[info.Key]; !ok || info.LastModified.After(known.LastModified) {
@@ -120,6 +121,15 @@ func (b Bucket) List(ctx context.Context, prefix string) ([]Object, error) {
 	}
 	slices.SortFunc(objects, func(a, b Object) int { return strings.Compare(a.Name, b.Name) })
 	return objects, nil
+}
+
+// writtenAt corrects versitygw 1.8, which dates a version by the time at which it was replaced. Its version IDs are ULIDs,
+// which contain the time of the write. The IDs of other servers have another form.
+func writtenAt(info minio.ObjectInfo) time.Time {
+	if id, err := ulid.ParseStrict(info.VersionID); err == nil {
+		return ulid.Time(id.Time())
+	}
+	return info.LastModified
 }
 
 // Delete removes an object. In a bucket with versions, it only adds a delete marker.
