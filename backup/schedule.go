@@ -19,6 +19,8 @@ const (
 	firstRetry, lastRetry = 15 * time.Second, time.Hour
 )
 
+const minLogBudget = 64 << 20
+
 // Validate names the first thing in a spec that the schema cannot refuse.
 func Validate(spec *v1alpha1.BackupPolicySpec) error {
 	kept := 0
@@ -41,6 +43,21 @@ func Validate(spec *v1alpha1.BackupPolicySpec) error {
 	if kept > MostKept {
 		return fmt.Errorf("spec.schedules would keep more than %d backups in all stores together, which is the limit. "+
 			"Keep the frequent backups for fewer hours, and add a less frequent schedule for the long term", MostKept)
+	}
+	if spec.Continuous != nil {
+		return validateContinuous(spec.Continuous)
+	}
+	return nil
+}
+
+func validateContinuous(c *v1alpha1.ContinuousArchiving) error {
+	if c.LogBudget != nil && c.LogBudget.Value() < minLogBudget {
+		return fmt.Errorf("spec.continuous.logBudget %s is too small for a few WAL segments or binlogs. Set at least 64Mi", c.LogBudget)
+	}
+	if c.CheckCron != "" {
+		if _, err := crontab.Parse(c.CheckCron); err != nil {
+			return fmt.Errorf("spec.continuous.checkCron %q is invalid (%w). Write the five fields of a crontab line, or @daily", c.CheckCron, err)
+		}
 	}
 	return nil
 }

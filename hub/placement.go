@@ -45,6 +45,9 @@ func (m *Member) supportsOrders() bool { return m.store.Level() >= hubstore.Leve
 // supportsApprovals reports whether every member enforces the approvals that a namespace requires.
 func (m *Member) supportsApprovals() bool { return m.store.Level() >= hubstore.LevelApprovals }
 
+// supportsArchiving reports whether every member knows spec.continuous of a BackupPolicy.
+func (m *Member) supportsArchiving() bool { return m.store.Level() >= hubstore.LevelArchiving }
+
 // explainPlacement answers a GET of one placement that asks for its explanation, behind
 // authorization, and returns false for any other request.
 func (m *Member) explainPlacement(w http.ResponseWriter, r *http.Request) bool {

@@ -23,7 +23,7 @@ func (m *Member) openRules(context.Context) error {
 		Server: m.apiserver.Access(), Catalog: m.services.catalog, Places: m.services.catalog.Places, Client: api, NamespaceLabels: m.senses.view.NamespaceLabels,
 		Reach: m.limits, EvidenceKey: evidence.KeyConfigMap, EvidenceOf: evidence.RunOf, Registerer: m.metrics,
 		Placed: m.services.catalog.Placed, CanStage: m.canStage, SupportsOrders: m.supportsOrders, SupportsApprovals: m.supportsApprovals,
-		Namespaces: m.services.catalog.Namespaces,
+		Namespaces: m.services.catalog.Namespaces, SupportsArchiving: m.supportsArchiving,
 	})
 	return err
 }

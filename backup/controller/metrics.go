@@ -62,7 +62,9 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 		return
 	}
 	for _, item := range policies.List() {
-		collect(item.(*v1alpha1.BackupPolicy), out)
+		if p := item.(*v1alpha1.BackupPolicy); !p.IsContinuous() {
+			collect(p, out)
+		}
 	}
 }
 

@@ -30,7 +30,7 @@ type pass struct {
 	fleet     v1alpha1.ClusterList
 }
 
-// pass returns when the policy is to be looked at again; 0 if it is gone.
+// pass returns when the policy is to be looked at again; 0 if it is gone or does not use Velero.
 func (t *term) pass(ctx context.Context, name types.NamespacedName) (time.Duration, error) {
 	p := &pass{term: t}
 	if err := t.hub.Get(ctx, name, &p.policy); apierrors.IsNotFound(err) {
@@ -39,6 +39,8 @@ func (t *term) pass(ctx context.Context, name types.NamespacedName) (time.Durati
 		return 0, nil
 	} else if err != nil {
 		return 0, err
+	} else if p.policy.IsContinuous() {
+		return 0, nil
 	}
 	if err := errors.Join(t.hub.Get(ctx, client.ObjectKey{Name: name.Namespace}, &p.namespace), t.hub.List(ctx, &p.fleet)); err != nil {
 		return 0, err

@@ -79,8 +79,16 @@ func proxyCode(service *v1alpha1.GlobalService) []codeField {
 }
 
 func backupCode(policy *v1alpha1.BackupPolicy) []codeField {
-	check := policy.Spec.Check
-	fields := []codeField{{path: "spec.check", key: check.Image, value: fmt.Sprintf("%q", check.Command)}}
+	var fields []codeField
+	if continuous := policy.Spec.Continuous; continuous != nil { // The default sidecar also changes the databases' pods without a release.
+		fields = append(fields, codeField{path: "spec.continuous", value: continuous.Sidecar.Image})
+		for _, network := range continuous.EgressCIDRs {
+			fields = append(fields, codeField{path: "spec.continuous.egressCIDRs", value: network})
+		}
+	}
+	if check := policy.Spec.Check; check.Image != "" {
+		fields = append(fields, codeField{path: "spec.check", key: check.Image, value: fmt.Sprintf("%q", check.Command)})
+	}
 	for _, hook := range policy.Spec.Hooks {
 		target := fmt.Sprintf("%q %q", hook.Pods, hook.Container)
 		fields = append(fields, codeField{path: "spec.hooks", key: target, value: fmt.Sprintf("%q %q", hook.Before, hook.After)})

@@ -47,7 +47,7 @@ type Catalog interface {
 	Resource(kind schema.GroupVersionKind) (placement.Resource, bool, error)
 }
 
-// Config configures Rules. Every field except CanStage, SupportsOrders, SupportsApprovals and Namespaces is required.
+// Config configures Rules. Every field except CanStage, SupportsOrders, SupportsApprovals, SupportsArchiving and Namespaces is required.
 type Config struct {
 	Server  Server
 	Catalog Catalog
@@ -65,6 +65,8 @@ type Config struct {
 	SupportsOrders func() bool
 	// SupportsApprovals reports whether every hub member enforces required approvals. The default is true.
 	SupportsApprovals func() bool
+	// SupportsArchiving reports whether every hub member supports continuous archiving. The default is true.
+	SupportsArchiving func() bool
 	// Namespaces lists the namespaces of the Catalog. Without it, the Jobs of recovery plans need no approvals.
 	Namespaces func() []*corev1.Namespace
 	// Reach limits the addresses of steps.

@@ -33,6 +33,7 @@ const (
 	LevelReleases       = commandset.LevelReleases
 	LevelReleaseOrders  = commandset.LevelReleaseOrders
 	LevelApprovals      = commandset.LevelApprovals
+	LevelArchiving      = commandset.LevelArchiving
 	MembersOrganization = peering.MembersOrganization
 )
 

@@ -37,7 +37,7 @@ type index struct {
 	PlanRejections map[string][]Rejection
 	// Approvals holds the approvals of the run that currently has a name, or of a discard.
 	Approvals map[string][]*v1alpha1.Approval
-	// Policies are the BackupPolicies of each application.
+	// Policies are the BackupPolicies of each application that use Velero.
 	Policies map[types.NamespacedName][]*v1alpha1.BackupPolicy
 	// datasetsByNamespace holds the datasets of each namespace in which a dataset moves by restore.
 	datasetsByNamespace map[string][]string
@@ -88,6 +88,9 @@ func NewIndex(s *Snapshot) *index {
 func (ix *index) addBackups(s *Snapshot) {
 	ix.Policies, ix.datasetsByNamespace = map[types.NamespacedName][]*v1alpha1.BackupPolicy{}, map[string][]string{}
 	for _, p := range s.Policies {
+		if p.IsContinuous() {
+			continue
+		}
 		app := types.NamespacedName{Namespace: p.Namespace, Name: p.Spec.Application}
 		ix.Policies[app] = append(ix.Policies[app], p)
 	}

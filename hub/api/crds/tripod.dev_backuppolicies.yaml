@@ -40,7 +40,7 @@ spec:
       openAPIV3Schema:
         description: |-
           BackupPolicy schedules Velero backups of an application's namespace in its active cluster. Each backup is verified by
-          a restore in another cluster.
+          a restore in another cluster. With spec.continuous, it archives the application's databases continuously instead.
         properties:
           apiVersion:
             description: |-
@@ -71,7 +71,8 @@ spec:
                 - message: 'application is immutable: create another BackupPolicy'
                   rule: self == oldSelf
               check:
-                description: Check verifies each backup after a test restore.
+                description: Check verifies each backup after a test restore. It is
+                  optional with continuous.
                 properties:
                   clusters:
                     description: |-
@@ -126,6 +127,97 @@ spec:
                 - clusters
                 - command
                 - image
+                type: object
+              continuous:
+                description: |-
+                  Continuous archives the WAL or binlogs of the application's PostgreSQL, MySQL and MariaDB Datasets, without
+                  Velero. The schedules then take base backups. It cannot be added or removed.
+                properties:
+                  checkCron:
+                    description: |-
+                      CheckCron says when the hub restores a random point in time and runs spec.check against it. It has the format of a
+                      schedule's cron, and the default is @daily. The stores take turns. It has no effect without spec.check.
+                    maxLength: 128
+                    type: string
+                  egressCIDRs:
+                    description: |-
+                      EgressCIDRs are the networks of the stores. If NetworkPolicies restrict the egress of a database's pod, Tripod adds
+                      one that allows the stores' ports in these networks.
+                    items:
+                      maxLength: 64
+                      type: string
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: set
+                  keySecret:
+                    description: KeySecret names a Secret in this namespace. Its key
+                      "key" holds the age identity that encrypts the archive.
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                    type: string
+                  logBudget:
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    description: |-
+                      LogBudget is how much WAL or binlog a replica retains for a store that lags. Beyond it, that store's interval
+                      ends. The default is a quarter of the replica's volume.
+                    pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                    x-kubernetes-int-or-string: true
+                  maxLagSeconds:
+                    default: 30
+                    description: MaxLagSeconds is the longest time for which a commit
+                      may be missing from a store. After that, the Fresh condition
+                      is False.
+                    format: int32
+                    maximum: 86400
+                    minimum: 10
+                    type: integer
+                  sidecar:
+                    description: Sidecar overrides the defaults of the container that
+                      archives.
+                    properties:
+                      image:
+                        description: |-
+                          Image is the container's image. For PostgreSQL, the default is the image "archiver" in the registry of the pod's
+                          tripod-guard image, with the same tag. For MySQL and MariaDB, it is the database's image.
+                        maxLength: 512
+                        pattern: ^[a-zA-Z0-9][-a-zA-Z0-9._:/@]*$
+                        type: string
+                      limits:
+                        additionalProperties:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                          x-kubernetes-int-or-string: true
+                        description: Limits are the container's resource limits. Setting
+                          requests or limits turns both defaults off.
+                        maxProperties: 8
+                        type: object
+                      requests:
+                        additionalProperties:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                          x-kubernetes-int-or-string: true
+                        description: |-
+                          Requests are the container's resource requests. By default, it has small requests and limits for the resources for
+                          which the database's container has them.
+                        maxProperties: 8
+                        type: object
+                    type: object
+                  windowHours:
+                    default: 336
+                    description: WindowHours is how far back every point in time must
+                      be restorable.
+                    format: int32
+                    maximum: 262800
+                    minimum: 1
+                    type: integer
+                required:
+                - keySecret
                 type: object
               hooks:
                 description: Hooks run commands in pods so that their data is consistent
@@ -196,7 +288,7 @@ spec:
               maxAgeSeconds:
                 description: |-
                   MaxAgeSeconds is the maximum age of the newest verified backup outside the application's center. After that, the
-                  Fresh condition is False.
+                  Fresh condition is False. With continuous, it is optional, and limits the age of each store's newest base backup.
                 format: int32
                 minimum: 1
                 type: integer
@@ -233,7 +325,8 @@ spec:
               stores:
                 description: |-
                   Stores names Velero BackupStorageLocations. Each must have the same name in every cluster and the label
-                  tripod.dev/center. A separate backup is taken for each store.
+                  tripod.dev/center. A separate backup is taken for each store. With continuous, each name is that of a Secret in
+                  this namespace that describes an S3 bucket.
                 items:
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
@@ -253,14 +346,115 @@ spec:
                 type: integer
             required:
             - application
-            - check
-            - maxAgeSeconds
             - schedules
             - stores
             type: object
+            x-kubernetes-validations:
+            - message: 'continuous cannot be added or removed: create another BackupPolicy'
+              rule: has(self.continuous) == has(oldSelf.continuous)
+            - message: check is required, unless continuous is set
+              rule: has(self.continuous) || has(self.check)
+            - message: maxAgeSeconds is required, unless continuous is set
+              rule: has(self.continuous) || has(self.maxAgeSeconds)
+            - message: 'hooks apply only to Velero backups: remove them from a policy
+                with continuous'
+              rule: '!has(self.continuous) || !has(self.hooks) || size(self.hooks)
+                == 0'
           status:
             description: Status is the observed state of the BackupPolicy.
             properties:
+              archives:
+                description: Archives has an entry for each Dataset and store of a
+                  policy with spec.continuous.
+                items:
+                  description: Archive is the state of one Dataset's archive in one
+                    store. Its times are updated about once a minute.
+                  properties:
+                    archivedThrough:
+                      description: ArchivedThrough is a time up to which the store
+                        has every commit.
+                      format: date-time
+                      type: string
+                    dataset:
+                      description: Dataset is the name of the archived Dataset.
+                      type: string
+                    intervals:
+                      description: Intervals lists the latest eight restorable periods,
+                        oldest first. They are computed from the store's contents.
+                      items:
+                        description: ArchiveInterval is a period to any moment of
+                          which a database can be restored. Its ends are rounded inwards
+                          to seconds.
+                        properties:
+                          from:
+                            description: From is the earliest restorable time.
+                            format: date-time
+                            type: string
+                          gap:
+                            description: Gap says why the interval has ended. It is
+                              empty if the interval ends with the store's newest WAL
+                              or binlog.
+                            type: string
+                          to:
+                            description: To is the latest restorable time.
+                            format: date-time
+                            type: string
+                        required:
+                        - from
+                        - to
+                        type: object
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    lastBackup:
+                      description: LastBackup is the newest base backup.
+                      properties:
+                        bytes:
+                          description: Bytes is the size of the restored data.
+                          format: int64
+                          type: integer
+                        finishedAt:
+                          description: FinishedAt is when the backup was complete.
+                          format: date-time
+                          type: string
+                        name:
+                          description: Name identifies the backup within the archive.
+                          type: string
+                      required:
+                      - finishedAt
+                      - name
+                      type: object
+                    listedAt:
+                      description: ListedAt is when a replica last read the store's
+                        contents.
+                      format: date-time
+                      type: string
+                    lockedDays:
+                      description: LockedDays is the bucket's default retention in
+                        compliance mode.
+                      format: int32
+                      type: integer
+                    message:
+                      description: Message describes that problem and the next step.
+                      type: string
+                    reason:
+                      description: Reason is Archiving, or names the most serious
+                        problem.
+                      type: string
+                    retainedBytes:
+                      description: RetainedBytes is the largest amount of WAL or binlogs
+                        that a replica retains for the store.
+                      format: int64
+                      type: integer
+                    store:
+                      description: Store is the name of the store's Secret.
+                      type: string
+                  required:
+                  - dataset
+                  - reason
+                  - store
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
               backups:
                 description: Backups lists the unexpired and retained backups and
                   the latest failed ones, oldest first.
@@ -320,7 +514,8 @@ spec:
                   type: object
                 type: array
               conditions:
-                description: Conditions are Fresh, Stored and Restorable.
+                description: Conditions are Fresh, Stored and Restorable. With spec.continuous,
+                  there are also BackedUp and RestoreVerified.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -384,8 +579,9 @@ spec:
                   the hooks did not cover.
                 type: string
               lastGood:
-                description: LastGood is the start time of the newest verified backup
-                  that would survive the loss of the application's center.
+                description: |-
+                  LastGood is the start time of the newest verified backup that would survive the loss of the application's center.
+                  With spec.continuous, it is the latest time to which every Dataset can be restored.
                 format: date-time
                 type: string
               observedGeneration:
@@ -393,6 +589,10 @@ spec:
                   status reflects.
                 format: int64
                 type: integer
+              publicKey:
+                description: PublicKey is the age recipient of the key that encrypts
+                  the archives. The hub refuses any other key for this policy.
+                type: string
               requirements:
                 description: Requirements lists what a restore of these backups needs
                   in its target cluster, up to 400 entries.
@@ -438,6 +638,72 @@ spec:
                   - until
                   type: object
                 type: array
+              restoreChecks:
+                description: RestoreChecks lists the running and the latest finished
+                  restore checks of a policy with spec.continuous, oldest first.
+                items:
+                  description: RestoreCheck is a test restore of one Dataset from
+                    one store, followed by the command of spec.check.
+                  properties:
+                    cluster:
+                      description: Cluster is the cluster that runs the check. It
+                        did not have the primary when the check started.
+                      type: string
+                    dataset:
+                      description: Dataset is the Dataset whose archive is restored.
+                      type: string
+                    finishedAt:
+                      description: FinishedAt is when the check reached its final
+                        phase.
+                      format: date-time
+                      type: string
+                    message:
+                      description: Message says what the check is doing, or why it
+                        has failed.
+                      type: string
+                    name:
+                      description: Name is the name of the check's temporary objects
+                        in its cluster.
+                      type: string
+                    phase:
+                      description: Phase is Running, Passed or Failed.
+                      type: string
+                    request:
+                      description: Request is the value of the annotation tripod.dev/check-request
+                        when the check started.
+                      type: string
+                    restoreSeconds:
+                      description: RestoreSeconds is the time from the creation of
+                        the check's pod until the restored database accepted connections.
+                      format: int32
+                      type: integer
+                    signature:
+                      description: Signature is the hub's base64-encoded signature
+                        of a finished check. `tripodctl restore checks` verifies it.
+                      type: string
+                    startedAt:
+                      description: StartedAt is when the hub started the check.
+                      format: date-time
+                      type: string
+                    store:
+                      description: Store is the store from which the archive is read.
+                      type: string
+                    target:
+                      description: Target is the randomly chosen time to which the
+                        database is restored.
+                      format: date-time
+                      type: string
+                  required:
+                  - cluster
+                  - dataset
+                  - name
+                  - phase
+                  - startedAt
+                  - store
+                  - target
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
               stores:
                 description: Stores shows the state of each store in spec.stores,
                   as the clusters report it.
@@ -478,7 +744,8 @@ spec:
                         written to the store.
                       type: string
                     name:
-                      description: Name is the name of the BackupStorageLocation.
+                      description: Name is the name of the BackupStorageLocation,
+                        or of the Secret of a continuous archive's store.
                       type: string
                     repositoryCreatedAt:
                       description: RepositoryCreatedAt is when Velero created the

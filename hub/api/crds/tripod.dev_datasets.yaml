@@ -240,6 +240,51 @@ spec:
           status:
             description: Status is the observed state of the Dataset.
             properties:
+              archiver:
+                description: Archiver is set while a BackupPolicy archives the Dataset
+                  continuously.
+                properties:
+                  policy:
+                    description: |-
+                      Policy is the BackupPolicy that archives the Dataset. It is empty after that policy was deleted, until every
+                      replica has released the WAL or binlogs that it retained.
+                    maxLength: 253
+                    type: string
+                  sidecar:
+                    description: Sidecar is that policy's spec.continuous.sidecar.
+                    properties:
+                      image:
+                        description: |-
+                          Image is the container's image. For PostgreSQL, the default is the image "archiver" in the registry of the pod's
+                          tripod-guard image, with the same tag. For MySQL and MariaDB, it is the database's image.
+                        maxLength: 512
+                        pattern: ^[a-zA-Z0-9][-a-zA-Z0-9._:/@]*$
+                        type: string
+                      limits:
+                        additionalProperties:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                          x-kubernetes-int-or-string: true
+                        description: Limits are the container's resource limits. Setting
+                          requests or limits turns both defaults off.
+                        maxProperties: 8
+                        type: object
+                      requests:
+                        additionalProperties:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                          x-kubernetes-int-or-string: true
+                        description: |-
+                          Requests are the container's resource requests. By default, it has small requests and limits for the resources for
+                          which the database's container has them.
+                        maxProperties: 8
+                        type: object
+                    type: object
+                type: object
               catchUp:
                 description: |-
                   CatchUp holds the replication positions of a switchover's source and target, from Closing until the target is the

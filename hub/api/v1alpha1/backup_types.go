@@ -8,7 +8,7 @@ import (
 )
 
 // BackupPolicy schedules Velero backups of an application's namespace in its active cluster. Each backup is verified by
-// a restore in another cluster.
+// a restore in another cluster. With spec.continuous, it archives the application's databases continuously instead.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -55,22 +55,33 @@ const (
 	// AnnotationBackupRequest on a BackupPolicy requests an immediate backup whenever its value changes.
 	AnnotationBackupRequest = "tripod.dev/backup-request"
 	// ConditionFresh is True if a verified backup outside the application's center is newer than spec.maxAgeSeconds.
+	// With spec.continuous, it is True if no store lags by more than maxLagSeconds and every replica's archiver works.
 	ConditionFresh = "Fresh"
 	// ConditionStored is True if the stores span at least two centers, one of which does not run the application. Each
 	// store must also be available and lock its objects, and Velero must not expire any retained backup.
+	// With spec.continuous, the stores must be in two regions, and lock their objects for as long as the window needs them.
 	ConditionStored = "Stored"
 	// ConditionRestorable is True if every cluster of the Dataset meets the requirements of the newest verified backup
 	// that it can reach. It is set only for an application that moves by restore and has a verified backup.
+	// With spec.continuous, it is True if every archive has an interval that no gap has ended.
 	ConditionRestorable = "Restorable"
 )
 
 // BackupPolicySpec says when backups are taken, where they are kept, and how they are checked.
+//
+// +kubebuilder:validation:XValidation:rule="has(self.continuous) == has(oldSelf.continuous)",message="continuous cannot be added or removed: create another BackupPolicy"
+// +kubebuilder:validation:XValidation:rule="has(self.continuous) || has(self.check)",message="check is required, unless continuous is set"
+// +kubebuilder:validation:XValidation:rule="has(self.continuous) || has(self.maxAgeSeconds)",message="maxAgeSeconds is required, unless continuous is set"
+// +kubebuilder:validation:XValidation:rule="!has(self.continuous) || !has(self.hooks) || size(self.hooks) == 0",message="hooks apply only to Velero backups: remove them from a policy with continuous"
 type BackupPolicySpec struct {
 	// Application is the name of an Application in this namespace.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="application is immutable: create another BackupPolicy"
 	Application string `json:"application"`
+	// Continuous archives the WAL or binlogs of the application's PostgreSQL, MySQL and MariaDB Datasets, without
+	// Velero. The schedules then take base backups. It cannot be added or removed.
+	Continuous *ContinuousArchiving `json:"continuous,omitempty"`
 	// Schedules say when backups are taken. If several schedules are due at once, one backup is taken and kept for the
 	// longest of their retention periods.
 	// +kubebuilder:validation:MinItems=1
@@ -78,7 +89,8 @@ type BackupPolicySpec struct {
 	// +listType=atomic
 	Schedules []BackupSchedule `json:"schedules"`
 	// Stores names Velero BackupStorageLocations. Each must have the same name in every cluster and the label
-	// tripod.dev/center. A separate backup is taken for each store.
+	// tripod.dev/center. A separate backup is taken for each store. With continuous, each name is that of a Secret in
+	// this namespace that describes an S3 bucket.
 	// +kubebuilder:validation:MinItems=2
 	// +kubebuilder:validation:MaxItems=4
 	// +kubebuilder:validation:items:MaxLength=63
@@ -90,12 +102,12 @@ type BackupPolicySpec struct {
 	// +listType=map
 	// +listMapKey=name
 	Hooks []BackupHook `json:"hooks,omitempty"`
-	// Check verifies each backup after a test restore.
-	Check BackupCheck `json:"check"`
+	// Check verifies each backup after a test restore. It is optional with continuous.
+	Check BackupCheck `json:"check,omitempty,omitzero"`
 	// MaxAgeSeconds is the maximum age of the newest verified backup outside the application's center. After that, the
-	// Fresh condition is False.
+	// Fresh condition is False. With continuous, it is optional, and limits the age of each store's newest base backup.
 	// +kubebuilder:validation:Minimum=1
-	MaxAgeSeconds int32 `json:"maxAgeSeconds"`
+	MaxAgeSeconds int32 `json:"maxAgeSeconds,omitempty"`
 	// TimeoutSeconds limits how long a backup may take. The same limit applies to its test restore and check, and to
 	// the download of its volumes in any other restore.
 	// +kubebuilder:default=14400
@@ -168,6 +180,8 @@ type BackupHook struct {
 
 // BackupCheck is a command that verifies a restored backup. It runs in a separate namespace without network access,
 // with each volume mounted at /claims/NAME. Exit code 0 marks the backup as Good.
+// With spec.continuous, the command runs in the pod of a restored database instead, and connects to it at
+// $TRIPOD_RESTORE_HOST and $TRIPOD_RESTORE_PORT. Its Secrets are those of the policy's namespace in the check's cluster.
 type BackupCheck struct {
 	// Clusters lists the clusters that may run the check. The hub uses the first one that can read the store and did
 	// not take the backup.
@@ -207,6 +221,7 @@ type BackupPolicyStatus struct {
 	// ObservedGeneration is the metadata.generation that this status reflects.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// LastGood is the start time of the newest verified backup that would survive the loss of the application's center.
+	// With spec.continuous, it is the latest time to which every Dataset can be restored.
 	LastGood *metav1.Time `json:"lastGood,omitempty"`
 	// Stores shows the state of each store in spec.stores, as the clusters report it.
 	Stores []BackupStore `json:"stores,omitempty"`
@@ -216,7 +231,15 @@ type BackupPolicyStatus struct {
 	Requirements []BackupRequirement `json:"requirements,omitempty"`
 	// HookWarning names the volumes of the latest backup that the hooks did not cover.
 	HookWarning string `json:"hookWarning,omitempty"`
-	// Conditions are Fresh, Stored and Restorable.
+	// PublicKey is the age recipient of the key that encrypts the archives. The hub refuses any other key for this policy.
+	PublicKey string `json:"publicKey,omitempty"`
+	// Archives has an entry for each Dataset and store of a policy with spec.continuous.
+	// +listType=atomic
+	Archives []Archive `json:"archives,omitempty"`
+	// RestoreChecks lists the running and the latest finished restore checks of a policy with spec.continuous, oldest first.
+	// +listType=atomic
+	RestoreChecks []RestoreCheck `json:"restoreChecks,omitempty"`
+	// Conditions are Fresh, Stored and Restorable. With spec.continuous, there are also BackedUp and RestoreVerified.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
@@ -232,7 +255,7 @@ func (s *BackupPolicyStatus) Store(name string) *BackupStore {
 
 // BackupStore is the observed state of one backup store.
 type BackupStore struct {
-	// Name is the name of the BackupStorageLocation.
+	// Name is the name of the BackupStorageLocation, or of the Secret of a continuous archive's store.
 	Name string `json:"name"`
 	// Center is where the store keeps its data.
 	Center string `json:"center,omitempty"`

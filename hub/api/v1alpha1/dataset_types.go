@@ -243,6 +243,8 @@ type DatasetStatus struct {
 	Verification *VerificationStatus `json:"verification,omitempty"`
 	// TLS is set if the hub issues the replicas' server certificates.
 	TLS *DatasetTLSStatus `json:"tls,omitempty"`
+	// Archiver is set while a BackupPolicy archives the Dataset continuously.
+	Archiver *DatasetArchiver `json:"archiver,omitempty"`
 	// Conditions are Available, Protected, WritesWait, UpToDate, Diverged, ReplicasEqual and PeersVerified.
 	// +listType=map
 	// +listMapKey=type

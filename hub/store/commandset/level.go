@@ -40,6 +40,9 @@ const (
 	// LevelApprovals brought no command. While it is in force every member enforces the approvals that a namespace
 	// requires. An older member would deploy unapproved changes.
 	LevelApprovals = 8
+	// LevelArchiving is the same level. While it is in force every member knows spec.continuous of a BackupPolicy. An older
+	// member would send such a policy to Velero.
+	LevelArchiving = LevelApprovals
 )
 
 // ErrTooOld is matched by the error of a member whose program does not understand

@@ -669,7 +669,9 @@ type GuardStatus struct {
 	// certificate is absent from a guard that does not use the certificates that the hub issues.
 	Certificate *ServerCertificate `protobuf:"bytes,90,opt,name=certificate,proto3" json:"certificate,omitempty"`
 	// peer_ca holds the PEM certificates with which the guard verifies other replicas. It is empty if the guard does not verify them.
-	PeerCa        string `protobuf:"bytes,91,opt,name=peer_ca,json=peerCa,proto3" json:"peer_ca,omitempty"`
+	PeerCa string `protobuf:"bytes,91,opt,name=peer_ca,json=peerCa,proto3" json:"peer_ca,omitempty"`
+	// archiver is absent from a guard whose binary cannot run as the archiver.
+	Archiver      *ArchiverReport `protobuf:"bytes,92,opt,name=archiver,proto3" json:"archiver,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -989,6 +991,13 @@ func (x *GuardStatus) GetPeerCa() string {
 		return x.PeerCa
 	}
 	return ""
+}
+
+func (x *GuardStatus) GetArchiver() *ArchiverReport {
+	if x != nil {
+		return x.Archiver
+	}
+	return nil
 }
 
 // UnqueryableStandby is what the guard sees of a standby that accepts no connections. A guard that
@@ -3146,7 +3155,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12.\n" +
 	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\x12)\n" +
-	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\xdc\f\n" +
+	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\x99\r\n" +
 	"\vGuardStatus\x121\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x1d.tripod.agent.v1.DatabaseModeR\x04mode\x12\x16\n" +
 	"\x06formed\x18\x02 \x01(\bR\x06formed\x12\x12\n" +
@@ -3193,7 +3202,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x06checks\x18F \x03(\v2\x1a.tripod.agent.v1.CopyCheckR\x06checks\x12)\n" +
 	"\x10confirms_pledges\x18P \x01(\bR\x0fconfirmsPledges\x12D\n" +
 	"\vcertificate\x18Z \x01(\v2\".tripod.agent.v1.ServerCertificateR\vcertificate\x12\x17\n" +
-	"\apeer_ca\x18[ \x01(\tR\x06peerCa\x1a:\n" +
+	"\apeer_ca\x18[ \x01(\tR\x06peerCa\x12;\n" +
+	"\barchiver\x18\\ \x01(\v2\x1f.tripod.agent.v1.ArchiverReportR\barchiver\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8b\x01\n" +
@@ -3447,10 +3457,11 @@ var file_agent_v1_guard_proto_goTypes = []any{
 	(*Pace)(nil),               // 42: tripod.agent.v1.Pace
 	(*CopyCheck)(nil),          // 43: tripod.agent.v1.CopyCheck
 	(*ServerCertificate)(nil),  // 44: tripod.agent.v1.ServerCertificate
-	(Protection)(0),            // 45: tripod.agent.v1.Protection
-	(*VerifyRequest)(nil),      // 46: tripod.agent.v1.VerifyRequest
-	(Outcome)(0),               // 47: tripod.agent.v1.Outcome
-	(*VerifyResponse)(nil),     // 48: tripod.agent.v1.VerifyResponse
+	(*ArchiverReport)(nil),     // 45: tripod.agent.v1.ArchiverReport
+	(Protection)(0),            // 46: tripod.agent.v1.Protection
+	(*VerifyRequest)(nil),      // 47: tripod.agent.v1.VerifyRequest
+	(Outcome)(0),               // 48: tripod.agent.v1.Outcome
+	(*VerifyResponse)(nil),     // 49: tripod.agent.v1.VerifyResponse
 }
 var file_agent_v1_guard_proto_depIdxs = []int32{
 	3,  // 0: tripod.agent.v1.GuardMessage.hello:type_name -> tripod.agent.v1.GuardHello
@@ -3474,45 +3485,46 @@ var file_agent_v1_guard_proto_depIdxs = []int32{
 	8,  // 18: tripod.agent.v1.GuardStatus.unqueryable_standby:type_name -> tripod.agent.v1.UnqueryableStandby
 	43, // 19: tripod.agent.v1.GuardStatus.checks:type_name -> tripod.agent.v1.CopyCheck
 	44, // 20: tripod.agent.v1.GuardStatus.certificate:type_name -> tripod.agent.v1.ServerCertificate
-	36, // 21: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
-	45, // 22: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
-	18, // 23: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
-	19, // 24: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
-	20, // 25: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
-	21, // 26: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
-	22, // 27: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
-	25, // 28: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
-	26, // 29: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
-	27, // 30: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
-	28, // 31: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
-	24, // 32: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
-	29, // 33: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
-	23, // 34: tripod.agent.v1.GuardCommand.serve_wal:type_name -> tripod.agent.v1.ServeWal
-	46, // 35: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
-	16, // 36: tripod.agent.v1.GuardCommand.confirm_pledge:type_name -> tripod.agent.v1.ConfirmPledge
-	17, // 37: tripod.agent.v1.GuardCommand.withhold_pledges:type_name -> tripod.agent.v1.WithholdPledges
-	32, // 38: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	32, // 39: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	37, // 40: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
-	32, // 41: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	30, // 42: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
-	30, // 43: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	30, // 44: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	38, // 45: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
-	31, // 46: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
-	39, // 47: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
-	40, // 48: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
-	47, // 49: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
-	7,  // 50: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
-	34, // 51: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
-	48, // 52: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
-	1,  // 53: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
-	2,  // 54: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
-	54, // [54:55] is the sub-list for method output_type
-	53, // [53:54] is the sub-list for method input_type
-	53, // [53:53] is the sub-list for extension type_name
-	53, // [53:53] is the sub-list for extension extendee
-	0,  // [0:53] is the sub-list for field type_name
+	45, // 21: tripod.agent.v1.GuardStatus.archiver:type_name -> tripod.agent.v1.ArchiverReport
+	36, // 22: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
+	46, // 23: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
+	18, // 24: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
+	19, // 25: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
+	20, // 26: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
+	21, // 27: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
+	22, // 28: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
+	25, // 29: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
+	26, // 30: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
+	27, // 31: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
+	28, // 32: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
+	24, // 33: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
+	29, // 34: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
+	23, // 35: tripod.agent.v1.GuardCommand.serve_wal:type_name -> tripod.agent.v1.ServeWal
+	47, // 36: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
+	16, // 37: tripod.agent.v1.GuardCommand.confirm_pledge:type_name -> tripod.agent.v1.ConfirmPledge
+	17, // 38: tripod.agent.v1.GuardCommand.withhold_pledges:type_name -> tripod.agent.v1.WithholdPledges
+	32, // 39: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	32, // 40: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	37, // 41: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
+	32, // 42: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	30, // 43: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
+	30, // 44: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	30, // 45: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	38, // 46: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
+	31, // 47: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
+	39, // 48: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
+	40, // 49: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
+	48, // 50: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
+	7,  // 51: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
+	34, // 52: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
+	49, // 53: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	1,  // 54: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
+	2,  // 55: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
+	55, // [55:56] is the sub-list for method output_type
+	54, // [54:55] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_guard_proto_init() }

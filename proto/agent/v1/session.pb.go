@@ -1697,7 +1697,9 @@ type RoleGrant struct {
 	// uid is the Dataset's. Epochs count only within one UID. An older hub sends none.
 	Uid string `protobuf:"bytes,15,opt,name=uid,proto3" json:"uid,omitempty"`
 	// tls is set in a grant if the hub issues the Dataset's server certificates.
-	Tls           *DatasetTLS `protobuf:"bytes,16,opt,name=tls,proto3" json:"tls,omitempty"`
+	Tls *DatasetTLS `protobuf:"bytes,16,opt,name=tls,proto3" json:"tls,omitempty"`
+	// archiver is Dataset.status.archiver.sidecar as JSON. It is empty if the replica's pod must have no archiver.
+	Archiver      []byte `protobuf:"bytes,17,opt,name=archiver,proto3" json:"archiver,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1844,6 +1846,87 @@ func (x *RoleGrant) GetTls() *DatasetTLS {
 	return nil
 }
 
+func (x *RoleGrant) GetArchiver() []byte {
+	if x != nil {
+		return x.Archiver
+	}
+	return nil
+}
+
+// ArchiverReport describes the sidecar that archives a replica continuously.
+type ArchiverReport struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// status is a summary of the sidecar's status file, as the JSON of an archive.Status. It is empty if the file is
+	// missing, invalid or outdated. The database can write that file, so every reader must use archive.ParseStatus.
+	Status []byte `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// state and message are from the agent. state is a State of internal/archive/sidecar, and empty if the pod
+	// has no sidecar and needs none.
+	State   string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
+	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	// volume_bytes is GuardStatus.volume_bytes. The agent sets it together with state.
+	VolumeBytes   int64 `protobuf:"varint,4,opt,name=volume_bytes,json=volumeBytes,proto3" json:"volume_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ArchiverReport) Reset() {
+	*x = ArchiverReport{}
+	mi := &file_agent_v1_session_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArchiverReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArchiverReport) ProtoMessage() {}
+
+func (x *ArchiverReport) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_session_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArchiverReport.ProtoReflect.Descriptor instead.
+func (*ArchiverReport) Descriptor() ([]byte, []int) {
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *ArchiverReport) GetStatus() []byte {
+	if x != nil {
+		return x.Status
+	}
+	return nil
+}
+
+func (x *ArchiverReport) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *ArchiverReport) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *ArchiverReport) GetVolumeBytes() int64 {
+	if x != nil {
+		return x.VolumeBytes
+	}
+	return 0
+}
+
 // DatasetTLS holds the fields of Dataset.status.tls with the same names. The agent gets the CA
 // certificates in the response to its signing request, which keeps grants small.
 type DatasetTLS struct {
@@ -1858,7 +1941,7 @@ type DatasetTLS struct {
 
 func (x *DatasetTLS) Reset() {
 	*x = DatasetTLS{}
-	mi := &file_agent_v1_session_proto_msgTypes[15]
+	mi := &file_agent_v1_session_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1870,7 +1953,7 @@ func (x *DatasetTLS) String() string {
 func (*DatasetTLS) ProtoMessage() {}
 
 func (x *DatasetTLS) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[15]
+	mi := &file_agent_v1_session_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1883,7 +1966,7 @@ func (x *DatasetTLS) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatasetTLS.ProtoReflect.Descriptor instead.
 func (*DatasetTLS) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{15}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DatasetTLS) GetPhase() string {
@@ -1922,7 +2005,7 @@ type ServerCertificate struct {
 
 func (x *ServerCertificate) Reset() {
 	*x = ServerCertificate{}
-	mi := &file_agent_v1_session_proto_msgTypes[16]
+	mi := &file_agent_v1_session_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1934,7 +2017,7 @@ func (x *ServerCertificate) String() string {
 func (*ServerCertificate) ProtoMessage() {}
 
 func (x *ServerCertificate) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[16]
+	mi := &file_agent_v1_session_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1947,7 +2030,7 @@ func (x *ServerCertificate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerCertificate.ProtoReflect.Descriptor instead.
 func (*ServerCertificate) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{16}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ServerCertificate) GetPhase() string {
@@ -1997,7 +2080,7 @@ type Failsafe struct {
 
 func (x *Failsafe) Reset() {
 	*x = Failsafe{}
-	mi := &file_agent_v1_session_proto_msgTypes[17]
+	mi := &file_agent_v1_session_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2009,7 +2092,7 @@ func (x *Failsafe) String() string {
 func (*Failsafe) ProtoMessage() {}
 
 func (x *Failsafe) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[17]
+	mi := &file_agent_v1_session_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2022,7 +2105,7 @@ func (x *Failsafe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failsafe.ProtoReflect.Descriptor instead.
 func (*Failsafe) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{17}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Failsafe) GetPledgers() []string {
@@ -2045,7 +2128,7 @@ type DatasetPeer struct {
 
 func (x *DatasetPeer) Reset() {
 	*x = DatasetPeer{}
-	mi := &file_agent_v1_session_proto_msgTypes[18]
+	mi := &file_agent_v1_session_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2057,7 +2140,7 @@ func (x *DatasetPeer) String() string {
 func (*DatasetPeer) ProtoMessage() {}
 
 func (x *DatasetPeer) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[18]
+	mi := &file_agent_v1_session_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2070,7 +2153,7 @@ func (x *DatasetPeer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatasetPeer.ProtoReflect.Descriptor instead.
 func (*DatasetPeer) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{18}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DatasetPeer) GetCluster() string {
@@ -2121,7 +2204,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_agent_v1_session_proto_msgTypes[19]
+	mi := &file_agent_v1_session_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2133,7 +2216,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[19]
+	mi := &file_agent_v1_session_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2146,7 +2229,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{19}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Answers) GetEnforced() bool {
@@ -2272,14 +2355,16 @@ type DatasetObservation struct {
 	FenceCidrs    []string `protobuf:"bytes,62,rep,name=fence_cidrs,json=fenceCidrs,proto3" json:"fence_cidrs,omitempty"`
 	NodeAddresses []string `protobuf:"bytes,63,rep,name=node_addresses,json=nodeAddresses,proto3" json:"node_addresses,omitempty"`
 	// certificate is GuardStatus.certificate.
-	Certificate   *ServerCertificate `protobuf:"bytes,90,opt,name=certificate,proto3" json:"certificate,omitempty"`
+	Certificate *ServerCertificate `protobuf:"bytes,90,opt,name=certificate,proto3" json:"certificate,omitempty"`
+	// archiver is absent if the pod has no archiver and needs none, and from older agents.
+	Archiver      *ArchiverReport `protobuf:"bytes,91,opt,name=archiver,proto3" json:"archiver,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DatasetObservation) Reset() {
 	*x = DatasetObservation{}
-	mi := &file_agent_v1_session_proto_msgTypes[20]
+	mi := &file_agent_v1_session_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2291,7 +2376,7 @@ func (x *DatasetObservation) String() string {
 func (*DatasetObservation) ProtoMessage() {}
 
 func (x *DatasetObservation) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[20]
+	mi := &file_agent_v1_session_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2304,7 +2389,7 @@ func (x *DatasetObservation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatasetObservation.ProtoReflect.Descriptor instead.
 func (*DatasetObservation) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{20}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DatasetObservation) GetDataset() *DatasetKey {
@@ -2629,6 +2714,13 @@ func (x *DatasetObservation) GetCertificate() *ServerCertificate {
 	return nil
 }
 
+func (x *DatasetObservation) GetArchiver() *ArchiverReport {
+	if x != nil {
+		return x.Archiver
+	}
+	return nil
+}
+
 // CopyFault says why a database does not work.
 type CopyFault struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2644,7 +2736,7 @@ type CopyFault struct {
 
 func (x *CopyFault) Reset() {
 	*x = CopyFault{}
-	mi := &file_agent_v1_session_proto_msgTypes[21]
+	mi := &file_agent_v1_session_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2656,7 +2748,7 @@ func (x *CopyFault) String() string {
 func (*CopyFault) ProtoMessage() {}
 
 func (x *CopyFault) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[21]
+	mi := &file_agent_v1_session_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2669,7 +2761,7 @@ func (x *CopyFault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyFault.ProtoReflect.Descriptor instead.
 func (*CopyFault) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{21}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CopyFault) GetReason() string {
@@ -2714,7 +2806,7 @@ type CopyCheck struct {
 
 func (x *CopyCheck) Reset() {
 	*x = CopyCheck{}
-	mi := &file_agent_v1_session_proto_msgTypes[22]
+	mi := &file_agent_v1_session_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2726,7 +2818,7 @@ func (x *CopyCheck) String() string {
 func (*CopyCheck) ProtoMessage() {}
 
 func (x *CopyCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[22]
+	mi := &file_agent_v1_session_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2739,7 +2831,7 @@ func (x *CopyCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyCheck.ProtoReflect.Descriptor instead.
 func (*CopyCheck) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{22}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CopyCheck) GetName() string {
@@ -2804,7 +2896,7 @@ type Directive struct {
 
 func (x *Directive) Reset() {
 	*x = Directive{}
-	mi := &file_agent_v1_session_proto_msgTypes[23]
+	mi := &file_agent_v1_session_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2816,7 +2908,7 @@ func (x *Directive) String() string {
 func (*Directive) ProtoMessage() {}
 
 func (x *Directive) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[23]
+	mi := &file_agent_v1_session_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2829,7 +2921,7 @@ func (x *Directive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Directive.ProtoReflect.Descriptor instead.
 func (*Directive) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{23}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Directive) GetId() string {
@@ -2985,7 +3077,7 @@ type DirectiveResult struct {
 
 func (x *DirectiveResult) Reset() {
 	*x = DirectiveResult{}
-	mi := &file_agent_v1_session_proto_msgTypes[24]
+	mi := &file_agent_v1_session_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2997,7 +3089,7 @@ func (x *DirectiveResult) String() string {
 func (*DirectiveResult) ProtoMessage() {}
 
 func (x *DirectiveResult) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[24]
+	mi := &file_agent_v1_session_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3010,7 +3102,7 @@ func (x *DirectiveResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DirectiveResult.ProtoReflect.Descriptor instead.
 func (*DirectiveResult) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{24}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DirectiveResult) GetId() string {
@@ -3118,7 +3210,7 @@ type DesiredState struct {
 
 func (x *DesiredState) Reset() {
 	*x = DesiredState{}
-	mi := &file_agent_v1_session_proto_msgTypes[25]
+	mi := &file_agent_v1_session_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3130,7 +3222,7 @@ func (x *DesiredState) String() string {
 func (*DesiredState) ProtoMessage() {}
 
 func (x *DesiredState) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[25]
+	mi := &file_agent_v1_session_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3143,7 +3235,7 @@ func (x *DesiredState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredState.ProtoReflect.Descriptor instead.
 func (*DesiredState) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{25}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DesiredState) GetIncarnation() uint64 {
@@ -3209,7 +3301,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_agent_v1_session_proto_msgTypes[26]
+	mi := &file_agent_v1_session_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3221,7 +3313,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[26]
+	mi := &file_agent_v1_session_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3234,7 +3326,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{26}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Follow) GetId() uint64 {
@@ -3269,7 +3361,7 @@ type DesiredChanges struct {
 
 func (x *DesiredChanges) Reset() {
 	*x = DesiredChanges{}
-	mi := &file_agent_v1_session_proto_msgTypes[27]
+	mi := &file_agent_v1_session_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3281,7 +3373,7 @@ func (x *DesiredChanges) String() string {
 func (*DesiredChanges) ProtoMessage() {}
 
 func (x *DesiredChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[27]
+	mi := &file_agent_v1_session_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3294,7 +3386,7 @@ func (x *DesiredChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredChanges.ProtoReflect.Descriptor instead.
 func (*DesiredChanges) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{27}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DesiredChanges) GetFollow() uint64 {
@@ -3345,7 +3437,7 @@ type ObjectOutcomes struct {
 
 func (x *ObjectOutcomes) Reset() {
 	*x = ObjectOutcomes{}
-	mi := &file_agent_v1_session_proto_msgTypes[28]
+	mi := &file_agent_v1_session_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3357,7 +3449,7 @@ func (x *ObjectOutcomes) String() string {
 func (*ObjectOutcomes) ProtoMessage() {}
 
 func (x *ObjectOutcomes) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[28]
+	mi := &file_agent_v1_session_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3370,7 +3462,7 @@ func (x *ObjectOutcomes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectOutcomes.ProtoReflect.Descriptor instead.
 func (*ObjectOutcomes) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{28}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ObjectOutcomes) GetBegins() bool {
@@ -3407,7 +3499,7 @@ type ObjectOutcome struct {
 
 func (x *ObjectOutcome) Reset() {
 	*x = ObjectOutcome{}
-	mi := &file_agent_v1_session_proto_msgTypes[29]
+	mi := &file_agent_v1_session_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3419,7 +3511,7 @@ func (x *ObjectOutcome) String() string {
 func (*ObjectOutcome) ProtoMessage() {}
 
 func (x *ObjectOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[29]
+	mi := &file_agent_v1_session_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3432,7 +3524,7 @@ func (x *ObjectOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectOutcome.ProtoReflect.Descriptor instead.
 func (*ObjectOutcome) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{29}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ObjectOutcome) GetKey() *ObjectKey {
@@ -3475,7 +3567,7 @@ type DesiredLeft struct {
 
 func (x *DesiredLeft) Reset() {
 	*x = DesiredLeft{}
-	mi := &file_agent_v1_session_proto_msgTypes[30]
+	mi := &file_agent_v1_session_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3487,7 +3579,7 @@ func (x *DesiredLeft) String() string {
 func (*DesiredLeft) ProtoMessage() {}
 
 func (x *DesiredLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[30]
+	mi := &file_agent_v1_session_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3500,7 +3592,7 @@ func (x *DesiredLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredLeft.ProtoReflect.Descriptor instead.
 func (*DesiredLeft) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{30}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *DesiredLeft) GetKey() *ObjectKey {
@@ -3536,7 +3628,7 @@ type ObjectKey struct {
 
 func (x *ObjectKey) Reset() {
 	*x = ObjectKey{}
-	mi := &file_agent_v1_session_proto_msgTypes[31]
+	mi := &file_agent_v1_session_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3548,7 +3640,7 @@ func (x *ObjectKey) String() string {
 func (*ObjectKey) ProtoMessage() {}
 
 func (x *ObjectKey) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[31]
+	mi := &file_agent_v1_session_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3561,7 +3653,7 @@ func (x *ObjectKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectKey.ProtoReflect.Descriptor instead.
 func (*ObjectKey) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{31}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ObjectKey) GetApiVersion() string {
@@ -3625,7 +3717,7 @@ type DesiredObject struct {
 
 func (x *DesiredObject) Reset() {
 	*x = DesiredObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[32]
+	mi := &file_agent_v1_session_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3637,7 +3729,7 @@ func (x *DesiredObject) String() string {
 func (*DesiredObject) ProtoMessage() {}
 
 func (x *DesiredObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[32]
+	mi := &file_agent_v1_session_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3650,7 +3742,7 @@ func (x *DesiredObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredObject.ProtoReflect.Descriptor instead.
 func (*DesiredObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{32}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *DesiredObject) GetKey() *ObjectKey {
@@ -3754,7 +3846,7 @@ type Burial struct {
 
 func (x *Burial) Reset() {
 	*x = Burial{}
-	mi := &file_agent_v1_session_proto_msgTypes[33]
+	mi := &file_agent_v1_session_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3766,7 +3858,7 @@ func (x *Burial) String() string {
 func (*Burial) ProtoMessage() {}
 
 func (x *Burial) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[33]
+	mi := &file_agent_v1_session_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3779,7 +3871,7 @@ func (x *Burial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burial.ProtoReflect.Descriptor instead.
 func (*Burial) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{33}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Burial) GetTombstone() string {
@@ -3828,7 +3920,7 @@ type AppliedStatus struct {
 
 func (x *AppliedStatus) Reset() {
 	*x = AppliedStatus{}
-	mi := &file_agent_v1_session_proto_msgTypes[34]
+	mi := &file_agent_v1_session_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3840,7 +3932,7 @@ func (x *AppliedStatus) String() string {
 func (*AppliedStatus) ProtoMessage() {}
 
 func (x *AppliedStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[34]
+	mi := &file_agent_v1_session_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3853,7 +3945,7 @@ func (x *AppliedStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedStatus.ProtoReflect.Descriptor instead.
 func (*AppliedStatus) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{34}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AppliedStatus) GetObjects() []*AppliedObject {
@@ -3895,7 +3987,7 @@ type LeftObject struct {
 
 func (x *LeftObject) Reset() {
 	*x = LeftObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[35]
+	mi := &file_agent_v1_session_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3907,7 +3999,7 @@ func (x *LeftObject) String() string {
 func (*LeftObject) ProtoMessage() {}
 
 func (x *LeftObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[35]
+	mi := &file_agent_v1_session_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3920,7 +4012,7 @@ func (x *LeftObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftObject.ProtoReflect.Descriptor instead.
 func (*LeftObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{35}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *LeftObject) GetKey() *ObjectKey {
@@ -4000,7 +4092,7 @@ type AppliedObject struct {
 
 func (x *AppliedObject) Reset() {
 	*x = AppliedObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[36]
+	mi := &file_agent_v1_session_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4012,7 +4104,7 @@ func (x *AppliedObject) String() string {
 func (*AppliedObject) ProtoMessage() {}
 
 func (x *AppliedObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[36]
+	mi := &file_agent_v1_session_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4025,7 +4117,7 @@ func (x *AppliedObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedObject.ProtoReflect.Descriptor instead.
 func (*AppliedObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{36}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AppliedObject) GetKey() *ObjectKey {
@@ -4166,7 +4258,7 @@ type ClusterFacts struct {
 
 func (x *ClusterFacts) Reset() {
 	*x = ClusterFacts{}
-	mi := &file_agent_v1_session_proto_msgTypes[37]
+	mi := &file_agent_v1_session_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4178,7 +4270,7 @@ func (x *ClusterFacts) String() string {
 func (*ClusterFacts) ProtoMessage() {}
 
 func (x *ClusterFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[37]
+	mi := &file_agent_v1_session_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4191,7 +4283,7 @@ func (x *ClusterFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterFacts.ProtoReflect.Descriptor instead.
 func (*ClusterFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{37}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ClusterFacts) GetVersion() string {
@@ -4293,7 +4385,7 @@ type AgentFacts struct {
 
 func (x *AgentFacts) Reset() {
 	*x = AgentFacts{}
-	mi := &file_agent_v1_session_proto_msgTypes[38]
+	mi := &file_agent_v1_session_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4305,7 +4397,7 @@ func (x *AgentFacts) String() string {
 func (*AgentFacts) ProtoMessage() {}
 
 func (x *AgentFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[38]
+	mi := &file_agent_v1_session_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4318,7 +4410,7 @@ func (x *AgentFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentFacts.ProtoReflect.Descriptor instead.
 func (*AgentFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{38}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *AgentFacts) GetAddresses() []string {
@@ -4354,7 +4446,7 @@ type PeerProbe struct {
 
 func (x *PeerProbe) Reset() {
 	*x = PeerProbe{}
-	mi := &file_agent_v1_session_proto_msgTypes[39]
+	mi := &file_agent_v1_session_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4366,7 +4458,7 @@ func (x *PeerProbe) String() string {
 func (*PeerProbe) ProtoMessage() {}
 
 func (x *PeerProbe) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[39]
+	mi := &file_agent_v1_session_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4379,7 +4471,7 @@ func (x *PeerProbe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerProbe.ProtoReflect.Descriptor instead.
 func (*PeerProbe) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{39}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PeerProbe) GetCluster() string {
@@ -4412,7 +4504,7 @@ type SyncedResource struct {
 
 func (x *SyncedResource) Reset() {
 	*x = SyncedResource{}
-	mi := &file_agent_v1_session_proto_msgTypes[40]
+	mi := &file_agent_v1_session_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4424,7 +4516,7 @@ func (x *SyncedResource) String() string {
 func (*SyncedResource) ProtoMessage() {}
 
 func (x *SyncedResource) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[40]
+	mi := &file_agent_v1_session_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4437,7 +4529,7 @@ func (x *SyncedResource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SyncedResource.ProtoReflect.Descriptor instead.
 func (*SyncedResource) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{40}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SyncedResource) GetGroup() string {
@@ -4507,7 +4599,7 @@ type ViewSubscription struct {
 
 func (x *ViewSubscription) Reset() {
 	*x = ViewSubscription{}
-	mi := &file_agent_v1_session_proto_msgTypes[41]
+	mi := &file_agent_v1_session_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4519,7 +4611,7 @@ func (x *ViewSubscription) String() string {
 func (*ViewSubscription) ProtoMessage() {}
 
 func (x *ViewSubscription) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[41]
+	mi := &file_agent_v1_session_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4532,7 +4624,7 @@ func (x *ViewSubscription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewSubscription.ProtoReflect.Descriptor instead.
 func (*ViewSubscription) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{41}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ViewSubscription) GetStart() bool {
@@ -4562,7 +4654,7 @@ type ViewDelta struct {
 
 func (x *ViewDelta) Reset() {
 	*x = ViewDelta{}
-	mi := &file_agent_v1_session_proto_msgTypes[42]
+	mi := &file_agent_v1_session_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4574,7 +4666,7 @@ func (x *ViewDelta) String() string {
 func (*ViewDelta) ProtoMessage() {}
 
 func (x *ViewDelta) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[42]
+	mi := &file_agent_v1_session_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4587,7 +4679,7 @@ func (x *ViewDelta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewDelta.ProtoReflect.Descriptor instead.
 func (*ViewDelta) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{42}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ViewDelta) GetResource() *SyncedResource {
@@ -4648,7 +4740,7 @@ type ViewObject struct {
 
 func (x *ViewObject) Reset() {
 	*x = ViewObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[43]
+	mi := &file_agent_v1_session_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4660,7 +4752,7 @@ func (x *ViewObject) String() string {
 func (*ViewObject) ProtoMessage() {}
 
 func (x *ViewObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[43]
+	mi := &file_agent_v1_session_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4673,7 +4765,7 @@ func (x *ViewObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewObject.ProtoReflect.Descriptor instead.
 func (*ViewObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{43}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ViewObject) GetObject() []byte {
@@ -4798,7 +4890,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
 	"DatasetKey\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\xd0\x05\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\xec\x05\n" +
 	"\tRoleGrant\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12)\n" +
@@ -4822,10 +4914,16 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"alternates\x12'\n" +
 	"\x0flossless_epochs\x18\x0e \x03(\x03R\x0elosslessEpochs\x12\x10\n" +
 	"\x03uid\x18\x0f \x01(\tR\x03uid\x12-\n" +
-	"\x03tls\x18\x10 \x01(\v2\x1b.tripod.agent.v1.DatasetTLSR\x03tls\x1a=\n" +
+	"\x03tls\x18\x10 \x01(\v2\x1b.tripod.agent.v1.DatasetTLSR\x03tls\x12\x1a\n" +
+	"\barchiver\x18\x11 \x01(\fR\barchiver\x1a=\n" +
 	"\x0fParametersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"V\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"{\n" +
+	"\x0eArchiverReport\x12\x16\n" +
+	"\x06status\x18\x01 \x01(\fR\x06status\x12\x14\n" +
+	"\x05state\x18\x02 \x01(\tR\x05state\x12\x18\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\x12!\n" +
+	"\fvolume_bytes\x18\x04 \x01(\x03R\vvolumeBytes\"V\n" +
 	"\n" +
 	"DatasetTLS\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x1a\n" +
@@ -4849,7 +4947,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05early\x18\x02 \x01(\x03R\x05early\x12\x1b\n" +
 	"\tlast_unix\x18\x03 \x01(\x03R\blastUnix\x12\x18\n" +
 	"\alowered\x18\x04 \x03(\tR\alowered\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xcd\x0e\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x8a\x0f\n" +
 	"\x12DatasetObservation\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.tripod.agent.v1.RoleR\x04role\x12\x14\n" +
@@ -4903,7 +5001,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\vfence_cidrs\x18> \x03(\tR\n" +
 	"fenceCidrs\x12%\n" +
 	"\x0enode_addresses\x18? \x03(\tR\rnodeAddresses\x12D\n" +
-	"\vcertificate\x18Z \x01(\v2\".tripod.agent.v1.ServerCertificateR\vcertificate\x1a=\n" +
+	"\vcertificate\x18Z \x01(\v2\".tripod.agent.v1.ServerCertificateR\vcertificate\x12;\n" +
+	"\barchiver\x18[ \x01(\v2\x1f.tripod.agent.v1.ArchiverReportR\barchiver\x1a=\n" +
 	"\x0fSendMillisEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a?\n" +
@@ -5160,7 +5259,7 @@ func file_agent_v1_session_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_v1_session_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_agent_v1_session_proto_goTypes = []any{
 	(Role)(0),                  // 0: tripod.agent.v1.Role
 	(Protection)(0),            // 1: tripod.agent.v1.Protection
@@ -5181,63 +5280,64 @@ var file_agent_v1_session_proto_goTypes = []any{
 	(*Grant)(nil),              // 16: tripod.agent.v1.Grant
 	(*DatasetKey)(nil),         // 17: tripod.agent.v1.DatasetKey
 	(*RoleGrant)(nil),          // 18: tripod.agent.v1.RoleGrant
-	(*DatasetTLS)(nil),         // 19: tripod.agent.v1.DatasetTLS
-	(*ServerCertificate)(nil),  // 20: tripod.agent.v1.ServerCertificate
-	(*Failsafe)(nil),           // 21: tripod.agent.v1.Failsafe
-	(*DatasetPeer)(nil),        // 22: tripod.agent.v1.DatasetPeer
-	(*Answers)(nil),            // 23: tripod.agent.v1.Answers
-	(*DatasetObservation)(nil), // 24: tripod.agent.v1.DatasetObservation
-	(*CopyFault)(nil),          // 25: tripod.agent.v1.CopyFault
-	(*CopyCheck)(nil),          // 26: tripod.agent.v1.CopyCheck
-	(*Directive)(nil),          // 27: tripod.agent.v1.Directive
-	(*DirectiveResult)(nil),    // 28: tripod.agent.v1.DirectiveResult
-	(*DesiredState)(nil),       // 29: tripod.agent.v1.DesiredState
-	(*Follow)(nil),             // 30: tripod.agent.v1.Follow
-	(*DesiredChanges)(nil),     // 31: tripod.agent.v1.DesiredChanges
-	(*ObjectOutcomes)(nil),     // 32: tripod.agent.v1.ObjectOutcomes
-	(*ObjectOutcome)(nil),      // 33: tripod.agent.v1.ObjectOutcome
-	(*DesiredLeft)(nil),        // 34: tripod.agent.v1.DesiredLeft
-	(*ObjectKey)(nil),          // 35: tripod.agent.v1.ObjectKey
-	(*DesiredObject)(nil),      // 36: tripod.agent.v1.DesiredObject
-	(*Burial)(nil),             // 37: tripod.agent.v1.Burial
-	(*AppliedStatus)(nil),      // 38: tripod.agent.v1.AppliedStatus
-	(*LeftObject)(nil),         // 39: tripod.agent.v1.LeftObject
-	(*AppliedObject)(nil),      // 40: tripod.agent.v1.AppliedObject
-	(*ClusterFacts)(nil),       // 41: tripod.agent.v1.ClusterFacts
-	(*AgentFacts)(nil),         // 42: tripod.agent.v1.AgentFacts
-	(*PeerProbe)(nil),          // 43: tripod.agent.v1.PeerProbe
-	(*SyncedResource)(nil),     // 44: tripod.agent.v1.SyncedResource
-	(*ViewSubscription)(nil),   // 45: tripod.agent.v1.ViewSubscription
-	(*ViewDelta)(nil),          // 46: tripod.agent.v1.ViewDelta
-	(*ViewObject)(nil),         // 47: tripod.agent.v1.ViewObject
-	nil,                        // 48: tripod.agent.v1.RoleGrant.ParametersEntry
-	nil,                        // 49: tripod.agent.v1.DatasetObservation.SendMillisEntry
-	nil,                        // 50: tripod.agent.v1.DatasetObservation.BehindMillisEntry
-	nil,                        // 51: tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
-	(*VerifyRequest)(nil),      // 52: tripod.agent.v1.VerifyRequest
-	(*VerifyResponse)(nil),     // 53: tripod.agent.v1.VerifyResponse
-	(*PodUpdate)(nil),          // 54: tripod.agent.v1.PodUpdate
-	(*PodUpdateStatus)(nil),    // 55: tripod.agent.v1.PodUpdateStatus
+	(*ArchiverReport)(nil),     // 19: tripod.agent.v1.ArchiverReport
+	(*DatasetTLS)(nil),         // 20: tripod.agent.v1.DatasetTLS
+	(*ServerCertificate)(nil),  // 21: tripod.agent.v1.ServerCertificate
+	(*Failsafe)(nil),           // 22: tripod.agent.v1.Failsafe
+	(*DatasetPeer)(nil),        // 23: tripod.agent.v1.DatasetPeer
+	(*Answers)(nil),            // 24: tripod.agent.v1.Answers
+	(*DatasetObservation)(nil), // 25: tripod.agent.v1.DatasetObservation
+	(*CopyFault)(nil),          // 26: tripod.agent.v1.CopyFault
+	(*CopyCheck)(nil),          // 27: tripod.agent.v1.CopyCheck
+	(*Directive)(nil),          // 28: tripod.agent.v1.Directive
+	(*DirectiveResult)(nil),    // 29: tripod.agent.v1.DirectiveResult
+	(*DesiredState)(nil),       // 30: tripod.agent.v1.DesiredState
+	(*Follow)(nil),             // 31: tripod.agent.v1.Follow
+	(*DesiredChanges)(nil),     // 32: tripod.agent.v1.DesiredChanges
+	(*ObjectOutcomes)(nil),     // 33: tripod.agent.v1.ObjectOutcomes
+	(*ObjectOutcome)(nil),      // 34: tripod.agent.v1.ObjectOutcome
+	(*DesiredLeft)(nil),        // 35: tripod.agent.v1.DesiredLeft
+	(*ObjectKey)(nil),          // 36: tripod.agent.v1.ObjectKey
+	(*DesiredObject)(nil),      // 37: tripod.agent.v1.DesiredObject
+	(*Burial)(nil),             // 38: tripod.agent.v1.Burial
+	(*AppliedStatus)(nil),      // 39: tripod.agent.v1.AppliedStatus
+	(*LeftObject)(nil),         // 40: tripod.agent.v1.LeftObject
+	(*AppliedObject)(nil),      // 41: tripod.agent.v1.AppliedObject
+	(*ClusterFacts)(nil),       // 42: tripod.agent.v1.ClusterFacts
+	(*AgentFacts)(nil),         // 43: tripod.agent.v1.AgentFacts
+	(*PeerProbe)(nil),          // 44: tripod.agent.v1.PeerProbe
+	(*SyncedResource)(nil),     // 45: tripod.agent.v1.SyncedResource
+	(*ViewSubscription)(nil),   // 46: tripod.agent.v1.ViewSubscription
+	(*ViewDelta)(nil),          // 47: tripod.agent.v1.ViewDelta
+	(*ViewObject)(nil),         // 48: tripod.agent.v1.ViewObject
+	nil,                        // 49: tripod.agent.v1.RoleGrant.ParametersEntry
+	nil,                        // 50: tripod.agent.v1.DatasetObservation.SendMillisEntry
+	nil,                        // 51: tripod.agent.v1.DatasetObservation.BehindMillisEntry
+	nil,                        // 52: tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	(*VerifyRequest)(nil),      // 53: tripod.agent.v1.VerifyRequest
+	(*VerifyResponse)(nil),     // 54: tripod.agent.v1.VerifyResponse
+	(*PodUpdate)(nil),          // 55: tripod.agent.v1.PodUpdate
+	(*PodUpdateStatus)(nil),    // 56: tripod.agent.v1.PodUpdateStatus
 }
 var file_agent_v1_session_proto_depIdxs = []int32{
 	9,  // 0: tripod.agent.v1.AgentMessage.hello:type_name -> tripod.agent.v1.Hello
 	11, // 1: tripod.agent.v1.AgentMessage.heartbeat:type_name -> tripod.agent.v1.Heartbeat
-	46, // 2: tripod.agent.v1.AgentMessage.view:type_name -> tripod.agent.v1.ViewDelta
-	38, // 3: tripod.agent.v1.AgentMessage.applied:type_name -> tripod.agent.v1.AppliedStatus
-	28, // 4: tripod.agent.v1.AgentMessage.result:type_name -> tripod.agent.v1.DirectiveResult
-	41, // 5: tripod.agent.v1.AgentMessage.facts:type_name -> tripod.agent.v1.ClusterFacts
-	30, // 6: tripod.agent.v1.AgentMessage.follow:type_name -> tripod.agent.v1.Follow
-	32, // 7: tripod.agent.v1.AgentMessage.outcomes:type_name -> tripod.agent.v1.ObjectOutcomes
+	47, // 2: tripod.agent.v1.AgentMessage.view:type_name -> tripod.agent.v1.ViewDelta
+	39, // 3: tripod.agent.v1.AgentMessage.applied:type_name -> tripod.agent.v1.AppliedStatus
+	29, // 4: tripod.agent.v1.AgentMessage.result:type_name -> tripod.agent.v1.DirectiveResult
+	42, // 5: tripod.agent.v1.AgentMessage.facts:type_name -> tripod.agent.v1.ClusterFacts
+	31, // 6: tripod.agent.v1.AgentMessage.follow:type_name -> tripod.agent.v1.Follow
+	33, // 7: tripod.agent.v1.AgentMessage.outcomes:type_name -> tripod.agent.v1.ObjectOutcomes
 	10, // 8: tripod.agent.v1.HubMessage.welcome:type_name -> tripod.agent.v1.Welcome
 	16, // 9: tripod.agent.v1.HubMessage.grant:type_name -> tripod.agent.v1.Grant
-	29, // 10: tripod.agent.v1.HubMessage.desired:type_name -> tripod.agent.v1.DesiredState
-	27, // 11: tripod.agent.v1.HubMessage.directive:type_name -> tripod.agent.v1.Directive
-	45, // 12: tripod.agent.v1.HubMessage.subscription:type_name -> tripod.agent.v1.ViewSubscription
+	30, // 10: tripod.agent.v1.HubMessage.desired:type_name -> tripod.agent.v1.DesiredState
+	28, // 11: tripod.agent.v1.HubMessage.directive:type_name -> tripod.agent.v1.Directive
+	46, // 12: tripod.agent.v1.HubMessage.subscription:type_name -> tripod.agent.v1.ViewSubscription
 	7,  // 13: tripod.agent.v1.HubMessage.members:type_name -> tripod.agent.v1.HubMembers
 	6,  // 14: tripod.agent.v1.HubMessage.authorities:type_name -> tripod.agent.v1.HubAuthorities
-	31, // 15: tripod.agent.v1.HubMessage.changes:type_name -> tripod.agent.v1.DesiredChanges
+	32, // 15: tripod.agent.v1.HubMessage.changes:type_name -> tripod.agent.v1.DesiredChanges
 	8,  // 16: tripod.agent.v1.HubMembers.members:type_name -> tripod.agent.v1.HubMember
-	24, // 17: tripod.agent.v1.Heartbeat.datasets:type_name -> tripod.agent.v1.DatasetObservation
+	25, // 17: tripod.agent.v1.Heartbeat.datasets:type_name -> tripod.agent.v1.DatasetObservation
 	15, // 18: tripod.agent.v1.Heartbeat.authorities:type_name -> tripod.agent.v1.AuthorityProgress
 	14, // 19: tripod.agent.v1.Heartbeat.roles:type_name -> tripod.agent.v1.RolesHeld
 	12, // 20: tripod.agent.v1.Heartbeat.proofs:type_name -> tripod.agent.v1.ProofAccount
@@ -5247,60 +5347,61 @@ var file_agent_v1_session_proto_depIdxs = []int32{
 	13, // 24: tripod.agent.v1.Grant.pace:type_name -> tripod.agent.v1.Pace
 	17, // 25: tripod.agent.v1.RoleGrant.dataset:type_name -> tripod.agent.v1.DatasetKey
 	0,  // 26: tripod.agent.v1.RoleGrant.role:type_name -> tripod.agent.v1.Role
-	48, // 27: tripod.agent.v1.RoleGrant.parameters:type_name -> tripod.agent.v1.RoleGrant.ParametersEntry
+	49, // 27: tripod.agent.v1.RoleGrant.parameters:type_name -> tripod.agent.v1.RoleGrant.ParametersEntry
 	1,  // 28: tripod.agent.v1.RoleGrant.protection:type_name -> tripod.agent.v1.Protection
-	22, // 29: tripod.agent.v1.RoleGrant.peers:type_name -> tripod.agent.v1.DatasetPeer
-	21, // 30: tripod.agent.v1.RoleGrant.failsafe:type_name -> tripod.agent.v1.Failsafe
-	19, // 31: tripod.agent.v1.RoleGrant.tls:type_name -> tripod.agent.v1.DatasetTLS
+	23, // 29: tripod.agent.v1.RoleGrant.peers:type_name -> tripod.agent.v1.DatasetPeer
+	22, // 30: tripod.agent.v1.RoleGrant.failsafe:type_name -> tripod.agent.v1.Failsafe
+	20, // 31: tripod.agent.v1.RoleGrant.tls:type_name -> tripod.agent.v1.DatasetTLS
 	17, // 32: tripod.agent.v1.DatasetObservation.dataset:type_name -> tripod.agent.v1.DatasetKey
 	0,  // 33: tripod.agent.v1.DatasetObservation.role:type_name -> tripod.agent.v1.Role
-	23, // 34: tripod.agent.v1.DatasetObservation.answers:type_name -> tripod.agent.v1.Answers
-	26, // 35: tripod.agent.v1.DatasetObservation.checks:type_name -> tripod.agent.v1.CopyCheck
-	49, // 36: tripod.agent.v1.DatasetObservation.send_millis:type_name -> tripod.agent.v1.DatasetObservation.SendMillisEntry
-	50, // 37: tripod.agent.v1.DatasetObservation.behind_millis:type_name -> tripod.agent.v1.DatasetObservation.BehindMillisEntry
-	25, // 38: tripod.agent.v1.DatasetObservation.fault:type_name -> tripod.agent.v1.CopyFault
-	20, // 39: tripod.agent.v1.DatasetObservation.certificate:type_name -> tripod.agent.v1.ServerCertificate
-	17, // 40: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
-	2,  // 41: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
-	18, // 42: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
-	52, // 43: tripod.agent.v1.Directive.verify:type_name -> tripod.agent.v1.VerifyRequest
-	3,  // 44: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
-	24, // 45: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
-	53, // 46: tripod.agent.v1.DirectiveResult.verify:type_name -> tripod.agent.v1.VerifyResponse
-	36, // 47: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
-	37, // 48: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
-	34, // 49: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
-	35, // 50: tripod.agent.v1.DesiredChanges.withdrawn:type_name -> tripod.agent.v1.ObjectKey
-	29, // 51: tripod.agent.v1.DesiredChanges.orders:type_name -> tripod.agent.v1.DesiredState
-	33, // 52: tripod.agent.v1.ObjectOutcomes.outcomes:type_name -> tripod.agent.v1.ObjectOutcome
-	35, // 53: tripod.agent.v1.ObjectOutcome.key:type_name -> tripod.agent.v1.ObjectKey
-	40, // 54: tripod.agent.v1.ObjectOutcome.object:type_name -> tripod.agent.v1.AppliedObject
-	39, // 55: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
-	35, // 56: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
-	35, // 57: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
-	51, // 58: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
-	54, // 59: tripod.agent.v1.DesiredObject.pod_update:type_name -> tripod.agent.v1.PodUpdate
-	35, // 60: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
-	40, // 61: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
-	39, // 62: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
-	35, // 63: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
-	35, // 64: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
-	55, // 65: tripod.agent.v1.AppliedObject.pod_update:type_name -> tripod.agent.v1.PodUpdateStatus
-	44, // 66: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
-	42, // 67: tripod.agent.v1.ClusterFacts.agent:type_name -> tripod.agent.v1.AgentFacts
-	43, // 68: tripod.agent.v1.AgentFacts.probes:type_name -> tripod.agent.v1.PeerProbe
-	44, // 69: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
-	47, // 70: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
-	35, // 71: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
-	4,  // 72: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
-	4,  // 73: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
-	5,  // 74: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
-	5,  // 75: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
-	74, // [74:76] is the sub-list for method output_type
-	72, // [72:74] is the sub-list for method input_type
-	72, // [72:72] is the sub-list for extension type_name
-	72, // [72:72] is the sub-list for extension extendee
-	0,  // [0:72] is the sub-list for field type_name
+	24, // 34: tripod.agent.v1.DatasetObservation.answers:type_name -> tripod.agent.v1.Answers
+	27, // 35: tripod.agent.v1.DatasetObservation.checks:type_name -> tripod.agent.v1.CopyCheck
+	50, // 36: tripod.agent.v1.DatasetObservation.send_millis:type_name -> tripod.agent.v1.DatasetObservation.SendMillisEntry
+	51, // 37: tripod.agent.v1.DatasetObservation.behind_millis:type_name -> tripod.agent.v1.DatasetObservation.BehindMillisEntry
+	26, // 38: tripod.agent.v1.DatasetObservation.fault:type_name -> tripod.agent.v1.CopyFault
+	21, // 39: tripod.agent.v1.DatasetObservation.certificate:type_name -> tripod.agent.v1.ServerCertificate
+	19, // 40: tripod.agent.v1.DatasetObservation.archiver:type_name -> tripod.agent.v1.ArchiverReport
+	17, // 41: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
+	2,  // 42: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
+	18, // 43: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
+	53, // 44: tripod.agent.v1.Directive.verify:type_name -> tripod.agent.v1.VerifyRequest
+	3,  // 45: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
+	25, // 46: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
+	54, // 47: tripod.agent.v1.DirectiveResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	37, // 48: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
+	38, // 49: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
+	35, // 50: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
+	36, // 51: tripod.agent.v1.DesiredChanges.withdrawn:type_name -> tripod.agent.v1.ObjectKey
+	30, // 52: tripod.agent.v1.DesiredChanges.orders:type_name -> tripod.agent.v1.DesiredState
+	34, // 53: tripod.agent.v1.ObjectOutcomes.outcomes:type_name -> tripod.agent.v1.ObjectOutcome
+	36, // 54: tripod.agent.v1.ObjectOutcome.key:type_name -> tripod.agent.v1.ObjectKey
+	41, // 55: tripod.agent.v1.ObjectOutcome.object:type_name -> tripod.agent.v1.AppliedObject
+	40, // 56: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
+	36, // 57: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
+	36, // 58: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
+	52, // 59: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	55, // 60: tripod.agent.v1.DesiredObject.pod_update:type_name -> tripod.agent.v1.PodUpdate
+	36, // 61: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
+	41, // 62: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
+	40, // 63: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
+	36, // 64: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
+	36, // 65: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
+	56, // 66: tripod.agent.v1.AppliedObject.pod_update:type_name -> tripod.agent.v1.PodUpdateStatus
+	45, // 67: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
+	43, // 68: tripod.agent.v1.ClusterFacts.agent:type_name -> tripod.agent.v1.AgentFacts
+	44, // 69: tripod.agent.v1.AgentFacts.probes:type_name -> tripod.agent.v1.PeerProbe
+	45, // 70: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
+	48, // 71: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
+	36, // 72: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
+	4,  // 73: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
+	4,  // 74: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
+	5,  // 75: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
+	5,  // 76: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
+	75, // [75:77] is the sub-list for method output_type
+	73, // [73:75] is the sub-list for method input_type
+	73, // [73:73] is the sub-list for extension type_name
+	73, // [73:73] is the sub-list for extension extendee
+	0,  // [0:73] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_session_proto_init() }
@@ -5330,14 +5431,14 @@ func file_agent_v1_session_proto_init() {
 		(*HubMessage_Authorities)(nil),
 		(*HubMessage_Changes)(nil),
 	}
-	file_agent_v1_session_proto_msgTypes[20].OneofWrappers = []any{}
+	file_agent_v1_session_proto_msgTypes[21].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_v1_session_proto_rawDesc), len(file_agent_v1_session_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   48,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
