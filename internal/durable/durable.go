@@ -9,9 +9,14 @@ import (
 )
 
 // WriteFile replaces a file, and returns when the new one is on the disk. The writers of one
-// path must take turns. A write that is killed leaves path+".new", which the next write takes over.
+// path must take turns. A write that is killed leaves path+".new", which the next write replaces.
 func WriteFile(path string, data []byte, mode os.FileMode) error {
-	next, err := os.OpenFile(path+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, mode)
+	// O_EXCL follows no symbolic link that another user has put there.
+	const flag = os.O_CREATE | os.O_EXCL | os.O_WRONLY
+	next, err := os.OpenFile(path+".new", flag, mode)
+	if errors.Is(err, os.ErrExist) && os.Remove(path+".new") == nil {
+		next, err = os.OpenFile(path+".new", flag, mode)
+	}
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/mysql/server"
 )
 
@@ -140,7 +141,7 @@ func (s *spool) hasSpace() bool {
 func (s *spool) write(chunk []byte) error {
 	// LOAD_FILE reads only world-readable files. The directory keeps other users out.
 	temporary := filepath.Join(s.spoolDirectory(), "partial")
-	if err := errors.Join(os.WriteFile(temporary, chunk, 0o644), os.Chmod(temporary, 0o644)); err != nil {
+	if err := errors.Join(nofollow.WriteFile(temporary, chunk, 0o644), nofollow.Chmod(temporary, 0o644)); err != nil {
 		return err
 	}
 	if err := os.Rename(temporary, s.path(s.written.Load())); err != nil {

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/gtid"
 	"tripod.dev/tripod/internal/mysql/server"
@@ -51,7 +52,7 @@ type crashMarker struct {
 // readCrashMarker returns a marker without an ID if the file does not exist.
 func (p *place) readCrashMarker() (marker crashMarker, err error) {
 	marker.OtherDDL = map[uint32]int64{}
-	content, err := os.ReadFile(p.Data(crashedFile))
+	content, err := nofollow.ReadFile(p.Data(crashedFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return marker, nil
 	}
@@ -230,7 +231,7 @@ func (p *place) blockPromotion(reason string) error {
 }
 
 func (p *place) checkPromotable() error {
-	reason, err := os.ReadFile(p.Data(promotionBlockedFile))
+	reason, err := nofollow.ReadFile(p.Data(promotionBlockedFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/mariadb/binlog"
 	"tripod.dev/tripod/internal/mysql/gtid"
 	"tripod.dev/tripod/internal/mysql/server"
@@ -55,7 +56,7 @@ func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found
 		return found, nil, nil
 	}
 	if fork.Contains(own.history.Position()) {
-		if reason, err := os.ReadFile(c.Data(mysqlfamily.ApplyFailureFile)); err == nil {
+		if reason, err := nofollow.ReadFile(c.Data(mysqlfamily.ApplyFailureFile)); err == nil {
 			found.Facts = append([]byte(server.CannotApply), reason...)
 		}
 		return found, nil, nil
@@ -136,7 +137,7 @@ func (c copies) forgetErrantTransactions(ctx context.Context, source *agentv1.So
 		return torn, err
 	}
 	// The applier has stopped at the errant GTID. A file that names GTIDs has another cause.
-	if recovered, _ := os.ReadFile(c.Data(untrusted)); len(recovered) > 0 {
+	if recovered, _ := nofollow.ReadFile(c.Data(untrusted)); len(recovered) > 0 {
 		return false, nil
 	}
 	return false, errors.Join(os.RemoveAll(c.Data(untrusted)), os.RemoveAll(c.Data(mysqlfamily.ApplyFailureFile)))

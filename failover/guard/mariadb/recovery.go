@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/gtid"
 )
@@ -34,14 +34,14 @@ func (p *place) checkTrusted() error {
 	if !mysqlfamily.Exists(p.Data(untrusted)) {
 		return nil
 	}
-	reason, err := os.ReadFile(p.Data(mysqlfamily.ApplyFailureFile))
+	reason, err := nofollow.ReadFile(p.Data(mysqlfamily.ApplyFailureFile))
 	return errors.Join(fmt.Errorf("the replica must be cloned again (%s)", reason), err)
 }
 
 // withoutRecoveryWrites leaves out what the recovery of a replica has written. Nobody can miss it,
 // so it is no reason to ask for an approval before the clone.
 func (p *place) withoutRecoveryWrites(h gtid.History) gtid.History {
-	text, _ := os.ReadFile(p.Data(untrusted))
+	text, _ := nofollow.ReadFile(p.Data(untrusted))
 	recovered, _ := gtid.Parse(string(text))
 	return slices.DeleteFunc(slices.Clone(h), func(id gtid.ID) bool { return slices.Contains(recovered, id) })
 }

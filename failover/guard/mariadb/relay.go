@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/mariadb/binlog"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/gtid"
@@ -93,7 +94,7 @@ func (p *place) stageRelayLog(ctx context.Context, own ownLog) (applied, receive
 
 // salvage writes the unapplied transactions into the file salvaged, and returns the history that includes them.
 func (p *place) salvage(ctx context.Context, applied gtid.History) (gtid.History, error) {
-	file, err := os.Create(p.Data(salvaged + ".new"))
+	file, err := nofollow.Create(p.Data(salvaged + ".new"))
 	if err != nil {
 		return nil, err
 	}

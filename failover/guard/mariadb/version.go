@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/server"
 )
@@ -39,7 +40,7 @@ func (p *place) needsUpgrade(ctx context.Context) (bool, error) {
 	}
 	stored := installed
 	for _, name := range upgradeInfo {
-		if text, err := os.ReadFile(p.Data(name)); err == nil {
+		if text, err := nofollow.ReadFile(p.Data(name)); err == nil {
 			stored, _ = server.ParseVersion(string(text)) // a damaged file counts as the oldest version
 			break
 		}

@@ -4,11 +4,11 @@ import (
 	"context"
 	"crypto/md5"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/mysql/server"
 )
 
@@ -80,11 +80,11 @@ func (c clone) createView(ctx context.Context, v view) error {
 		return err
 	}
 	path := c.Volume.Path(mysqlfamily.NewData, file["directory"], file["name"]+".frm")
-	placeholder, err := os.ReadFile(path)
+	placeholder, err := nofollow.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(path, []byte(v.rewrite(string(placeholder))), 0o600)
+	return nofollow.WriteFile(path, []byte(v.rewrite(string(placeholder))), 0o600)
 }
 
 // frmEscape is how MariaDB writes a text into one line of a view's file (sql/parse_file.cc).

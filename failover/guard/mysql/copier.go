@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/server"
@@ -98,7 +99,7 @@ func (c copier) complete(ctx context.Context, options map[string]string, prepare
 	if err := errors.Join(err, shutDown(ctx, d)); err != nil {
 		return err
 	}
-	err = os.WriteFile(filepath.Join(directory, initialGTIDs), []byte(state.Executed.String()), 0o600)
+	err = nofollow.WriteFile(filepath.Join(directory, initialGTIDs), []byte(state.Executed.String()), 0o600)
 	if err := errors.Join(err, mysqlfamily.SyncTree(directory)); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -98,7 +99,7 @@ func (e *engine) prepareFiles(ctx context.Context) (contents, error) {
 		return own, err
 	}
 	if own.lastRelayLog != "" {
-		err = os.Truncate(own.lastRelayLog, own.relayBytes)
+		err = nofollow.Truncate(own.lastRelayLog, own.relayBytes)
 	}
 	return own, errors.Join(err, os.RemoveAll(e.Data(mysqlfamily.UnusedMarker)), durable.SyncDir(e.Data()))
 }

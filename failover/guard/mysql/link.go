@@ -3,11 +3,11 @@ package mysql
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/mysql/internal/ackproxy"
 	"tripod.dev/tripod/internal/mysql/server"
 )
@@ -85,7 +85,7 @@ func (p place) newRelayLog() *ackproxy.RelayLog { return &ackproxy.RelayLog{List
 // listRelayLog prefers MySQL's index, because the directory may hold thousands of binlog files.
 // The index is missing for a moment when MySQL replaces it.
 func (p place) listRelayLog() (paths []string, err error) {
-	index, err := os.ReadFile(p.Data(relayLogs + ".index"))
+	index, err := nofollow.ReadFile(p.Data(relayLogs + ".index"))
 	if err != nil || len(index) == 0 {
 		return p.Series(relayLogs)
 	}

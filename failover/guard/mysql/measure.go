@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"slices"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/mysql/internal/binlog"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/mysql/gtidset"
@@ -101,7 +101,7 @@ func (c copier) Measure(ctx context.Context, source *agentv1.SourceFacts) (*agen
 		slog.Warn("the replica has errant transactions", "gtids", errant.String())
 		found.Facts = []byte(mysqlserver.NoRollback)
 		c.describeErrant(ctx, theirs, found)
-	} else if reason, err := os.ReadFile(c.Data(mysqlfamily.ApplyFailureFile)); err == nil {
+	} else if reason, err := nofollow.ReadFile(c.Data(mysqlfamily.ApplyFailureFile)); err == nil {
 		found.Facts = append([]byte(server.CannotApply), reason...)
 	}
 	return found, nil

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/gtidset"
@@ -25,7 +26,7 @@ func readPurgedGTIDs(ctx context.Context, db *server.Client) (gtidset.Set, error
 }
 
 func (p place) readInitialGTIDs() (gtidset.Set, error) {
-	text, err := os.ReadFile(p.Data(initialGTIDs))
+	text, err := nofollow.ReadFile(p.Data(initialGTIDs))
 	if err != nil {
 		return nil, err
 	}

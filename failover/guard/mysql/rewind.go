@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/mysql/internal/binlog"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/durable"
@@ -67,7 +67,7 @@ func (c copier) discardErrantTransactions(ctx context.Context, theirs gtidset.Se
 }
 
 func (p place) readDiscardedGTIDs() (gtidset.Set, error) {
-	text, err := os.ReadFile(p.Data(discardedGTIDs))
+	text, err := nofollow.ReadFile(p.Data(discardedGTIDs))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

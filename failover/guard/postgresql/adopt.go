@@ -12,6 +12,7 @@ import (
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/failover/guard/internal/datadir"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -49,7 +50,7 @@ func (a adopter) savedAutoConf() string {
 }
 
 func (a adopter) saveAutoConf() error {
-	content, err := os.ReadFile(filepath.Join(a.layout().Original, "postgresql.auto.conf"))
+	content, err := nofollow.ReadFile(filepath.Join(a.layout().Original, "postgresql.auto.conf"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -64,7 +65,7 @@ func (a adopter) restoreAutoConf() error {
 	if !exists(a.begun()) || exists(a.returning()) || !exists(a.savedAutoConf()) {
 		return nil
 	}
-	content, err := os.ReadFile(a.savedAutoConf())
+	content, err := nofollow.ReadFile(a.savedAutoConf())
 	if err != nil {
 		return err
 	}
@@ -91,7 +92,7 @@ func (a adopter) adopt(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	if err := a.layout().MoveIn(); err != nil {
 		return err
 	}
-	if err := errors.Join(a.ownFolder(a.volume.Path("run")), a.own(a.data()), os.Chmod(a.data(), 0o700), a.removeLockFile()); err != nil {
+	if err := errors.Join(a.ownFolder(a.volume.Path("run")), a.own(a.data()), nofollow.Chmod(a.data(), 0o700), a.removeLockFile()); err != nil {
 		return err
 	}
 	c, err := a.control(ctx)
@@ -171,7 +172,7 @@ func (a adopter) moveBack() error {
 		}
 	}
 	a.removeSockets()
-	return errors.Join(a.restoreAutoConf(), a.own(l.Original), os.Chmod(l.Original, 0o700))
+	return errors.Join(a.restoreAutoConf(), a.own(l.Original), nofollow.Chmod(l.Original, 0o700))
 }
 
 // removeSockets takes their folder along, unless it holds more. What is left does no harm.

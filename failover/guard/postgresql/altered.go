@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 )
 
 // ALTER SYSTEM writes a file, which the log does not carry. So the primary's guard keeps that
@@ -40,7 +41,7 @@ func (p *place) alteredFile() string { return p.data("postgresql.auto.conf") }
 func (p *place) agreedFile() string { return p.volume.Path("tripod", "altered.conf") }
 
 func readSettings(path string) (map[string]string, error) {
-	text, err := os.ReadFile(path)
+	text, err := nofollow.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

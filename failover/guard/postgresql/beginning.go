@@ -3,10 +3,10 @@ package postgresql
 import (
 	"context"
 	"fmt"
-	"os"
 	"strings"
 
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 )
 
 // recordsOfAPromotion is how many records a new timeline may begin with until the one
@@ -48,7 +48,7 @@ func (e *Copies) beginning(ctx context.Context, own wal.History) (log []byte, po
 	if offset+int64(stats.end-from) > size {
 		return nil, "", nil // it goes on in another file: as rare as it is short
 	}
-	file, err := os.Open(e.data("pg_wal", first))
+	file, err := nofollow.Open(e.data("pg_wal", first))
 	if err != nil {
 		return nil, "", err
 	}

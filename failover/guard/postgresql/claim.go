@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"tripod.dev/tripod/failover/guard/internal/dirmode"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/internal/passwd"
 )
 
@@ -21,7 +22,7 @@ func (p *place) claim() error {
 	var errs []error
 	for path, mode := range map[string]fs.FileMode{p.data(): 0o700, p.volume.Path("run"): 0o700, p.passfile(): 0o600, p.served(): 0o600} {
 		if info, err := os.Stat(path); err == nil && info.Mode()&0o027 != 0 {
-			errs = append(errs, os.Chmod(path, mode))
+			errs = append(errs, nofollow.Chmod(path, mode))
 		}
 	}
 	uid, gid := os.Geteuid(), os.Getegid()

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -88,7 +89,7 @@ func (p *place) writeConfiguration(s *agentv1.DatabaseSettings, replica bool) er
 
 // writeIfChanged avoids a write if it can, because each write waits for the disk, and a promotion waits for the writes.
 func (p *place) writeIfChanged(path, content string) error {
-	if was, err := os.ReadFile(path); err == nil && string(was) == content {
+	if was, err := nofollow.ReadFile(path); err == nil && string(was) == content {
 		return nil
 	}
 	return p.writeOwned(path, []byte(content), 0o600)
@@ -174,7 +175,7 @@ func (p *place) own(path string) error {
 	if p.cfg.User == nil {
 		return nil
 	}
-	return os.Chown(path, int(p.cfg.User.Uid), int(p.cfg.User.Gid))
+	return os.Lchown(path, int(p.cfg.User.Uid), int(p.cfg.User.Gid))
 }
 
 func (p *place) ownFolder(path string) error {

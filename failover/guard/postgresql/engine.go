@@ -18,6 +18,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/internal/servertls"
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/failover/guard/volume"
@@ -247,7 +248,7 @@ func (p *place) removeLockFile() error {
 
 // acceptsConnections reads the status in the eighth line of postmaster.pid.
 func (p *place) acceptsConnections(pid int) (bool, error) {
-	b, err := os.ReadFile(p.data("postmaster.pid"))
+	b, err := nofollow.ReadFile(p.data("postmaster.pid"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -342,7 +343,7 @@ const (
 // state reads the copy's own word from pg_control: after the system identifier
 // and two version numbers.
 func (p *place) state() (uint32, error) {
-	b, err := os.ReadFile(p.data("global", "pg_control"))
+	b, err := nofollow.ReadFile(p.data("global", "pg_control"))
 	if err != nil {
 		return 0, err
 	}

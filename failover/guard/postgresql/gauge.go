@@ -3,13 +3,13 @@ package postgresql
 import (
 	"context"
 	"encoding/binary"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
 
 	"golang.org/x/sys/unix"
 
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/process"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -91,7 +91,7 @@ func (s segment) start(size int64) int64 {
 // of its first page has another position than its name. An unreadable segment may hold log.
 func (p *place) holdsLog(s segment, size int64) bool {
 	const pageAddress = 8 // offset of xlp_pageaddr
-	file, err := os.Open(p.data("pg_wal", s.name))
+	file, err := nofollow.Open(p.data("pg_wal", s.name))
 	if err != nil {
 		return true
 	}

@@ -9,6 +9,7 @@ import (
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -35,7 +36,7 @@ func (p *place) dropLogicalSlots() error {
 	const database = 80 // its offset in a slot's state; a physical slot has none
 	states, _ := filepath.Glob(p.data("pg_replslot", "*", "state"))
 	for _, path := range states {
-		state, err := os.ReadFile(path)
+		state, err := nofollow.ReadFile(path)
 		if err != nil {
 			return err
 		}

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"os"
 	"strings"
+
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 )
 
 // passwords brings the passwords of the credentials Secret into use. A primary alters its
@@ -91,7 +93,7 @@ func (p passwords) follow(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	switch inUse, err := os.ReadFile(p.passfile()); {
+	switch inUse, err := nofollow.ReadFile(p.passfile()); {
 	case errors.Is(err, os.ErrNotExist):
 		return p.use(password)
 	case err != nil || address == "" || string(inUse) == passLine(password):

@@ -3,10 +3,10 @@ package postgresql
 import (
 	"context"
 	"fmt"
-	"os"
 	"strings"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/postgresql/module"
 )
 
@@ -32,7 +32,7 @@ func (e *Engine) Prepare(ctx context.Context) {
 
 // placeModule writes the module for the copy's version of PostgreSQL to the volume.
 func (e *Engine) placeModule() (path string, err error) {
-	version, err := os.ReadFile(e.data("PG_VERSION"))
+	version, err := nofollow.ReadFile(e.data("PG_VERSION"))
 	if err != nil {
 		return "", fmt.Errorf("cannot read the data directory's PostgreSQL version: %w", err)
 	}

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 )
 
 // usualFolders are where Debian, Red Hat, Bitnami, Alpine and a build from source keep the programs.
@@ -58,7 +60,7 @@ func choose(found []installation, data string) (installation, error) {
 		return installation{},
 			fmt.Errorf("PostgreSQL's binaries are neither on the PATH nor in %s: specify their directory with --programs", strings.Join(usualFolders, ", "))
 	}
-	text, err := os.ReadFile(filepath.Join(data, "PG_VERSION"))
+	text, err := nofollow.ReadFile(filepath.Join(data, "PG_VERSION"))
 	if err != nil {
 		return found[0], nil
 	}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/unguarded"
 	"tripod.dev/tripod/internal/durable"
 )
@@ -85,10 +86,10 @@ func (e *Copies) writeReleased() error {
 		return err
 	}
 	maps.DeleteFunc(settings, func(name, _ string) bool { return slices.Contains(guardedSettings, name) })
-	chosen, _ := os.ReadFile(e.chosenRules()) // an older guard has written none
+	chosen, _ := nofollow.ReadFile(e.chosenRules()) // an older guard has written none
 	rules := "local     all          postgres                            peer\n" + cmp.Or(string(chosen), open)
 	for _, name := range []string{"hba_file", "ident_file", "ssl_cert_file", "ssl_key_file"} {
-		content, err := os.ReadFile(settings[name])
+		content, err := nofollow.ReadFile(settings[name])
 		if name == "hba_file" {
 			content = []byte(rules)
 		}

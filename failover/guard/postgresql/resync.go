@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -139,7 +140,7 @@ func (e *Copies) keepLog(ctx context.Context, source *agentv1.SourceFacts, epoch
 }
 
 func copyFile(from, to string) error {
-	in, err := os.Open(from)
+	in, err := nofollow.Open(from)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 )
 
 // history reads the copy's own: its timeline is the highest one it has a record of. A
@@ -44,7 +45,7 @@ func (p *place) history(ctx context.Context, c control) (wal.History, error) {
 }
 
 func (p *place) historyOf(timeline int64) (wal.History, error) {
-	text, err := os.ReadFile(p.data("pg_wal", historyName(timeline)))
+	text, err := nofollow.ReadFile(p.data("pg_wal", historyName(timeline)))
 	if err != nil && (timeline > 1 || !errors.Is(err, fs.ErrNotExist)) {
 		return wal.History{}, fmt.Errorf("cannot read the history of timeline %d: %w", timeline, err)
 	}

@@ -68,7 +68,7 @@ func (u unarchivedWAL) saveFiles(ctx context.Context, ready []string, source *ag
 	for _, status := range ready {
 		name := strings.TrimSuffix(filepath.Base(status), ".ready")
 		timeline, end := extent(name, size)
-		if !exists(u.data("pg_wal", name)) || !shared(timeline, end) {
+		if !walEntry.MatchString(name) || !exists(u.data("pg_wal", name)) || !shared(timeline, end) {
 			continue
 		}
 		if err := u.saveFile(name, size, end != 0 && end <= c.redo); err != nil {

@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"os"
 	"strconv"
 	"sync/atomic"
 	"time"
 
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/postgresql/internal/walserver"
 	"tripod.dev/tripod/failover/guard/process"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -99,7 +99,7 @@ func (p *place) walOnDisk(ctx context.Context) (walserver.WAL, error) {
 		return w, fmt.Errorf("cannot find the end of the standby's WAL: %w", err)
 	}
 	// The WAL receiver syncs each earlier segment before it opens the next.
-	last, err := os.Open(w.Segment(w.End - wal.LSN(1)))
+	last, err := nofollow.Open(w.Segment(w.End - wal.LSN(1)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return w, nil // no record has arrived on this timeline
 	} else if err != nil {
@@ -143,7 +143,7 @@ func (u *unqueryable) StopServingWAL() {
 
 // isReplicationPassword accepts the Secret's password, and the last one that the primary accepted. They differ during a rotation.
 func (p *place) isReplicationPassword(password string) bool {
-	inUse, _ := os.ReadFile(p.passfile())
+	inUse, _ := nofollow.ReadFile(p.passfile())
 	wanted, err := p.secret("replication-password")
 	return subtle.ConstantTimeCompare([]byte(passLine(password)), inUse) == 1 ||
 		err == nil && subtle.ConstantTimeCompare([]byte(password), []byte(wanted)) == 1

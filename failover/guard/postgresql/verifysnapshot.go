@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 )
 
 // A physical replica has the same transaction IDs as its primary, so it can read with a snapshot
@@ -158,7 +159,7 @@ func (s *snapshot) Import(ctx context.Context, position []byte) error {
 	name := s.protecting.file + "-F"
 	path := s.data("pg_snapshots", name)
 	defer os.Remove(path) // PostgreSQL also empties the directory when it starts
-	if err := errors.Join(os.WriteFile(path, wanted.format(s.protecting.header), 0o600), s.own(path)); err != nil {
+	if err := errors.Join(nofollow.WriteFile(path, wanted.format(s.protecting.header), 0o600), s.own(path)); err != nil {
 		return err
 	}
 	if err := s.reader.exec(ctx, "ROLLBACK; "+beginSnapshot+"; SET TRANSACTION SNAPSHOT '"+quote(name)+"'"); err != nil {
@@ -176,7 +177,7 @@ func (s *snapshot) begin(ctx context.Context, conn localConn) (xidSnapshot, erro
 	if err != nil {
 		return xidSnapshot{}, err
 	}
-	text, err := os.ReadFile(s.data("pg_snapshots", name[0]))
+	text, err := nofollow.ReadFile(s.data("pg_snapshots", name[0]))
 	if err != nil {
 		return xidSnapshot{}, err
 	}

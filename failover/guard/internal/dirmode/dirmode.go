@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 )
 
 // AllowTraversal lets the database's user pass through a directory, without permission to list it.
@@ -49,6 +50,6 @@ func UndoFSGroup(directory string) {
 // resetGroup gives the group of a group-writable file the permissions of other users.
 func resetGroup(path string) {
 	if info, err := os.Stat(path); err == nil && info.Mode()&0o020 != 0 {
-		_ = os.Chmod(path, info.Mode()&0o707|info.Mode()&0o007<<3)
+		_ = nofollow.Chmod(path, info.Mode()&0o707|info.Mode()&0o007<<3)
 	}
 }

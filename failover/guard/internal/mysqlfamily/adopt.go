@@ -12,6 +12,7 @@ import (
 
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/datadir"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/mycnf"
@@ -56,7 +57,7 @@ const (
 
 // NewAdopter wraps a product's copier.
 func NewAdopter(p *Place, product Adoptable) (*Adopter, error) {
-	text, err := os.ReadFile(p.Volume.Path("tripod", phaseFile))
+	text, err := nofollow.ReadFile(p.Volume.Path("tripod", phaseFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

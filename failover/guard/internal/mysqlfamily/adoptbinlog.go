@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/server"
 )
@@ -73,7 +74,7 @@ func moveAside(from, to string) error {
 // binlogInUse reads LOG_EVENT_BINLOG_IN_USE_F in the last file, which a clean shutdown clears.
 func binlogInUse(directory, name string) (bool, error) {
 	const flagsOffset = 4 + 17 // the magic number, and the fields before the flags of the first event
-	index, err := os.ReadFile(filepath.Join(directory, name+".index"))
+	index, err := nofollow.ReadFile(filepath.Join(directory, name+".index"))
 	if name == "" || errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -81,7 +82,7 @@ func binlogInUse(directory, name string) (bool, error) {
 		return false, err
 	}
 	paths := strings.Split(strings.TrimSpace(string(index)), "\n")
-	last, err := os.Open(filepath.Join(directory, filepath.Base(paths[len(paths)-1])))
+	last, err := nofollow.Open(filepath.Join(directory, filepath.Base(paths[len(paths)-1])))
 	if err != nil {
 		return false, err
 	}

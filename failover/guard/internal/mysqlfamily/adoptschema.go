@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/server"
 )
@@ -57,7 +57,7 @@ func dropSchema(ctx context.Context, db *server.Client) error {
 func (p *Place) storeFiles(ctx context.Context, db *server.Client) error {
 	err := db.All(ctx, "CREATE TABLE mysql.tripod_files (name varbinary(64) PRIMARY KEY, content mediumblob NOT NULL)")
 	for _, name := range carriedFiles {
-		if content, unread := os.ReadFile(p.Data(name)); !errors.Is(unread, fs.ErrNotExist) {
+		if content, unread := nofollow.ReadFile(p.Data(name)); !errors.Is(unread, fs.ErrNotExist) {
 			err = errors.Join(err, unread, db.Exec(ctx, "INSERT INTO mysql.tripod_files VALUES (?, ?)", name, content))
 		}
 	}

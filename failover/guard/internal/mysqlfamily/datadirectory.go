@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
 )
 
@@ -108,12 +109,12 @@ func KeepCopy(file, directory string) error {
 	if err := os.MkdirAll(directory, 0o700); err != nil || Exists(kept) {
 		return err
 	}
-	in, err := os.Open(file)
+	in, err := nofollow.Open(file)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	out, err := os.Create(kept + ".new")
+	out, err := nofollow.Create(kept + ".new")
 	if err != nil {
 		return err
 	}

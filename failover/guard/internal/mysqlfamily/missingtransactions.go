@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/durable"
 )
@@ -36,7 +37,7 @@ type gap struct {
 
 // readGap returns nil if the file does not exist.
 func (p *Place) readGap(file string) (*gap, error) {
-	content, err := os.ReadFile(p.Data(file))
+	content, err := nofollow.ReadFile(p.Data(file))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

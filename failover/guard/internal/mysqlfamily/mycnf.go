@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/mycnf"
 	"tripod.dev/tripod/internal/mysql/server"
@@ -57,7 +57,7 @@ func fixedOptionsFile(volume string) string { return filepath.Join(volume, "trip
 func (p *Place) FixedArguments() ([]string, error) { return fixedArguments(p.Volume.Path()) }
 
 func fixedArguments(volume string) ([]string, error) {
-	text, err := os.ReadFile(fixedOptionsFile(volume))
+	text, err := nofollow.ReadFile(fixedOptionsFile(volume))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

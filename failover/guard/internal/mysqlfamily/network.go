@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/internal/servertls"
 	"tripod.dev/tripod/internal/dbtls"
 	"tripod.dev/tripod/internal/durable"
@@ -49,7 +50,7 @@ func (p *Place) newCertificateKeeper() *servertls.Keeper {
 }
 
 func (p *Place) lastOrSelfSignedCertificate() ([]byte, error) {
-	if last, err := os.ReadFile(p.served()); !errors.Is(err, os.ErrNotExist) {
+	if last, err := nofollow.ReadFile(p.served()); !errors.Is(err, os.ErrNotExist) {
 		return last, err
 	}
 	certificate, key, err := dbtls.SelfSigned(p.Cluster, time.Now())

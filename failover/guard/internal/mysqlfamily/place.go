@@ -19,6 +19,7 @@ import (
 
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/dirmode"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/internal/passwd"
 	"tripod.dev/tripod/failover/guard/internal/servertls"
 	"tripod.dev/tripod/failover/guard/process"
@@ -97,7 +98,7 @@ func (p *Place) Own(path string) error {
 	if p.User == nil {
 		return nil
 	}
-	return os.Chown(path, int(p.User.Uid), int(p.User.Gid))
+	return os.Lchown(path, int(p.User.Uid), int(p.User.Gid))
 }
 
 // Secret reads a key of the credentials Secret.
@@ -156,7 +157,7 @@ func (p *Place) ConnectToSource(ctx context.Context, address string) (*server.Cl
 		return nil, "", err
 	}
 	file, passwords := p.Volume.Path("tripod", "replication-password"), []string{current}
-	last, err := os.ReadFile(file)
+	last, err := nofollow.ReadFile(file)
 	if err == nil {
 		passwords = slices.Compact(append(passwords, string(last)))
 	}

@@ -12,8 +12,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"os"
 
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/mysql/gtid"
 )
 
@@ -62,7 +62,7 @@ type Log struct {
 
 // Read goes through a file up to its end, or to the first event that is torn, as a crash leaves it.
 func (l *Log) Read(ctx context.Context, path string) error {
-	file, err := os.Open(path)
+	file, err := nofollow.Open(path)
 	if err != nil {
 		return err
 	}

@@ -10,9 +10,9 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"os"
 	"slices"
 
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/mysql/gtidset"
 )
 
@@ -73,7 +73,7 @@ type Reader struct {
 
 // Read tolerates a torn end. It fails on other damage, which could hide transactions.
 func (r *Reader) Read(ctx context.Context, path string) (file File, err error) {
-	f, err := os.Open(path)
+	f, err := nofollow.Open(path)
 	if err != nil {
 		return file, err
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/cells/schemarules"
 	"tripod.dev/tripod/internal/cells/slots"
 	"tripod.dev/tripod/internal/cells/slots/cellcommand"
@@ -158,6 +159,6 @@ func (cfg Config) storePassword(password string) error {
 }
 
 func (cfg Config) storedPassword() (string, error) {
-	content, err := os.ReadFile(cfg.Passfile)
+	content, err := nofollow.ReadFile(cfg.Passfile)
 	return strings.TrimPrefix(string(content), passfilePrefix), err
 }

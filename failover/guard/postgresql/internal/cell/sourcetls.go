@@ -2,8 +2,9 @@ package cell
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
+
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 )
 
 // authenticateSource returns the options of a connection string that authenticate another cell's primary. That server must always
@@ -14,7 +15,7 @@ func (c *command) authenticateSource(name string) (string, error) {
 		return "sslmode=require channel_binding=require", nil
 	}
 	path := filepath.Join(filepath.Dir(c.cfg.Passfile), name)
-	if stored, _ := os.ReadFile(path); string(stored) != c.SourceCA {
+	if stored, _ := nofollow.ReadFile(path); string(stored) != c.SourceCA {
 		if err := c.cfg.WriteFile(path, []byte(c.SourceCA)); err != nil {
 			return "", fmt.Errorf("cannot store the CA of the database to copy from: %w", err)
 		}

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strconv"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
 )
 
 const (
@@ -114,7 +114,7 @@ func (w WAL) stream(c session, from wal.LSN, disconnected <-chan struct{}) error
 
 // read returns the WAL from a position to the end of its chunk.
 func (w WAL) read(from wal.LSN) ([]byte, error) {
-	file, err := os.Open(w.Segment(from))
+	file, err := nofollow.Open(w.Segment(from))
 	if err != nil {
 		return nil, err
 	}
