@@ -100,13 +100,14 @@ func backupCode(policy *v1alpha1.BackupPolicy) []codeField {
 // is no substitute, because the plan's author chooses whether runs need one.
 func checkPlanJobs(ctx context.Context, c *check, before, after *v1alpha1.RecoveryPlan) error {
 	for _, step := range after.Spec.Hooks {
-		if step.Job == nil || c.rules.cfg.Namespaces == nil {
+		if step.Job == nil {
 			continue
 		}
-		if err := c.rules.cfg.Catalog.WaitSynced(ctx); err != nil {
+		all, err := c.rules.allNamespaces(ctx)
+		if err != nil {
 			return err
 		}
-		for _, namespace := range c.rules.cfg.Namespaces() {
+		for _, namespace := range all {
 			if releaseorder.RequiredApprovals(namespace) > 0 && mayRunJob(after, step.Job, namespace.Name) && !mayRunJob(before, step.Job, namespace.Name) {
 				c.requireBreakGlass(ctx, namespace.Name, fmt.Sprintf("adding or changing the Job of step %s in RecoveryPlan %s", step.Name, after.Name))
 			}

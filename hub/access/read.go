@@ -81,6 +81,17 @@ func (r *Rules) namespace(ctx context.Context, name string) (*corev1.Namespace, 
 	return cmp.Or(found, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}), err
 }
 
+// allNamespaces prefers the catalog to a request.
+func (r *Rules) allNamespaces(ctx context.Context) ([]*corev1.Namespace, error) {
+	if r.cfg.Namespaces == nil {
+		return list[corev1.Namespace](ctx, r, namespaces)
+	}
+	if err := r.cfg.Catalog.WaitSynced(ctx); err != nil {
+		return nil, err
+	}
+	return r.cfg.Namespaces(), nil
+}
+
 // present returns the non-nil states of an object.
 func present[T any](states ...*T) []*T {
 	return slices.DeleteFunc(states, func(state *T) bool { return state == nil })

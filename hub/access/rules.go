@@ -67,7 +67,7 @@ type Config struct {
 	SupportsApprovals func() bool
 	// SupportsArchiving reports whether every hub member supports continuous archiving. The default is true.
 	SupportsArchiving func() bool
-	// Namespaces lists the namespaces of the Catalog. Without it, the Jobs of recovery plans need no approvals.
+	// Namespaces lists the namespaces of the Catalog. Without it, the rules list them with the Client.
 	Namespaces func() []*corev1.Namespace
 	// Reach limits the addresses of steps.
 	Reach reach.Limits
