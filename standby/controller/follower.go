@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/controller/component"
 	"tripod.dev/tripod/internal/sharedconfig"
 	"tripod.dev/tripod/standby"
 )
@@ -192,12 +193,6 @@ func (f *follower) report(ctx context.Context, condition metav1.Condition) error
 	if err := f.term.config.WriteStatus(ctx, app); err != nil || condition.Status != metav1.ConditionFalse {
 		return err
 	}
-	now := metav1.Now()
-	about := corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Application", Namespace: app.Namespace, Name: app.Name, UID: app.UID}
-	return f.term.config.Hub.Create(ctx, &corev1.Event{
-		ObjectMeta:     metav1.ObjectMeta{Namespace: app.Namespace, GenerateName: app.Name + "-"},
-		InvolvedObject: about,
-		Type:           corev1.EventTypeWarning, Reason: condition.Reason, Message: condition.Message,
-		Source: corev1.EventSource{Component: standby.FieldManager}, FirstTimestamp: now, LastTimestamp: now, Count: 1,
-	})
+	return f.term.config.Hub.Create(ctx, component.NewEvent(standby.FieldManager, "Application", app,
+		corev1.Event{Type: corev1.EventTypeWarning, Reason: condition.Reason, Message: condition.Message}))
 }
