@@ -120,7 +120,7 @@ func startCluster(t *testing.T) (realCluster, driver.Driver) {
 	manifest, err := agent.Render(agent.Params{Cluster: "north", Hub: []string{"127.0.0.1"}})
 	want(t, err, nil, "")
 	for _, o := range decodeAll(t, slices.Concat(manifest, []byte("\n---\n"+backupObjects))) {
-		if slices.Contains([]string{"Namespace", "Backup"}, o.GetKind()) || o.GetName() == admissionPolicy ||
+		if slices.Contains([]string{"Namespace", "Backup"}, o.GetKind()) || o.GetName() == admissionPolicy || o.GetName() == inlineVolumePolicy ||
 			o.GetName() == "tripod-agent" && o.GroupVersionKind().Group == "rbac.authorization.k8s.io" {
 			want(t, api.Create(t.Context(), o), nil, "")
 		}

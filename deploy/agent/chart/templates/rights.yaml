@@ -205,6 +205,40 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata: {name: tripod-agent-backups, labels: {app.kubernetes.io/name: tripod-agent}}
 spec: {policyName: tripod-agent-backups, validationActions: [Deny]}
+---
+# Velero restores a pod's files into whatever the pod mounts, which for an inline nfs or CSI volume is the original share. A new
+# backup omits such pods, but a backup of an earlier release has them.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: tripod-agent-inline-volumes, labels: {app.kubernetes.io/name: tripod-agent}}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    namespaceSelector:
+      matchExpressions: [{key: tripod.dev/hub-namespace, operator: Exists}]
+    objectSelector:
+      matchExpressions: [{key: velero.io/restore-name, operator: Exists}]
+    resourceRules:
+    - {apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE]}
+  matchConditions:
+  - name: restored-by-tripod
+    expression: object.metadata.labels['velero.io/restore-name'].matches('-[0-9a-f]{8}-objects-[0-9]+$')
+  variables:
+  - name: copied
+    expression: object.metadata.?annotations[?'backup.velero.io/backup-volumes'].orValue('').split(',')
+  validations:
+  - expression: >-
+      object.metadata.?annotations[?'tripod.dev/allow-overwrite'].orValue('') == 'true' ||
+      object.spec.?volumes.orValue([]).all(v, !(v.name in variables.copied) || has(v.persistentVolumeClaim) || has(v.ephemeral) || has(v.emptyDir) ||
+      has(v.hostPath) || has(v.configMap) || has(v.secret) || has(v.projected) || has(v.downwardAPI))
+    reason: Forbidden
+    message: >-
+      Restoring this pod would overwrite the files of an existing volume that is not a PersistentVolumeClaim. Resume the run to continue without the pod
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: tripod-agent-inline-volumes, labels: {app.kubernetes.io/name: tripod-agent}}
+spec: {policyName: tripod-agent-inline-volumes, validationActions: [Deny]}
 {{- else if eq $feature "standby"}}
 # The copies of standby applications, which the hub writes through the tunnel, in
 # namespaces that are lent to it or that it makes.
