@@ -514,6 +514,13 @@ groups:
       summary: KeySpace {{ $labels.namespace }}/{{ $labels.keyspace }} has {{ $value }} findings. Its cells differ, break a schema rule or have misplaced rows.
       description: Run tripodctl cells {{ $labels.namespace }}/{{ $labels.keyspace }} to see the findings and the SQL that removes them.
       runbook: docs/cell-schemas.md#rules
+  - alert: TripodRestorePointOverdue
+    expr: max by (namespace, keyspace) (tripod_keyspace_restore_point_overdue_seconds) > 1800
+    labels: {severity: warning}
+    annotations:
+      summary: The cells of KeySpace {{ $labels.namespace }}/{{ $labels.keyspace }} cannot be restored to a recent consistent state, because a restore point is 30 minutes late.
+      description: The KeySpace's Event RestorePointFailed names the cause.
+      runbook: docs/cell-applications.md#restore-points
   - alert: TripodCellsNotReconciled
     expr: max by (namespace, keyspace) (tripod_keyspace_unreconciled_cells) > 0
     for: 1m

@@ -597,6 +597,14 @@ tests:
     exp_samples: [{labels: '{namespace="bank",keyspace="accounts"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_keyspace_restore_point_overdue_seconds{namespace="bank",keyspace="accounts"}', values: '0+60x40'}
+  promql_expr_test:
+  - {eval_time: 30m, expr: 'ALERTS{alertname="TripodRestorePointOverdue", alertstate="firing"}', exp_samples: []}
+  - eval_time: 31m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodRestorePointOverdue", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="bank",keyspace="accounts"}', value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'tripod_keyspace_schema_findings{namespace="bank",keyspace="accounts"}', values: '0+0x9 2+0x20'}
   promql_expr_test:
   - {eval_time: 24m, expr: 'ALERTS{alertname="TripodKeySpaceSchemaInvalid", alertstate="firing"}', exp_samples: []}

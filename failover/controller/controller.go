@@ -43,6 +43,7 @@ type Controller struct {
 	archive     *archive
 	readiness   *readiness
 	keySpaces   *keySpaceReporter
+	points      *restorePoints
 	pacer       statusPacer
 	concurrency *concurrency
 	announced   map[string]v1alpha1.RunPhase // the last phase of each run that was published as an Event
@@ -114,6 +115,7 @@ func newController(cfg Config, cl client.Client, cached client.Reader) *Controll
 	c.readiness = &readiness{metrics: c.metrics, announce: c.recordAbout, known: map[types.NamespacedName]published{}, plans: map[string]string{}}
 	c.keySpaces = newKeySpaceReporter()
 	c.keySpaces.announce = c.recordAbout
+	c.points = newRestorePoints(c)
 	c.hooks = newHooks(cl, cached, cfg)
 	c.prober = &prober{hooks: c.hooks, client: cl}
 	c.clients.Authorize = cfg.AuthorizeProbe
@@ -143,7 +145,7 @@ func source(feeds Feeds, obj runtime.Object) toolscache.ListerWatcher {
 
 // Collectors returns the controller's metrics for the member's registry.
 func (c *Controller) Collectors() []prometheus.Collector {
-	return append(c.metrics.all(), c.keySpaces.collectors()...)
+	return append(append(c.metrics.all(), c.points.overdue, c.points.pauses), c.keySpaces.collectors()...)
 }
 
 // uptime is this process's monotonic clock.
@@ -211,6 +213,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	c.readiness.begin()
 	defer c.readiness.begin() // a follower reports no readiness
 	defer c.keySpaces.publish(ctx, nil)
+	defer c.points.start(ctx, nil, nil)
 	c.metrics.begin()
 	defer c.metrics.begin()
 	c.detection, c.since, c.afterOutage = failover.Detection{}, c.uptime(), nil
@@ -300,6 +303,7 @@ func (c *Controller) turn(ctx context.Context) (again bool, err error) {
 	c.readiness.publish(ctx, s.Applications, ofKind[*v1alpha1.Application](updates))
 	c.readiness.publishPlans(ctx, s.Plans, ofKind[*v1alpha1.RecoveryPlan](updates))
 	c.keySpaces.publish(ctx, s.KeySpaces)
+	c.points.start(ctx, s.KeySpaces, cellDatasets(s))
 	if round, due := c.prober.due(s); due {
 		c.sender.running.Go(func() { c.prober.round(ctx, round) })
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -30,8 +31,9 @@ type worker struct {
 	log     *slog.Logger
 	stop    func()
 
-	// keyVerified belongs to the goroutine of ship.
+	// keyVerified and points belong to the goroutine of ship.
 	keyVerified bool
+	points      pointUploader
 	// attempts and notBefore belong to the goroutine of maintain. attempts counts the backups since none was due.
 	attempts  int
 	notBefore time.Time
@@ -46,6 +48,7 @@ type worker struct {
 
 func startWorker(ctx context.Context, sidecar *Sidecar, b bucket.Bucket) *worker {
 	w := &worker{sidecar: sidecar, bucket: b, log: sidecar.Log.With("store", b.Store.Name), status: archive.StoreStatus{Name: b.Store.Name}}
+	w.points = pointUploader{volume: sidecar.Volume, bucket: b}
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	for _, step := range []func(context.Context, archive.Config) time.Duration{w.ship, w.list, w.maintain} {
@@ -79,6 +82,9 @@ func (w *worker) ship(ctx context.Context, config archive.Config) time.Duration 
 	err := w.verifyKey(call)
 	if err == nil {
 		shipment, err = w.sidecar.Driver.Ship(call, config, w.bucket)
+	}
+	if err == nil {
+		err = w.points.upload(call)
 	}
 	w.update(func() {
 		if shipment.Primary && shipment.ArchivedThrough.IsZero() {
@@ -162,7 +168,7 @@ func (w *worker) maintain(ctx context.Context, config archive.Config) time.Durat
 		w.attempts = 0
 		if names := expiredBackups(config, status.Catalog, time.Now()); len(names) > 0 {
 			w.log.Info("deleting expired base backups", "backups", names)
-			err = w.sidecar.Driver.Expire(ctx, w.bucket, names)
+			err = w.expire(ctx, status.Catalog, names)
 			changed = err == nil
 		}
 	}
@@ -174,6 +180,14 @@ func (w *worker) maintain(ctx context.Context, config archive.Config) time.Durat
 		}
 	})
 	return w.sidecar.Tick
+}
+
+func (w *worker) expire(ctx context.Context, catalog archive.Catalog, names []string) error {
+	oldest := slices.IndexFunc(catalog.Backups, func(b archive.Backup) bool { return !slices.Contains(names, b.Name) })
+	if err := expirePoints(ctx, w.bucket, catalog.Backups[oldest].StartedAt); err != nil {
+		return err
+	}
+	return w.sidecar.Driver.Expire(ctx, w.bucket, names)
 }
 
 // describe writes the description if the store lacks it, or has an older one.

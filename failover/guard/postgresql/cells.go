@@ -18,12 +18,13 @@ const cellRules = "local     all          " + cell.RowsUser + "  trust\n" +
 // cellService implements guard.Cell.
 type cellService struct {
 	*cell.Service
-	log *cell.ServerLog
+	log    *cell.ServerLog
+	volume string
 }
 
 func newCellService(p *place) cellService {
 	log := &cell.ServerLog{}
-	return cellService{log: log, Service: cell.New(cell.Config{
+	return cellService{log: log, volume: p.volume.Path(), Service: cell.New(cell.Config{
 		SocketDirectory: p.volume.Path("run"), Port: p.cfg.Port, Passfile: p.volume.Path("tripod", "move-passfile"),
 		WriteFile: func(path string, content []byte) error { return p.writeOwned(path, content, 0o600) },
 		FreeBytes: func() int64 {
@@ -43,7 +44,13 @@ func (s cellService) Do(ctx context.Context, encoded []byte) ([]byte, error) {
 		return nil, fmt.Errorf("tripod-guard cannot decode the hub's KeySpace command (%w). Check that both run the same Tripod version: %w",
 			err, guard.ErrRefused)
 	}
-	response, err := s.Service.Do(ctx, request)
+	var err error
+	response := cellcommand.Response{Outcome: cellcommand.Done, Protocol: cellcommand.Protocol}
+	if request.Step == cellcommand.SpoolPoint {
+		err = spoolPoint(s.volume, request.PointName, request.Point)
+	} else {
+		response, err = s.Service.Do(ctx, request)
+	}
 	if err != nil {
 		return nil, err
 	}

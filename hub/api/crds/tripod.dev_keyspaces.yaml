@@ -290,6 +290,14 @@ spec:
                 maxItems: 256
                 type: array
                 x-kubernetes-list-type: atomic
+              restorePointSeconds:
+                description: |-
+                  RestorePointSeconds is the interval of the points to which all cells can be restored consistently. They are recorded
+                  while a BackupPolicy archives every cell, and each pauses commits for at most 200 ms. The default is 300.
+                format: int32
+                maximum: 86400
+                minimum: 5
+                type: integer
               retainMovedRowsSeconds:
                 default: 3600
                 description: RetainMovedRowsSeconds is how long a cell keeps its copy

@@ -143,6 +143,11 @@ type KeySpaceSpec struct {
 	// +kubebuilder:default=3600
 	// +kubebuilder:validation:Minimum=1
 	RetainMovedRowsSeconds int32 `json:"retainMovedRowsSeconds,omitempty"`
+	// RestorePointSeconds is the interval of the points to which all cells can be restored consistently. They are recorded
+	// while a BackupPolicy archives every cell, and each pauses commits for at most 200 ms. The default is 300.
+	// +kubebuilder:validation:Minimum=5
+	// +kubebuilder:validation:Maximum=86400
+	RestorePointSeconds int32 `json:"restorePointSeconds,omitempty"`
 }
 
 // KeyedTable is a table that is partitioned by the key.

@@ -2,7 +2,12 @@
 // which the agent forwards unread. Fields may be added, but never renamed. See docs/decisions/0047-cells.md.
 package cellcommand
 
-import "tripod.dev/tripod/internal/cells/slots"
+import (
+	"encoding/json"
+	"time"
+
+	"tripod.dev/tripod/internal/cells/slots"
+)
 
 // FirstEpoch is the epoch of a KeySpace's initial assignment.
 const FirstEpoch = 1
@@ -62,6 +67,21 @@ const (
 	Remove Step = "Remove"
 )
 
+// The steps of a restore point, in their order. They need only Request.PointName, and are not repeated.
+const (
+	// PreparePause opens the session that will pause the commits.
+	PreparePause Step = "PreparePause"
+	// Pause waits for the commits in progress, and holds back all others until Resume, or for MaxPause at most.
+	Pause Step = "Pause"
+	// Resume ends the pause, and fails if it has ended earlier.
+	Resume Step = "Resume"
+	// SpoolPoint hands Request.Point to the cell's archiver.
+	SpoolPoint Step = "SpoolPoint"
+)
+
+// MaxPause is the longest time for which a restore point delays a commit.
+const MaxPause = 200 * time.Millisecond
+
 // CarriesMap is true for the steps that begin with the effects of Sync.
 func (s Step) CarriesMap() bool {
 	return s != Read && s != Fence && s != Inspect && s != Export && s != Remove
@@ -103,6 +123,9 @@ type Request struct {
 	Floors map[string]int64 `json:"floors,omitempty"`
 	// Dump is the argument of Import. It contains password hashes, and must never be logged.
 	Dump []byte `json:"dump,omitempty"`
+	// PointName identifies a restore point, and Point is its archive.Point.
+	PointName string          `json:"pointName,omitempty"`
+	Point     json.RawMessage `json:"point,omitempty"`
 }
 
 // Layout says how the database's tables and sequences are distributed among the cells.
@@ -187,6 +210,9 @@ type Response struct {
 	Sequences    map[string]int64 `json:"sequences,omitempty"`
 	// Dump answers Export.
 	Dump []byte `json:"dump,omitempty"`
+	// PausedAt answers Pause with a time of the database's clock within the pause. PausedFor answers Resume.
+	PausedAt  time.Time     `json:"pausedAt,omitzero"`
+	PausedFor time.Duration `json:"pausedFor,omitempty"`
 }
 
 // TableFacts describes the rows of some slots in one table.

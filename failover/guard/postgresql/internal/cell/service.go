@@ -54,17 +54,19 @@ type Service struct {
 	idle chan *session
 	// publishing is true while this server is the source of a move.
 	publishing atomic.Bool
+	pauser     pauser
 }
 
 // New returns a service that connects at its first command.
 func New(cfg Config) *Service {
-	s := &Service{cfg: cfg, idle: make(chan *session, 1)}
+	s := &Service{cfg: cfg, idle: make(chan *session, 1), pauser: pauser{cfg: cfg}}
 	s.idle <- &session{cfg: cfg}
 	return s
 }
 
 // Close ends the service's connections and background tasks. A later command connects again.
 func (s *Service) Close() {
+	s.pauser.close()
 	session := <-s.idle
 	session.reset()
 	s.idle <- session
@@ -87,6 +89,9 @@ func (s *Service) DisconnectTarget(ctx context.Context) error {
 
 // Do executes one command. After an error, the command may be repeated.
 func (s *Service) Do(ctx context.Context, request cellcommand.Request) (cellcommand.Response, error) {
+	if step := request.Step; step == cellcommand.PreparePause || step == cellcommand.Pause || step == cellcommand.Resume {
+		return s.pauser.do(ctx, request)
+	}
 	c := &command{Request: request}
 	defer func() { c.rows.close() }()
 	for began := time.Now(); ; {

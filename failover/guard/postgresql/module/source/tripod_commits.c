@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "access/xact.h"
+#include "catalog/pg_shseclabel_d.h"
 #include "fmgr.h"
 #include "libpq/pqsignal.h"
 #include "miscadmin.h"
@@ -27,6 +28,7 @@
 #include "replication/walsender.h"
 #include "replication/walsender_private.h"
 #include "storage/latch.h"
+#include "storage/lmgr.h"
 #include "storage/pmsignal.h"
 #include "storage/proc.h"
 #include "storage/procarray.h"
@@ -77,6 +79,7 @@ static struct
 	bool		raised;
 	int			synchronous_commit;
 	int			log_min_messages;
+	int			lock_timeout;
 }			own;
 
 /*
@@ -233,6 +236,7 @@ raise_level(void)
 	own.raised = true;
 	own.synchronous_commit = synchronous_commit;
 	own.log_min_messages = log_min_messages;
+	own.lock_timeout = LockTimeout;
 	if (synchronous_commit < least && !is_exempt())
 	{
 		synchronous_commit = least;
@@ -251,6 +255,24 @@ restore_level(void)
 	synchronous_commit = own.synchronous_commit;
 	assign_synchronous_commit(synchronous_commit, NULL);
 	log_min_messages = own.log_min_messages;
+	LockTimeout = own.lock_timeout;
+}
+
+/*
+ * A restore point of several cells needs a moment at which none of them commits. So every
+ * commit holds a weak lock on a shared catalog until it is visible, and the guard pauses
+ * the commits of all databases with LOCK TABLE pg_shseclabel IN EXCLUSIVE MODE. That does
+ * not wait for open transactions, and unlike an advisory lock it requires a superuser.
+ *
+ * A session's lock_timeout must not fail its commit. If the wait is cancelled,
+ * restore_level resets it.
+ */
+static void
+wait_while_paused(void)
+{
+	LockTimeout = 0;
+	LockRelationOid(SharedSecLabelRelationId, RowShareLock);
+	LockTimeout = own.lock_timeout;
 }
 
 /*
@@ -279,6 +301,9 @@ on_transaction(XactEvent event, void *arg)
 		case XACT_EVENT_PRE_PREPARE:
 			die_with_postmaster();
 			raise_level();
+			/* A prepared transaction would keep the lock. It waits in COMMIT PREPARED. */
+			if (event == XACT_EVENT_PRE_COMMIT && TransactionIdIsValid(GetTopTransactionIdIfAny()))
+				wait_while_paused();
 			break;
 		case XACT_EVENT_COMMIT:
 		case XACT_EVENT_PREPARE:
@@ -307,6 +332,7 @@ utility(PlannedStmt *statement, const char *query, bool read_only, ProcessUtilit
 	{
 		die_with_postmaster();
 		raise_level();
+		wait_while_paused();
 	}
 	(next_utility != NULL ? next_utility : standard_ProcessUtility)
 		(statement, query, read_only, context, params, environment, dest, completion);
