@@ -64,6 +64,7 @@ go-modules:
 
 .PHONY: images
 images: programs ## Write this commit's images into bin/images; PREFIX=registry.example/tripod names them
+	rm -rf bin/archiver-image && $(GO) run ./test/toolbox unpack archiver-image $$($(GO) env GOARCH) bin/archiver-image
 	$(GO) run ./deploy/release -version $(VERSION) $(if $(PREFIX),-registry $(PREFIX)) images bin/images bin
 
 .PHONY: release

@@ -45,10 +45,9 @@ func Of(compression int, program File, more ...File) (v1.Image, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot write layer: %w", err)
 	}
-	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(content)), nil },
-		tarball.WithCompressionLevel(compression), tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
+	layer, err := compress(compression, content)
 	if err != nil {
-		return nil, fmt.Errorf("cannot compress layer: %w", err)
+		return nil, err
 	}
 	base, err := mutate.ConfigFile(mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON), &v1.ConfigFile{
 		Architecture: architecture, OS: "linux", RootFS: v1.RootFS{Type: "layers"},
@@ -58,6 +57,15 @@ func Of(compression int, program File, more ...File) (v1.Image, error) {
 		return nil, fmt.Errorf("cannot configure image: %w", err)
 	}
 	return mutate.AppendLayers(base, layer)
+}
+
+func compress(level int, content []byte) (v1.Layer, error) {
+	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(content)), nil },
+		tarball.WithCompressionLevel(level), tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
+	if err != nil {
+		return nil, fmt.Errorf("cannot compress layer: %w", err)
+	}
+	return layer, nil
 }
 
 // staticArchitecture refuses a program that needs a loader and libraries, which its

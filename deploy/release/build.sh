@@ -91,6 +91,7 @@ for platform; do
 	if [ "$os" = linux ]; then
 		step "packages for $arch"
 		packages "$arch" "${out}_linux_$arch"
+		go run ./test/toolbox unpack archiver-image "$arch" "${out}_linux_$arch/archiver-image"
 	fi
 done
 step "images"

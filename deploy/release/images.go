@@ -20,7 +20,7 @@ import (
 type images struct {
 	version, registry string
 	compression       int
-	// folders hold the programs, each for one architecture.
+	// folders hold the programs, each for one architecture. The subdirectory archiver-image has the unpacked packages of that set.
 	folders []string
 }
 
@@ -28,7 +28,7 @@ func (i images) write(out string) error {
 	if err := os.MkdirAll(out, 0o755); err != nil {
 		return err
 	}
-	for _, part := range []string{"agent", "guard", "hub"} {
+	for _, part := range []string{"agent", "archiver", "guard", "hub"} {
 		reference := i.registry + "/" + part + ":" + i.version
 		if _, err := name.NewTag(reference); err != nil {
 			return fmt.Errorf("name the image %s: %w", reference, err)
@@ -58,6 +58,13 @@ func (i images) write(out string) error {
 }
 
 func (i images) image(folder, part string) (v1.Image, error) {
+	if part == "archiver" {
+		guard, err := os.ReadFile(filepath.Join(folder, "tripod-guard"))
+		if err != nil {
+			return nil, err
+		}
+		return image.Archiver(i.compression, guard, filepath.Join(folder, "archiver-image"))
+	}
 	program, err := os.ReadFile(filepath.Join(folder, "tripod-"+part))
 	if err != nil {
 		return nil, err
@@ -72,19 +79,11 @@ func (i images) image(folder, part string) (v1.Image, error) {
 }
 
 // besideHub returns tripodctl, which hands out the first kubeconfig, and the public
-// CAs for OIDC issuers and hooks. /etc/ssl would bring the building machine's own CAs.
+// CAs for OIDC issuers and hooks.
 func besideHub(folder string) ([]image.File, error) {
-	paths, _ := filepath.Glob("/usr/share/ca-certificates/mozilla/*.crt")
-	if len(paths) == 0 {
-		return nil, errors.New("no public CA certificates were found: install Debian's package ca-certificates")
-	}
-	var authorities []byte
-	for _, path := range paths {
-		one, err := os.ReadFile(path)
-		if err != nil {
-			return nil, err
-		}
-		authorities = append(append(authorities, one...), '\n')
+	authorities, err := image.PublicAuthorities(os.DirFS("/"))
+	if err != nil {
+		return nil, err
 	}
 	tripodctl, err := os.ReadFile(filepath.Join(folder, "tripodctl"))
 	return []image.File{

@@ -35,6 +35,8 @@ func TestTheReleaseHasEveryPlatform(t *testing.T) {
 			p.run(`skopeo --override-arch $ARCH inspect --config "oci-archive:$RELEASE/tripod-`+part+`_$VERSION.oci.tar:$VERSION"`,
 				`"architecture": "`+arch, "/tripod-"+part, user)
 		}
+		p.run(`skopeo --override-arch $ARCH inspect --config "oci-archive:$RELEASE/tripod-archiver_$VERSION.oci.tar:$VERSION"`,
+			`"architecture": "`+arch, "/tripod-guard", "SSL_CERT_FILE")
 	}
 }
 

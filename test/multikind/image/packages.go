@@ -50,17 +50,9 @@ func (b Builder) build(ctx context.Context, image packageImage) (Archive, error)
 	}
 	sum := sha256.Sum256(fmt.Append(nil, recipe, debian.Digest(packages), image.inputs))
 	return cached(b.Cache, image.reference, hex.EncodeToString(sum[:]), func() (v1.Image, error) {
-		b.Report("building the image " + image.reference + " from Debian's packages")
-		root, err := os.MkdirTemp(b.Cache, "packages-")
-		if err != nil {
-			return nil, err
-		}
+		root, err := b.unpack(ctx, image.reference, packages)
 		defer os.RemoveAll(root)
-		downloads, err := rootfs.FindCache()
 		if err != nil {
-			return nil, err
-		}
-		if err := errors.Join(downloads.Archive(ctx, b.Report).Unpack(ctx, root, packages), downloads.ReturnToOwner()); err != nil {
 			return nil, err
 		}
 		if err := image.adapt(root); err != nil {
@@ -76,6 +68,19 @@ func (b Builder) build(ctx context.Context, image packageImage) (Archive, error)
 		}
 		return image.finish(files)
 	})
+}
+
+// unpack fills a new directory, which the caller removes even after an error.
+func (b Builder) unpack(ctx context.Context, reference string, packages []debian.Package) (root string, err error) {
+	b.Report("building the image " + reference + " from Debian's packages")
+	downloads, err := rootfs.FindCache()
+	if err != nil {
+		return "", err
+	}
+	if root, err = os.MkdirTemp(b.Cache, "packages-"); err != nil {
+		return "", err
+	}
+	return root, errors.Join(downloads.Archive(ctx, b.Report).Unpack(ctx, root, packages), downloads.ReturnToOwner())
 }
 
 // addUsers completes a tree that is a whole image.

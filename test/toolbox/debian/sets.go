@@ -37,6 +37,8 @@ const (
 	MediaWikiImage Set = "mediawiki-image"
 	// GiteaImage has what Gitea's binary needs.
 	GiteaImage Set = "gitea-image"
+	// ArchiverImage has pgBackRest and its libraries. Unlike the other images, it is released.
+	ArchiverImage Set = "archiver-image"
 	// OfficialLayer and BitnamiLayer are added to PostgreSQLImage, which has their dependencies.
 	OfficialLayer Set = "official-layer"
 	BitnamiLayer  Set = "bitnami-layer"
@@ -96,6 +98,8 @@ var recipes = map[Set]recipe{
 	MediaWikiImage: {release: debian12, packages: shell + "libapache2-mod-php8.2 media-types mediawiki php8.2-cli php8.2-intl php8.2-mbstring " +
 		"php8.2-mysql php8.2-xml", without: "apache2 php php-cli php-common php-intl php-mbstring php-mysql php-xml"},
 	GiteaImage: {release: debian12, packages: shell + "git libgcc-s1"},
+	// The pgBackRest of earlier Debian releases supports neither PostgreSQL 18 nor S3 over plain HTTP.
+	ArchiverImage: {release: debian14, packages: "ca-certificates pgbackrest", without: "libc-gconv-modules-extra openssl"},
 
 	// make test-machines boots a guest, and enters a root of another distribution.
 	Emulator: {release: debian12, architecture: "amd64", packages: "fdisk qemu-system-x86"},
