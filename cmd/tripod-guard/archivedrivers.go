@@ -4,10 +4,13 @@ import (
 	"fmt"
 
 	"tripod.dev/tripod/failover/guard/archiver"
+	"tripod.dev/tripod/failover/guard/postgresql/walarchive"
 )
 
 // archiveDrivers has the constructor of each driver that can be archived.
-var archiveDrivers = map[string]func(archiver.Place) archiver.Driver{}
+var archiveDrivers = map[string]func(archiver.Place) archiver.Driver{
+	"postgresql": walarchive.New,
+}
 
 func archiveDriver(name string, place archiver.Place) (archiver.Driver, error) {
 	open, ok := archiveDrivers[name]

@@ -76,9 +76,11 @@ type Engine struct {
 	tuning
 	facts atomic.Pointer[agentv1.SettingFacts]
 	// module is the file that the next start loads; empty without the module.
-	module  string
-	child   *process.Process
-	waiting sync.WaitGroup
+	module string
+	// overrides are further arguments of postgres.
+	overrides []string
+	child     *process.Process
+	waiting   sync.WaitGroup
 	// recovering is true once the running replica was seen in recovery.
 	recovering atomic.Bool
 	cells      cellService
@@ -91,7 +93,7 @@ type Engine struct {
 // are called one at a time, and never beside the engine's.
 type Copies struct{ *place }
 
-// New finishes a swap of copies that a crash interrupted. The supervisor must not run yet.
+// New finishes a swap of copies that a crash interrupted.
 func New(cfg Config, v *volume.Volume, p *process.Supervisor) (*Engine, *Copies, error) {
 	at := &place{cfg: cfg, volume: v, processes: p, installed: installed(cfg.Programs)}
 	at.certificates = at.newCertificateKeeper()
@@ -208,7 +210,7 @@ func (e *Engine) arrange(ctx context.Context, s *agentv1.DatabaseSettings, repli
 	if err := e.removeLockFile(); err != nil {
 		return nil, err
 	}
-	return args, passwords{e.place}.follow(ctx, s.GetPrimaryAddress())
+	return append(args, e.overrides...), passwords{e.place}.follow(ctx, s.GetPrimaryAddress())
 }
 
 // await looks at a condition of the running child until it is met. PostgreSQL

@@ -26,8 +26,8 @@ type installation struct {
 	major, minor int
 }
 
-// installed finds the installations of this machine: given first, then the newest. It must
-// return before the supervisor runs, which would reap its children.
+// installed finds the installations of this machine: given first, then the newest. It reads only
+// the output of its children, because a running supervisor may reap them.
 func installed(given string) (found []installation) {
 	folders := []string{given}
 	for _, pattern := range usualFolders {

@@ -34,11 +34,11 @@ func (u *upkeep) run(ctx context.Context) {
 	inspecting.Go(func() { unarchivedWAL{u.place}.archive(ctx) })
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for told := ""; ; {
+	for started, told := time.Now(), ""; ; {
 		state, err := u.state()
 		primary := state == inProduction
 		if err := errors.Join(err, u.boundSlots(), u.publishInspection(), u.renewPasswords(ctx, primary), u.renewCertificate(),
-			u.shareAltered(ctx, primary)); err != nil && ctx.Err() == nil && err.Error() != told {
+			u.shareAltered(ctx, primary), u.dropOrphanedArchiveSlots(ctx, started)); err != nil && ctx.Err() == nil && err.Error() != told {
 			told = err.Error()
 			fmt.Fprintln(os.Stderr, "tripod-guard:", told)
 		}
