@@ -3,6 +3,7 @@ package hub
 import (
 	"fmt"
 
+	backupcontroller "tripod.dev/tripod/backup/controller"
 	"tripod.dev/tripod/hub/internal/datasettls"
 	"tripod.dev/tripod/hub/internal/fleetquota"
 	"tripod.dev/tripod/hub/term"
@@ -21,6 +22,7 @@ import (
 var components = []component.Component{
 	{Name: "standby", NewController: newStandbyController},
 	{Name: "backups", NewController: newBackupController},
+	{Name: "restorechecks", NewController: backupcontroller.NewRestoreChecks},
 	isolation.Component,
 	mcs.Component,
 	fleetquota.Component,
@@ -36,7 +38,7 @@ func (m *Member) componentMember() component.Member {
 	return component.Member{
 		RESTConfig: m.apiserver.Loopback(), Client: m.client, Feed: m.apiserver.Feeds().Of, WriteStatus: m.apiserver.Statuses().Update,
 		Catalog: m.services.catalog, Clusters: m.clusters, Metrics: m.metrics, Log: m.logger, VerifyLeader: m.store.VerifyLeader,
-		IsCurrent: m.apiserver.Statuses().IsCurrent, Incarnation: m.store.Incarnation,
+		IsCurrent: m.apiserver.Statuses().IsCurrent, Incarnation: m.store.Incarnation, Signer: m.identity.EvidenceKey(),
 	}
 }
 

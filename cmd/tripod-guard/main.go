@@ -17,7 +17,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"tripod.dev/tripod/cmd/tripod-guard/internal/restorer"
 	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/internal/archive/restorejob"
 	"tripod.dev/tripod/internal/dbtls"
 	"tripod.dev/tripod/internal/drill/netcheck"
 )
@@ -38,6 +40,9 @@ func main() {
 		if errors.Is(err, netcheck.ErrReachable) {
 			os.Exit(netcheck.ExitReachable)
 		}
+		if errors.Is(err, restorer.ErrVolumeNotEmpty) {
+			os.Exit(restorejob.ExitVolumeNotEmpty)
+		}
 		os.Exit(1)
 	}
 }
@@ -47,7 +52,7 @@ func newCommand() *cobra.Command {
 		Use: "tripod-guard", Short: "Run a database, and stop it when it may no longer be the primary (fencing)", Long: help,
 		Version: version, SilenceUsage: true, SilenceErrors: true,
 	}
-	root.AddCommand(installCommand(), runCommand(), drillCommand(), releaseCommand(), savedCommand(), archiveCommand())
+	root.AddCommand(installCommand(), runCommand(), drillCommand(), releaseCommand(), savedCommand(), archiveCommand(), restoreCommand())
 	return root
 }
 

@@ -607,6 +607,13 @@ groups:
     annotations:
       summary: An expired backup of {{ $labels.namespace }}/{{ $labels.application }} is kept in store {{ $labels.store }}, because no newer backup is verified or a run needs it.
       runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}
+  - alert: TripodRestoreCheckFailing
+    expr: max by (namespace, application, policy) (tripod_restore_check_failing) == 1
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: A scheduled restore of the archive of {{ $labels.namespace }}/{{ $labels.application }} has failed, or cannot start.
+      runbook: tripodctl restore checks {{ $labels.namespace }}
   - alert: TripodBackupsFail
     expr: max by (namespace, application, policy, store) (tripod_backup_store_failures) > 1
     labels: {severity: warning}

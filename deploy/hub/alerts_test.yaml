@@ -414,6 +414,14 @@ tests:
     exp_samples: [{labels: '{namespace="pay",application="ledger",policy="daily",store="south"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_restore_check_failing{namespace="pay",application="ledger",policy="daily"}', values: '0+0x9 1+0x15'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodRestoreCheckFailing"}', exp_samples: []}
+  - eval_time: 25m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodRestoreCheckFailing", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger",policy="daily"}', value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'tripod_backup_store_failures{namespace="pay",application="ledger",policy="daily",store="south"}', values: '1+0x9 2'}
   promql_expr_test:
   - {eval_time: 9m, expr: 'ALERTS{alertname="TripodBackupsFail"}', exp_samples: []}

@@ -38,6 +38,7 @@ var notRunVerbatim = map[section]string{
 	{"quick-start", "Start the lab"}:                 "every scenario starts the lab",
 	{"release-orders", ""}:                           "S110, test/console and cmd/tripodctl/internal/cli/releases",
 	{"required-approvals", ""}:                       "test/access",
+	{"restore", ""}:                                  "S211",
 	{"runs", "Attest that a cluster is powered off"}: "S16",
 	{"runs", "When the target cannot take over"}:     "S20",
 	{"scenarios", ""}:                                "the commands run the tests",

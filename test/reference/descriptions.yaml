@@ -297,6 +297,10 @@ reasons:
   ReplicaDiverged: A replica has writes that the primary lacks.
   ReplicationLag: A move of slots waits for a lower replication lag before it blocks writes.
   RequirementsNotMet: A cluster lacks something that a restore of the backup needs.
+  RestoreCheckBlocked: A restore check is due, but no ready cluster other than that of the primary is listed for it.
+  RestoreCheckFailed: A scheduled restore of a continuous archive, or the command of its check, has failed.
+  RestoreCheckPassed: A scheduled restore of a continuous archive has passed its check.
+  RestoreCheckPending: An archive has not had its first restore check yet.
   RetentionNotEnforced: A backup store does not enforce the retention that the policy requires.
   Returns: The switchover is being rolled back to its source.
   RevisionCreated: The hub has stored the templates of a staged Placement as a new revision.

@@ -4,6 +4,7 @@ package component
 
 import (
 	"context"
+	"crypto"
 	"log/slog"
 
 	gateway "github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
@@ -48,6 +49,8 @@ type Member struct {
 	Clusters  *clustercache.Cache
 	Metrics   prometheus.Registerer
 	Log       *slog.Logger
+	// Signer is the key that signs evidence.
+	Signer crypto.Signer
 	// VerifyLeader fails unless a majority confirms that this member is still the leader.
 	VerifyLeader func(context.Context) error
 	// Incarnation changes when the hub is restored from a backup or recovered from one member. It may then have lost writes.

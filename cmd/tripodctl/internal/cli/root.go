@@ -22,6 +22,7 @@ import (
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/placements"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/regions"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/releases"
+	"tripod.dev/tripod/cmd/tripodctl/internal/cli/restores"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/runs"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/support"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/terminal"
@@ -86,7 +87,7 @@ func addCommands(root *cobra.Command, conn *hubconn.Connection, version string) 
 		clusters.NewHoldCommand(conn), runs.NewMaintenanceCommand(conn), regions.NewCommand(conn), traffic.NewCommand(conn), cells.NewCommand(conn))
 	group("data", "Data Protection Commands:",
 		newProtectCommand(conn), droproot.NewCommand(conn), imports.NewCommand(conn), apps.NewVerifyCommand(conn),
-		apps.NewBackupsCommand(conn), apps.NewBackupCommand(conn), runs.NewRestoreCommand(conn))
+		apps.NewBackupsCommand(conn), apps.NewBackupCommand(conn), restores.Extend(runs.NewRestoreCommand(conn), conn))
 	group("placement", "Placement Commands:",
 		placements.NewPlacementForCommand(conn), placements.NewExplainCommand(conn), placements.NewLeftBehindCommand(conn),
 		placements.NewImagesCommand(conn), releases.NewCommand(conn))
