@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -29,6 +30,9 @@ func archiveRunCommand() *cobra.Command {
 			defer stop()
 			if sidecar.Driver, err = archiveDriver(driver, place); err != nil {
 				return err
+			}
+			if sampler, ok := sidecar.Driver.(interface{ RetainInterval() time.Duration }); ok {
+				sidecar.Tick = sampler.RetainInterval()
 			}
 			sidecar.Volume, sidecar.Log = place.Volume, slog.New(slog.NewJSONHandler(os.Stderr, nil))
 			slog.SetDefault(sidecar.Log)

@@ -4,11 +4,15 @@ import (
 	"fmt"
 
 	"tripod.dev/tripod/failover/guard/archiver"
+	"tripod.dev/tripod/failover/guard/mariadb"
+	"tripod.dev/tripod/failover/guard/mysql"
 	"tripod.dev/tripod/failover/guard/postgresql/walarchive"
 )
 
 // archiveDrivers has the constructor of each driver that can be archived.
 var archiveDrivers = map[string]func(archiver.Place) archiver.Driver{
+	"mariadb":    mariadb.NewArchiveDriver,
+	"mysql":      mysql.NewArchiveDriver,
 	"postgresql": walarchive.New,
 }
 

@@ -92,6 +92,14 @@ func (s Set) Has(source string, number int64) bool {
 	return slices.ContainsFunc(s[source], func(i interval) bool { return i.first <= number && number <= i.last })
 }
 
+// Last returns the highest number of a source, or 0.
+func (s Set) Last(source string) int64 {
+	if intervals := s[source]; len(intervals) > 0 {
+		return intervals[len(intervals)-1].last
+	}
+	return 0
+}
+
 // Union returns the transactions that are in either set.
 func (s Set) Union(other Set) Set {
 	union := Set{}

@@ -21,12 +21,14 @@ type Daemon struct {
 	Child *process.Process
 }
 
+const initFile = "init.sql"
+
 // initFileArguments writes the init file, if there are statements for it.
 func (p *Place) initFileArguments(statements []string) ([]string, error) {
 	if len(statements) == 0 {
 		return nil, nil
 	}
-	file, script := p.Volume.Path("tripod", "init.sql"), "SET sql_log_bin = 0;\n"+strings.Join(statements, ";\n")+";\nCOMMIT;\n"
+	file, script := p.Volume.Path("tripod", initFile), "SET sql_log_bin = 0;\n"+strings.Join(statements, ";\n")+";\nCOMMIT;\n"
 	return []string{"--init-file=" + file}, errors.Join(durable.WriteFile(file, []byte(script), 0o600), p.Own(file))
 }
 
@@ -34,11 +36,11 @@ func (p *Place) initFileArguments(statements []string) ([]string, error) {
 // The server runs the setup statements outside the binlog, before it becomes read-only or accepts a connection.
 func Launch(ctx context.Context, p *Place, spec process.Spec, setup ...string) (*Daemon, error) {
 	fixed, unread := p.FixedArguments()
-	initFile, err := p.initFileArguments(slices.Concat(p.guardAccountStatements(), setup))
+	initArguments, err := p.initFileArguments(slices.Concat(p.guardAccountStatements(), setup))
 	if err := errors.Join(unread, err); err != nil {
 		return nil, err
 	}
-	spec.Args = slices.Concat(spec.Args, fixed, initFile)
+	spec.Args = slices.Concat(spec.Args, fixed, initArguments)
 	spec.Files[1], spec.Files[2] = os.Stderr, os.Stderr
 	child, err := p.Processes.Start(ctx, spec)
 	if err != nil {

@@ -80,6 +80,7 @@ func (l *Lifecycle) Begin(d *Daemon, exited func(error)) *Instance {
 	in.Run(in.watch)
 	in.Run(in.restoreSettings)
 	in.Run(in.renewCertificate)
+	in.Run(in.pruneArchiverFiles)
 	return in
 }
 

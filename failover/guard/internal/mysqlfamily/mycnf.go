@@ -54,9 +54,10 @@ func namedArguments(text string, names ...string) (args []string) {
 func fixedOptionsFile(volume string) string { return filepath.Join(volume, "tripod", "fixed-options") }
 
 // FixedArguments returns the arguments that every server on this volume needs.
-func (p *Place) FixedArguments() ([]string, error) { return fixedArguments(p.Volume.Path()) }
+func (p *Place) FixedArguments() ([]string, error) { return FixedArgumentsOf(p.Volume.Path()) }
 
-func fixedArguments(volume string) ([]string, error) {
+// FixedArgumentsOf is Place.FixedArguments for a volume that a guard may hold.
+func FixedArgumentsOf(volume string) ([]string, error) {
 	text, err := nofollow.ReadFile(fixedOptionsFile(volume))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

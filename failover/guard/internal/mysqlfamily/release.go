@@ -75,6 +75,9 @@ func (a *Adopter) RemoveGuardFiles() error {
 			return err
 		}
 	}
+	if err := removeArchiverDirectory(p.Volume.Path()); err != nil {
+		return err
+	}
 	if a.phase != "" {
 		if err := a.moveOut(); err != nil {
 			return err

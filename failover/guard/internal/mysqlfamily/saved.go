@@ -13,7 +13,7 @@ import (
 // OpenSaved implements guard.Kind.OpenSaved with a product's server, SQL shell and server arguments.
 // The server checks no passwords, because they may have changed since. The socket's directory restricts access instead.
 func OpenSaved(at guard.Place, data guard.SavedData, server, shell string, productArgs ...string) (guard.SavedServer, error) {
-	fixed, err := fixedArguments(data.Volume)
+	fixed, err := FixedArgumentsOf(data.Volume)
 	socket := "--socket=" + filepath.Join(data.Scratch, "saved.sock")
 	args := slices.Concat([]string{"--no-defaults", "--innodb-buffer-pool-size=32M"}, fixed, data.Options, productArgs, []string{
 		"--skip-networking", "--skip-grant-tables", "--read-only", "--event-scheduler=OFF", "--binlog-expire-logs-seconds=0", "--relay-log-purge=OFF",

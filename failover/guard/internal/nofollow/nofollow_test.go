@@ -37,7 +37,7 @@ func TestALinkReachesNoFile(t *testing.T) {
 // The engines read only their Secrets with the functions that follow links, because the kubelet mounts those as links.
 func TestTheEnginesFollowNoLinks(t *testing.T) {
 	follows := regexp.MustCompile(`\bos\.(Open|Create|ReadFile|WriteFile|Chmod|Chown|Truncate)\(`)
-	for _, engine := range []string{"../../postgresql", "../../mysql", "../../mariadb", "../mysqlfamily"} {
+	for _, engine := range []string{"../../postgresql", "../../mysql", "../../mariadb", "../mysqlfamily", "../binlogarchive"} {
 		err := filepath.WalkDir(engine, func(path string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "test/") {
 				return err

@@ -125,7 +125,7 @@ func (l *Log) take(event []byte) error {
 		}
 		return nil
 	case kind == gtidList && !l.Begun:
-		l.Before, l.Begun = list(body), true
+		l.Before, l.Begun = DecodeGTIDList(body), true
 		return nil
 	case kind == gtidEvent && len(body) > 12:
 		l.open = gtid.ID{Sequence: int64(binary.LittleEndian.Uint64(body)), Domain: binary.LittleEndian.Uint32(body[8:]),
@@ -150,7 +150,8 @@ func (l *Log) take(event []byte) error {
 	return l.Whole(id, l.events)
 }
 
-func list(body []byte) (h gtid.History) {
+// DecodeGTIDList reads the body of a GTID list event.
+func DecodeGTIDList(body []byte) (h gtid.History) {
 	const entry, countBits = 16, 1<<28 - 1
 	if len(body) < 4 {
 		return nil

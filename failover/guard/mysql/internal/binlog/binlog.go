@@ -46,6 +46,8 @@ type Transaction struct {
 	// Source is a key of a gtidset.Set.
 	Source        string
 	Number, Bytes int64
+	// CommitMicros is the Unix time at which the transaction committed on its original server.
+	CommitMicros int64
 	// Statements holds the text of its query events.
 	Statements []string
 }

@@ -7,6 +7,32 @@ import (
 	"tripod.dev/tripod/internal/mysql/gtidset"
 )
 
+// PreviousEvent is the type of the event that DecodePrevious reads.
+const PreviousEvent = previousEvent
+
+// DecodePrevious reads the body of the event that lists the transactions of earlier files.
+func DecodePrevious(body []byte) (gtidset.Set, error) {
+	d := &decoder{rest: body}
+	set := d.set()
+	return set, d.err
+}
+
+// DecodeGTID reads the body of an event that begins a transaction. It returns false for other types of events.
+func DecodeGTID(eventType byte, body []byte) (t Transaction, begins bool, _ error) {
+	d := &decoder{rest: body}
+	switch eventType {
+	case anonymousEvent:
+		return t, false, errAnonymous
+	case gtidEvent:
+		t = d.transaction()
+	case taggedEvent:
+		t = d.taggedTransaction()
+	default:
+		return t, false, nil
+	}
+	return t, true, d.err
+}
+
 // decoder reads the body of an event. Past the end it returns zeros and sets err.
 type decoder struct {
 	rest []byte
@@ -95,7 +121,7 @@ func (d *decoder) set() gtidset.Set {
 
 // taggedTransaction reads numbered fields, which come in ascending order, up to the transaction's length.
 func (d *decoder) taggedTransaction() (t Transaction) {
-	const uuidField, numberField, tagField, lengthField = 1, 2, 3, 8
+	const uuidField, numberField, tagField, immediateTimeField, originalTimeField, lengthField = 1, 2, 3, 6, 7, 8
 	for range 3 { // the format's version, the size, and the last mandatory field
 		d.varint()
 	}
@@ -111,6 +137,8 @@ func (d *decoder) taggedTransaction() (t Transaction) {
 			t.Number = int64(d.varint() >> 1) // the lowest bit is the sign
 		case tagField:
 			t.Source = gtidset.Source(t.Source, d.tag())
+		case immediateTimeField, originalTimeField: // the second is omitted if it equals the first
+			t.CommitMicros = int64(d.varint())
 		case lengthField:
 			t.Bytes = int64(d.varint())
 			return t
@@ -126,8 +154,8 @@ func (d *decoder) transaction() (t Transaction) {
 	d.take(flagsSize)
 	t.Source, t.Number = d.uuid(), d.integer(8)
 	d.take(logicalClockSize)
-	if d.integer(timestampSize)&originalTimestampFollows != 0 {
-		d.take(timestampSize)
+	if t.CommitMicros = d.integer(timestampSize); t.CommitMicros&originalTimestampFollows != 0 {
+		t.CommitMicros = d.integer(timestampSize)
 	}
 	t.Bytes = d.packedInteger()
 	return t

@@ -1,0 +1,238 @@
+package binlogarchive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
+	"tripod.dev/tripod/internal/archive"
+	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/mysql/server"
+)
+
+const (
+	// adminOptions is an option file, relative to the volume, with which a person in the container logs in to the restored database.
+	adminOptions = "run/admin.cnf"
+	// shutdownTimeout is shorter than the default grace period of a pod.
+	shutdownTimeout = 25 * time.Second
+)
+
+// recovery is one call of Recover.
+type recovery struct {
+	*mysqlfamily.Place
+	dialect Dialect
+	plan    plan
+}
+
+// Recover lets the server's replication SQL thread apply the relay log. It continues a replay that was stopped in order.
+func (d *Driver) Recover(ctx context.Context, at guard.Place, report func(archive.Progress), ready func(lastCommit time.Time)) error {
+	fetched, err := readPlan(at.Volume.Path())
+	if err != nil {
+		return fmt.Errorf("the volume holds no completely downloaded backup: %w", err)
+	}
+	if at.Apart, at.Listens = true, true; at.Programs == "" {
+		at.Programs = d.place.Programs
+	}
+	place, err := mysqlfamily.NewRestorePlace(at, d.dialect.Product)
+	if err != nil {
+		return err
+	}
+	r := &recovery{Place: place, dialect: d.dialect, plan: fetched}
+	if !r.plan.Replayed {
+		if err := r.replay(ctx, report); err != nil {
+			return fmt.Errorf("cannot replay the binlog up to the target: %w", err)
+		}
+	}
+	return r.serve(ctx, ready)
+}
+
+// launch starts a server that runs no events, and writes no binlog.
+func (r *recovery) launch(ctx context.Context, args ...string) (*mysqlfamily.Daemon, error) {
+	// In a new PID namespace, the PID in the socket's lock file may belong to another process.
+	if err := os.RemoveAll(r.Socket() + ".lock"); err != nil {
+		return nil, err
+	}
+	spec := r.dialect.Server(r.Place)
+	spec.Args = slices.Concat(spec.Args, r.plan.Arguments, args, []string{"--event-scheduler=OFF", "--skip-name-resolve", "--max-allowed-packet=1G",
+		fmt.Sprint("--server-id=", 1+rand.Uint32N(math.MaxUint32)), "--socket=" + r.Socket(), "--pid-file=" + r.Volume.Path("run", "restore.pid"),
+		"--relay-log=" + r.Volume.Path(relayDirectory, "relay"), "--relay-log-purge=OFF"})
+	return mysqlfamily.Launch(ctx, r.Place, spec)
+}
+
+func (r *recovery) replay(ctx context.Context, report func(archive.Progress)) error {
+	if r.plan.Failure != "" {
+		return fmt.Errorf("%w: %s. Delete this restore, and start another", ErrUnreachable, r.plan.Failure)
+	}
+	report(archive.Progress{Step: archive.StepReplay})
+	if err := r.prepareFiles(); err != nil {
+		return err
+	}
+	d, err := r.launch(ctx, "--skip-networking", "--innodb-flush-log-at-trx-commit=0")
+	if err != nil {
+		return err
+	}
+	defer d.Kill()
+	pending, err := r.findPending(ctx, d.Client)
+	if err == nil && pending.last != (GTID{}) {
+		err = r.apply(ctx, d.Client, pending, report)
+	}
+	if err != nil && ctx.Err() == nil {
+		return err
+	}
+	if err := shutDown(ctx, d); err != nil {
+		return err
+	}
+	r.plan.Replayed, r.plan.Failure = err == nil, ""
+	return errors.Join(err, r.plan.save(r.Volume.Path()))
+}
+
+func (r *recovery) apply(ctx context.Context, db *server.Client, p pending, report func(archive.Progress)) error {
+	if !r.dialect.AtomicReplay {
+		r.plan.Failure = r.Product + " was killed during the replay, and may have applied a statement without recording it"
+		if err := r.plan.save(r.Volume.Path()); err != nil {
+			return err
+		}
+	}
+	err := r.dialect.Replay(ctx, db, filepath.Base(relayLog), p.from)
+	if err == nil {
+		err = r.awaitReplayed(ctx, db, p, report)
+	}
+	if err != nil && ctx.Err() == nil && !r.dialect.AtomicReplay {
+		r.plan.Failure = "an earlier attempt has failed: " + err.Error()
+		return errors.Join(err, r.plan.save(r.Volume.Path()))
+	}
+	return err
+}
+
+func (r *recovery) prepareFiles() error {
+	index := r.Volume.Path(relayDirectory, "relay.index")
+	// An earlier attempt has added files of its own, and the server may remember them.
+	if info, err := os.Stat(r.Volume.Path(relayLog)); err != nil {
+		return err
+	} else if info.Size() > 0 && !mysqlfamily.Exists(index) {
+		if err := durable.WriteFile(index, []byte(r.Volume.Path(relayLog)+"\n"), 0o600); err != nil {
+			return err
+		}
+	}
+	if r.User == nil {
+		return nil
+	}
+	own := func(path string, _ fs.DirEntry, err error) error { return errors.Join(err, r.Own(path)) }
+	return errors.Join(filepath.WalkDir(r.Data(), own), filepath.WalkDir(r.Volume.Path(restoreDirectory), own))
+}
+
+// pending is the part of the relay log that the server has not applied. It is zero if there is none.
+type pending struct {
+	from, to int64
+	last     GTID
+}
+
+// findPending also proves that the relay log reaches the target, because the SQL thread would wait forever at an early end.
+func (r *recovery) findPending(ctx context.Context, db *server.Client) (p pending, _ error) {
+	format := r.dialect.Format
+	reached, backupErr := format.ParseSet(r.plan.Backup)
+	end, endErr := format.ParseSet(r.plan.End)
+	applied, err := r.dialect.Applied(ctx, db)
+	if err := errors.Join(backupErr, endErr, err); err != nil || reached.Contains(end) {
+		return p, err
+	}
+	file, err := nofollow.Open(r.Volume.Path(relayLog))
+	if err != nil {
+		return p, err
+	}
+	defer file.Close()
+	s := newScanner(format, file, 0)
+	if _, err = s.preamble(); err == nil {
+		err = s.each(func(t transaction) bool {
+			if format.add(reached, t.GTID); !applied(t.GTID) {
+				if p.to, p.last = t.end, t.GTID; p.from == 0 {
+					p.from = t.start
+				}
+			}
+			return ctx.Err() == nil
+		})
+	}
+	if err = errors.Join(err, ctx.Err()); err == nil && !reached.Contains(end) {
+		err = errDamaged
+	}
+	if err != nil {
+		return p, fmt.Errorf("%w: cannot read %s: %w", ErrUnreachable, file.Name(), err)
+	}
+	return p, nil
+}
+
+func (r *recovery) awaitReplayed(ctx context.Context, db *server.Client, p pending, report func(archive.Progress)) error {
+	return mysqlfamily.Every(ctx, mysqlfamily.PollInterval, func() (bool, error) {
+		// The status comes first, so the applied transactions are final if the thread has stopped.
+		status, statusErr := db.Row(ctx, "SHOW REPLICA STATUS")
+		applied, err := r.dialect.Applied(ctx, db)
+		if err := errors.Join(statusErr, err); err != nil {
+			return false, err
+		}
+		progress := archive.Progress{Step: archive.StepReplay, Done: min(status.Int("Relay_Log_Pos"), p.to), Total: p.to}
+		if applied(p.last) { // The thread applies one transaction after the other.
+			progress.Done = p.to
+		} else if status["Slave_SQL_Running"]+status["Replica_SQL_Running"] != "Yes" {
+			return false, fmt.Errorf("%w: the replication SQL thread has stopped: %s", ErrUnreachable, redact(status["Last_SQL_Error"]))
+		}
+		report(progress)
+		return applied(p.last), nil
+	})
+}
+
+func (r *recovery) serve(ctx context.Context, ready func(time.Time)) error {
+	network, err := r.Network(nil)
+	if err != nil {
+		return err
+	}
+	d, err := r.launch(ctx, network...)
+	if err != nil {
+		return err
+	}
+	defer d.Kill()
+	login := r.Local()
+	options := fmt.Sprintf("[client]\nsocket=%s\nuser=%s\npassword=%s\n", login.Address, login.User, login.Password)
+	if err := durable.WriteFile(r.Volume.Path(adminOptions), []byte(options), 0o600); err != nil {
+		return err
+	}
+	if mysqlfamily.Exists(r.Volume.Path(relayLog)) {
+		if err := d.Exec(ctx, "RESET REPLICA ALL"); err != nil {
+			return fmt.Errorf("cannot remove the relay log: %w", err)
+		}
+		_ = os.Remove(r.Volume.Path(relayLog)) // The server has usually deleted it.
+	}
+	ready(r.plan.LastCommit)
+	select {
+	case <-d.Child.Done():
+		return errors.Join(fmt.Errorf("%s has exited; see the pod's log for the cause", r.Product), d.Child.Err())
+	case <-ctx.Done():
+	}
+	return shutDown(ctx, d)
+}
+
+// shutDown waits for a clean exit. After ctx has ended, it waits only for shutdownTimeout.
+func shutDown(ctx context.Context, d *mysqlfamily.Daemon) error {
+	d.Close() // An open session delays MySQL's shutdown.
+	d.Child.Signal(syscall.SIGTERM)
+	select {
+	case <-d.Child.Done():
+	case <-ctx.Done():
+	}
+	select {
+	case <-d.Child.Done():
+		return d.Child.Err()
+	case <-time.After(shutdownTimeout):
+		return fmt.Errorf("the database has not shut down within %s", shutdownTimeout)
+	}
+}
