@@ -34,9 +34,9 @@ func (d *driver) Backup(ctx context.Context, _ archive.Config, store bucket.Buck
 	if !shipment.Primary {
 		return errNotPrimary
 	}
-	options, err := d.restoredOptions(ctx)
+	options, err := d.prepareBackup(ctx)
 	if err != nil {
-		return fmt.Errorf("cannot read the database's settings: %w", err)
+		return fmt.Errorf("cannot prepare the database for a base backup: %w", err)
 	}
 	r := d.open(store)
 	// pgBackRest's checks of the archive apply to archive_command, which this driver does not use.
@@ -52,11 +52,17 @@ func (d *driver) Backup(ctx context.Context, _ archive.Config, store bucket.Buck
 	if err := store.PutJSON(ctx, backupPrefix+b.Name, b); err != nil {
 		return err
 	}
-	if err := pause(ctx, time.Until(b.FinishedAt)+time.Millisecond); err != nil {
-		return err
+	for shipment.ArchivedThrough.Before(b.FinishedAt) {
+		if err := pause(ctx, time.Until(b.FinishedAt)+time.Millisecond); err != nil {
+			return err
+		}
+		if shipment, _, err = d.ship(ctx, store); err != nil {
+			return err
+		} else if !shipment.Primary {
+			return errNotPrimary
+		}
 	}
-	_, _, err = d.ship(ctx, store)
-	return err
+	return nil
 }
 
 // describeNewest asks pgBackRest about the backup that it has just taken.
@@ -94,13 +100,18 @@ func (r *repository) describeNewest(ctx context.Context, t timeline) (backup, er
 	return b, errors.Join(startErr, stopErr, err)
 }
 
-// restoredOptions returns the settings and the client authentication rules of the running database.
-func (d *driver) restoredOptions(ctx context.Context) (map[string]string, error) {
+// prepareBackup returns the settings and the client authentication rules of the running database.
+func (d *driver) prepareBackup(ctx context.Context) (map[string]string, error) {
 	db, err := d.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer db.close(ctx)
+	// pgBackRest refuses a promoted standby until a checkpoint has written the new timeline to pg_control.
+	// This can take longer than a query's timeout.
+	if err := db.conn.Exec(ctx, "CHECKPOINT").Close(); err != nil {
+		return nil, err
+	}
 	rows, err := db.query(ctx, "SELECT name, current_setting(name) FROM unnest('{%s}'::text[]) name", restoredSettings)
 	if err != nil {
 		return nil, err

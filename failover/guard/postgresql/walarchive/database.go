@@ -21,10 +21,6 @@ import (
 
 const (
 	queryTimeout = 15 * time.Second
-	// confirmTimeout is how long a heartbeat waits for the synchronous standbys.
-	confirmTimeout = 5 * time.Second
-	// heartbeatPrefix marks the archiver's own commits in the WAL.
-	heartbeatPrefix = "tripod.archiver"
 	// asMonitor makes the rest of a query's transaction commit without a standby, which only that role may do.
 	asMonitor = "SET LOCAL synchronous_commit = local; SET LOCAL ROLE " + postgresql.MonitorUser + ";"
 )
@@ -32,15 +28,13 @@ const (
 var (
 	errNotRunning = errors.New("the archiver cannot connect to PostgreSQL")
 	stanzaPattern = regexp.MustCompile(`^\d+-[a-z0-9]+$`)
-	// standbyCount matches the start of synchronous_standby_names, as the guard writes it.
-	standbyCount = regexp.MustCompile(`^(?:FIRST|ANY) (\d+) `)
 )
 
 // database is a superuser's session with the local replica. It is a walsender, so clients cannot use up its connection.
 type database struct {
 	conn    *pgconn.PgConn
 	primary bool
-	// position is the end of the replica's WAL at the start of the session.
+	// position is how far the replica had flushed or replayed its WAL at the start of the session.
 	position wal.LSN
 	lineage
 }
@@ -123,6 +117,11 @@ func (db *database) identify(ctx context.Context) error {
 	if err := db.scan(ctx, "IDENTIFY_SYSTEM", &db.System, &current, &db.position); err != nil {
 		return err
 	}
+	if !db.primary { // A slot cannot advance to WAL that is only received.
+		if err := db.scan(ctx, "SELECT pg_last_wal_replay_lsn()", &db.position); err != nil {
+			return err
+		}
+	}
 	if current > 1 {
 		if err := db.scan(ctx, fmt.Sprint("TIMELINE_HISTORY ", current), new(string), &text); err != nil {
 			return err
@@ -175,43 +174,4 @@ func (db *database) nameTimelines(ctx context.Context) error {
 		return fmt.Errorf("cannot record the timeline in the table tripod.archived_timelines: %w", err)
 	}
 	return db.readStanzas(ctx)
-}
-
-// heartbeat commits a transaction that changes no table, and waits until the synchronous standbys have it.
-// The WAL below the returned LSN has every commit up to the returned time, and a later one.
-func (db *database) heartbeat(ctx context.Context) (through time.Time, lsn wal.LSN, _ error) {
-	var micros int64
-	if err := db.scan(ctx, "SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint - 1, pg_logical_emit_message(true, '"+heartbeatPrefix+"', '');"+
-		asMonitor, &micros); err != nil {
-		return through, 0, fmt.Errorf("cannot commit the archiver's heartbeat: %w", err)
-	}
-	if err := db.scan(ctx, "SELECT pg_current_wal_flush_lsn()", &lsn); err != nil {
-		return through, 0, err
-	}
-	return time.UnixMicro(micros).UTC(), lsn, db.awaitStandbys(ctx, lsn)
-}
-
-// awaitStandbys keeps WAL out of the archive that a failover without data loss could still discard.
-func (db *database) awaitStandbys(ctx context.Context, lsn wal.LSN) error {
-	for started, delay := time.Now(), 2*time.Millisecond; ; delay = min(2*delay, 250*time.Millisecond) {
-		var names string
-		var confirmed int
-		if err := db.scan(ctx, fmt.Sprintf(`SELECT current_setting('synchronous_standby_names'), count(DISTINCT application_name) FROM pg_stat_replication
-			WHERE sync_state IN ('sync', 'quorum') AND least(sent_lsn, coalesce(flush_lsn, '0/0')) >= '%v'`, lsn), &names, &confirmed); err != nil {
-			return err
-		}
-		needed := min(len(names), 1)
-		if match := standbyCount.FindStringSubmatch(names); match != nil {
-			needed, _ = strconv.Atoi(match[1])
-		}
-		if confirmed >= needed {
-			return nil
-		}
-		if time.Since(started) > confirmTimeout {
-			return fmt.Errorf("the newest WAL is not archived, because the synchronous standbys %s have not confirmed it. Check their replication", names)
-		}
-		if err := pause(ctx, delay); err != nil {
-			return err
-		}
-	}
 }

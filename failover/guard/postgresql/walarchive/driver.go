@@ -35,8 +35,9 @@ type storeKey struct {
 
 type storeState struct {
 	shipping, listing semaphore
-	// cache belongs to the holder of listing.
-	cache *cache
+	// unconfirmed belongs to the holder of shipping, and cache to the holder of listing.
+	unconfirmed heartbeats
+	cache       *cache
 }
 
 func (d *driver) state(store bucket.Bucket) *storeState {

@@ -111,7 +111,13 @@ func (r *repository) expireTimelines(ctx context.Context, found survey, kept []b
 		if needed(l.current().Stanza) && slices.ContainsFunc(found.lineages, func(last lineage) bool { return last.current() == l.current() }) {
 			continue
 		}
-		for _, t := range slices.DeleteFunc(slices.Clone(l.Timelines), func(t timeline) bool { return needed(t.Stanza) }) {
+		// The successor may have archived timelines whose own primaries published nothing.
+		successor, err := r.lineage(ctx, found.publications[i+1])
+		if err != nil {
+			return err
+		}
+		ancestors := slices.DeleteFunc(slices.Clone(successor.Timelines), func(t timeline) bool { return t == successor.current() || l.end(t.Stanza) != 0 })
+		for _, t := range slices.DeleteFunc(append(ancestors, l.Timelines...), func(t timeline) bool { return needed(t.Stanza) }) {
 			for _, prefix := range []string{archivePrefix(t.Stanza), stanzaBackupPrefix(t.Stanza), tailPrefix + t.Stanza + "/"} {
 				if err := r.deleteAll(ctx, prefix, nil); err != nil {
 					return err

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
@@ -27,8 +28,8 @@ const (
 const (
 	// directorySize is the amount of WAL in one of pgBackRest's directories.
 	directorySize wal.LSN = 1 << 32
-	// refreshedListings is how many cached listings each List repeats. It covers about 150 GiB of WAL.
-	refreshedListings = 40
+	// Each List repeats this many cached listings of WAL, which cover about 150 GiB, and of base backups.
+	refreshedWALListings, refreshedBackupListings = 40, 3
 	// parallelTransfers is the number of segments that are uploaded or downloaded at a time.
 	parallelTransfers = 4
 )
@@ -89,9 +90,15 @@ func newCache() *cache {
 
 // age forgets the oldest listings, so that a deleted object is noticed at a bounded cost.
 func (c *cache) age() {
-	prefixes := slices.SortedFunc(maps.Keys(c.listings), func(a, b string) int { return c.listings[a].at.Compare(c.listings[b].at) })
-	for _, prefix := range prefixes[:min(len(prefixes), refreshedListings)] {
-		delete(c.listings, prefix)
+	walListings, backupListings := refreshedWALListings, refreshedBackupListings
+	for _, prefix := range slices.SortedFunc(maps.Keys(c.listings), func(a, b string) int { return c.listings[a].at.Compare(c.listings[b].at) }) {
+		left := &walListings
+		if strings.HasPrefix(prefix, pgBackRestPrefix+"backup/") {
+			left = &backupListings
+		}
+		if *left--; *left >= 0 {
+			delete(c.listings, prefix)
+		}
 	}
 	const maxEntries = 1000
 	if len(c.documents)+len(c.lastCommits) > maxEntries {

@@ -77,55 +77,54 @@ func (s *shipper) ship(ctx context.Context) (through time.Time, err error) {
 	if !s.db.primary {
 		return through, s.slot.release(ctx, s.tail)
 	}
-	through, end, err := s.announce(ctx)
+	beat, err := s.announce(ctx)
 	if err != nil {
-		return time.Time{}, err
-	}
-	if err := s.pushSegments(ctx, s.db.segmentOf(end)); err != nil {
-		return time.Time{}, err
-	}
-	parts, err := s.pushPart(ctx, through, end)
-	if err != nil {
-		return time.Time{}, err
-	}
-	if err := errors.Join(s.slot.release(ctx, s.tail), s.deleteReplacedParts(ctx, s.db.segmentOf(end))); err != nil || parts < maxParts {
 		return through, err
 	}
-	_, err = s.db.query(ctx, "SELECT pg_switch_wal()")
-	return through, err
+	incomplete := s.db.segmentOf(beat.end)
+	if err := s.pushSegments(ctx, incomplete); err != nil {
+		return through, err
+	}
+	parts, err := s.pushPart(ctx, beat)
+	if err != nil {
+		return through, err
+	}
+	if err = errors.Join(s.slot.release(ctx, s.tail), s.deleteReplacedParts(ctx, incomplete)); err == nil && parts >= maxParts {
+		_, err = s.db.query(ctx, "SELECT pg_switch_wal() WHERE pg_current_wal_lsn() < '%v'", incomplete+s.db.SegmentSize)
+	}
+	return beat.through, err
 }
 
 // announce commits a heartbeat, and makes the primary's lineage the store's newest. It reads the store before the
 // heartbeat, so a primary that was deposed meanwhile cannot publish a higher generation than its successor's.
-func (s *shipper) announce(ctx context.Context) (through time.Time, end wal.LSN, _ error) {
+func (s *shipper) announce(ctx context.Context) (beat heartbeat, _ error) {
 	publications, err := s.publications(ctx)
 	if err != nil {
-		return through, 0, err
+		return beat, err
 	}
 	var newest publication
 	var published lineage
 	if len(publications) > 0 {
 		newest = publications[len(publications)-1]
 		if published, err = s.lineage(ctx, newest); err != nil {
-			return through, 0, err
+			return beat, err
 		}
 	}
 	if err := s.db.nameTimelines(ctx); err != nil {
-		return through, 0, err
+		return beat, err
 	}
-	if through, end, err = s.db.heartbeat(ctx); err != nil {
-		return through, 0, err
+	if beat, err = s.state(s.store).unconfirmed.next(ctx, s.db); err != nil {
+		return beat, err
 	}
-	if err := s.checkContinuity(end); err != nil {
-		return through, 0, err
+	if err := s.checkContinuity(beat.end); err != nil {
+		return beat, err
 	}
 	if !slices.Equal(published.Timelines, s.db.Timelines) {
-		err = s.store.PutJSON(ctx, fmt.Sprintf(publicationFormat, newest.generation+1, through.UnixMicro()), s.db.lineage)
+		if err := s.store.PutJSON(ctx, fmt.Sprintf(publicationFormat, newest.generation+1, beat.through.UnixMicro()), s.db.lineage); err != nil {
+			return beat, err
+		}
 	}
-	if err != nil {
-		return through, 0, err
-	}
-	return through, end, s.ensureStanza(ctx, s.db.current().Stanza)
+	return beat, s.ensureStanza(ctx, beat.stanza)
 }
 
 // checkContinuity compares the newest part of the current timeline with the primary's WAL, if that is still on the volume.
@@ -211,8 +210,8 @@ func (s *shipper) pushBatch(ctx context.Context, batch []wal.LSN) error {
 }
 
 // pushPart uploads what the store lacks of the incomplete segment, and returns the number of that segment's parts.
-func (s *shipper) pushPart(ctx context.Context, through time.Time, end wal.LSN) (int, error) {
-	p := part{stanza: s.db.current().Stanza, from: s.db.segmentOf(end), to: end, through: through}
+func (s *shipper) pushPart(ctx context.Context, beat heartbeat) (int, error) {
+	p := part{stanza: beat.stanza, from: s.db.segmentOf(beat.end), to: beat.end, through: beat.through}
 	chain := s.db.chain(s.tail, p.stanza, p.from)
 	if len(chain) > 0 {
 		p.from = chain[len(chain)-1].to

@@ -91,8 +91,11 @@ func (s slot) create(ctx context.Context) error {
 	return s.change(ctx, "SELECT pg_create_physical_replication_slot('%s', true)", s.name)
 }
 
-// advance never moves the slot back, and PostgreSQL stops it at the end of the replica's WAL.
+// advance never moves the slot back.
 func (s slot) advance(ctx context.Context, to wal.LSN) error {
+	if !s.db.primary {
+		to = min(to, s.db.position)
+	}
 	return s.change(ctx, `SELECT pg_replication_slot_advance(slot_name, '%[2]v') FROM pg_replication_slots
 		WHERE slot_name = '%[1]s' AND restart_lsn < '%[2]v' AND wal_status <> 'lost'`, s.name, to)
 }
