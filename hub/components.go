@@ -2,8 +2,13 @@ package hub
 
 import (
 	"fmt"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
 
 	backupcontroller "tripod.dev/tripod/backup/controller"
+	"tripod.dev/tripod/hub/fleetstate"
+	"tripod.dev/tripod/hub/internal/archiving"
 	"tripod.dev/tripod/hub/internal/datasettls"
 	"tripod.dev/tripod/hub/internal/fleetquota"
 	"tripod.dev/tripod/hub/term"
@@ -15,6 +20,7 @@ import (
 	"tripod.dev/tripod/internal/readiness/history"
 	"tripod.dev/tripod/internal/readiness/inspection"
 	"tripod.dev/tripod/internal/traffic/mcs"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 // components are the features that need nothing but component.Member. A term starts their
@@ -32,6 +38,7 @@ var components = []component.Component{
 	cronjobs.Component,
 	history.Component,
 	datasettls.Component,
+	archiving.Component,
 }
 
 func (m *Member) componentMember() component.Member {
@@ -45,6 +52,10 @@ func (m *Member) componentMember() component.Member {
 func (m *Member) componentRunnables() (runnables []term.Runnable, _ error) {
 	member := m.componentMember()
 	member.Cache, member.Forecast = m.services.engine.Cache(), m.services.placements.AfterLoss
+	member.Observation = func(dataset types.NamespacedName, cluster string) (*agentv1.DatasetObservation, time.Duration) {
+		o, _ := m.senses.observations.Get(fleetstate.CopyKey{Dataset: dataset, Cluster: cluster})
+		return o.DatasetObservation, o.Age
+	}
 	for _, c := range components {
 		if c.NewController == nil {
 			continue

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -27,6 +29,7 @@ type history struct {
 	// moves and drills are in the order in which they ended.
 	moves, drills map[v1alpha1.ApplicationReference][]*v1alpha1.RecoveryRun
 	lastBackup    map[v1alpha1.ApplicationReference]time.Time
+	intervals     map[v1alpha1.ApplicationReference][]*hubv1.Compliance_Interval
 	records       map[v1alpha1.ApplicationReference]v1alpha1.ApplicationHistorySpec
 }
 
@@ -78,7 +81,7 @@ func (h *history) read(ctx context.Context, hub client.Reader, namespace string)
 }
 
 func (h *history) addBackups(policies []v1alpha1.BackupPolicy) {
-	h.lastBackup = map[v1alpha1.ApplicationReference]time.Time{}
+	h.lastBackup, h.intervals = map[v1alpha1.ApplicationReference]time.Time{}, map[v1alpha1.ApplicationReference][]*hubv1.Compliance_Interval{}
 	for _, p := range policies {
 		app := v1alpha1.ApplicationReference{Namespace: p.Namespace, Name: p.Spec.Application}
 		for _, b := range p.Status.Backups {
@@ -86,7 +89,30 @@ func (h *history) addBackups(policies []v1alpha1.BackupPolicy) {
 				h.lastBackup[app] = at
 			}
 		}
+		if at := h.addArchives(app, p.Status.Archives); at.After(h.lastBackup[app]) {
+			h.lastBackup[app] = at
+		}
 	}
+}
+
+// addArchives returns the latest time of the range to which every Dataset can be restored. It is zero if there is none.
+func (h *history) addArchives(app v1alpha1.ApplicationReference, archives []v1alpha1.Archive) time.Time {
+	latest := map[string]time.Time{}
+	for _, a := range archives {
+		at := latest[a.Dataset]
+		for _, interval := range a.Intervals {
+			h.intervals[app] = append(h.intervals[app], &hubv1.Compliance_Interval{Dataset: a.Dataset, Store: a.Store,
+				StartTime: timestamppb.New(interval.From.Time), EndTime: timestamppb.New(interval.To.Time)})
+			if end := slices.MinFunc([]time.Time{interval.To.Time, h.end}, time.Time.Compare); !end.Before(interval.From.Time) && end.After(at) {
+				at = end
+			}
+		}
+		latest[a.Dataset] = at
+	}
+	if len(latest) == 0 {
+		return time.Time{}
+	}
+	return slices.MinFunc(slices.Collect(maps.Values(latest)), time.Time.Compare)
 }
 
 // endOf is when a move restored the service, or else when the run ended. It is zero before that.
@@ -119,7 +145,7 @@ func (h *history) addRuns(runs []v1alpha1.RecoveryRun) {
 func (h *history) compliance(app *v1alpha1.Application, _ hubv1.View) *hubv1.Compliance {
 	key, objectives := v1alpha1.ApplicationReference{Namespace: app.Namespace, Name: app.Name}, app.Spec.Objectives
 	row := &hubv1.Compliance{Application: ApplicationName(app.Namespace, app.Name), Health: string(app.CurrentHealth().State),
-		DrillOverdue: meta.IsStatusConditionFalse(app.Status.Conditions, v1alpha1.ConditionDrillOnSchedule)}
+		DrillOverdue: meta.IsStatusConditionFalse(app.Status.Conditions, v1alpha1.ConditionDrillOnSchedule), RestorableIntervals: h.intervals[key]}
 	if app.Spec.Drills != nil {
 		row.DrillSchedule = app.Spec.Drills.Schedule
 	}

@@ -57,3 +57,26 @@ func TestComplianceCountsOnlyItsTimeRange(t *testing.T) {
 		}
 	}
 }
+
+func TestComplianceShowsTheIntervalsOfEachStore(t *testing.T) {
+	var policy v1alpha1.BackupPolicy
+	if err := yaml.UnmarshalStrict([]byte(`{spec: {application: ledger}, status: {archives: [
+  {dataset: a, store: north, intervals: [{from: "2026-01-10T00:00:00Z", to: "2026-01-12T00:00:00Z"}, {from: "2026-01-15T00:00:00Z", to: "2026-01-20T00:00:00Z"}]},
+  {dataset: a, store: south},
+  {dataset: b, store: north, intervals: [{from: "2026-01-11T00:00:00Z", to: "2026-01-19T00:00:00Z"}]}]}}`), &policy); err != nil {
+		t.Fatal(err)
+	}
+	app := &v1alpha1.Application{}
+	app.Name = "ledger"
+	for day, want := range map[int]string{10: "none", 14: "48h0m0s", 16: "0s", 22: "72h0m0s"} {
+		h := &history{end: time.Date(2026, 1, day, 0, 0, 0, 0, time.UTC)}
+		h.addBackups([]v1alpha1.BackupPolicy{policy})
+		row, got := h.compliance(app, hubv1.View_BASIC), "none"
+		if row.GetBackupAge() != nil {
+			got = row.GetBackupAge().AsDuration().String()
+		}
+		if got != want || len(row.GetRestorableIntervals()) != 3 {
+			t.Errorf("on day %d, the age is %s and the intervals are %v; want %s and three", day, got, row.GetRestorableIntervals(), want)
+		}
+	}
+}

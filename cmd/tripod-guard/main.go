@@ -19,6 +19,7 @@ import (
 
 	"tripod.dev/tripod/cmd/tripod-guard/internal/restorer"
 	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/internal/archive"
 	"tripod.dev/tripod/internal/archive/restorejob"
 	"tripod.dev/tripod/internal/dbtls"
 	"tripod.dev/tripod/internal/drill/netcheck"
@@ -122,6 +123,7 @@ func run(ctx context.Context, f flags, kind guard.Kind) error {
 	}
 	f.guard.KeyExposure = keyExposure(credentials.Key, f.place.User, f.confinement)
 	return f.with(ctx, kind, func(d guard.Database) error {
+		d.Parts.ArchiverStatus = func() []byte { return archive.ReadSummary(f.volume, time.Now()) }
 		g, err := guard.New(f.guard, d.Parts)
 		if err != nil {
 			return err

@@ -579,6 +579,56 @@ groups:
       runbook: tripodctl inspection {{ if $labels.application }}{{ $labels.namespace }}/{{ $labels.application }}{{ end }}
 - name: tripod-backups
   rules:
+  - alert: TripodArchiveLagging
+    expr: >-
+      max by (namespace, application, policy, dataset, store) (tripod_archive_lag_seconds)
+      > on (namespace, policy) group_left max by (namespace, policy) (tripod_archive_max_lag_seconds)
+    for: 10m
+    labels: {severity: critical}
+    annotations:
+      summary: Store {{ $labels.store }} lacks the commits of dataset {{ $labels.namespace }}/{{ $labels.dataset }} from the last {{ $value | humanizeDuration }}.
+      runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}
+  - alert: TripodArchiveGap
+    expr: time() - max by (namespace, application, policy, dataset, store) (tripod_archive_gap_end_timestamp_seconds) < 3600
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: The archive of dataset {{ $labels.namespace }}/{{ $labels.dataset }} in store {{ $labels.store }} has a period that cannot be restored.
+      runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}
+  - alert: TripodArchiveBudgetExceeded
+    expr: max by (namespace, application, policy, dataset, store) (tripod_archive_budget_exceeded) == 1
+    labels: {severity: critical}
+    annotations:
+      summary: Dataset {{ $labels.namespace }}/{{ $labels.dataset }} has discarded WAL or binlogs that store {{ $labels.store }} lacks.
+      runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}
+  - alert: TripodArchiverDown
+    expr: min by (namespace, application, policy, dataset, cluster) (tripod_archive_archiver_up) == 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: The archiver of dataset {{ $labels.namespace }}/{{ $labels.dataset }} in cluster {{ $labels.cluster }} is missing, silent or failing.
+      runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}
+  - alert: TripodArchiveBaseBackupFails
+    expr: min by (namespace, application, policy) (tripod_archive_condition{condition="BackedUp", reason=~"BaseBackupFailed|BaseBackupTooOld"}) == 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: A base backup of policy {{ $labels.namespace }}/{{ $labels.policy }} has failed or is overdue.
+      runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}
+  - alert: TripodArchiveNotRestorable
+    expr: min by (namespace, application, policy) (tripod_archive_condition{condition="Restorable"}) == 0
+    for: 2h
+    labels: {severity: warning}
+    annotations:
+      summary: A store of policy {{ $labels.namespace }}/{{ $labels.policy }} is unreadable, has no base backup, or cannot restore the latest commits.
+      runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}
+  - alert: TripodArchiveNotStored
+    expr: min by (namespace, application, policy) (tripod_archive_condition{condition="Stored"}) == 0
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: The stores of policy {{ $labels.namespace }}/{{ $labels.policy }} are misconfigured, in one region, or locked for too short a time.
+      runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}
   - alert: TripodBackupTooOld
     expr: max by (namespace, application, policy) (tripod_backup_age_seconds > tripod_backup_max_age_seconds)
     for: 15m

@@ -381,6 +381,63 @@ tests:
     exp_samples: [{labels: '{namespace="pay",service="db",cluster="a"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_archive_lag_seconds{namespace="pay",application="ledger",policy="p",dataset="db",store="s"}', values: '10+0x9 60+60x10'}
+  - {series: 'tripod_archive_max_lag_seconds{namespace="pay",application="ledger",policy="p"}', values: '30+0x20'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodArchiveLagging"}', exp_samples: []}
+  - eval_time: 20m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodArchiveLagging", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger",policy="p",dataset="db",store="s"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_archive_gap_end_timestamp_seconds{namespace="pay",application="ledger",policy="p",dataset="db",store="s"}', values: '-3600+0x9 600+0x5'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodArchiveGap"}', exp_samples: []}
+  - eval_time: 11m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodArchiveGap", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger",policy="p",dataset="db",store="s"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_archive_budget_exceeded{namespace="pay",application="ledger",policy="p",dataset="db",store="s"}', values: '0+0x9 1'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodArchiveBudgetExceeded"}', exp_samples: []}
+  - eval_time: 10m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodArchiveBudgetExceeded", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger",policy="p",dataset="db",store="s"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_archive_archiver_up{namespace="pay",application="ledger",policy="p",dataset="db",cluster="a"}', values: '1+0x9 0+0x15'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodArchiverDown"}', exp_samples: []}
+  - eval_time: 25m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodArchiverDown", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger",policy="p",dataset="db",cluster="a"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_archive_condition{namespace="pay",application="ledger",policy="p",condition="BackedUp",reason="BaseBackupFailed"}', values: '_x10 0+0x15'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodArchiveBaseBackupFails"}', exp_samples: []}
+  - eval_time: 25m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodArchiveBaseBackupFails", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger",policy="p"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_archive_condition{namespace="pay",application="ledger",policy="p",condition="Restorable",reason="NoBaseBackup"}', values: '_x10 0+0x120'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodArchiveNotRestorable"}', exp_samples: []}
+  - eval_time: 130m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodArchiveNotRestorable", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger",policy="p"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_archive_condition{namespace="pay",application="ledger",policy="p",condition="Stored",reason="OneRegion"}', values: '_x10 0+0x60'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodArchiveNotStored"}', exp_samples: []}
+  - eval_time: 70m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodArchiveNotStored", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger",policy="p"}', value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'tripod_backup_age_seconds{namespace="pay",application="ledger",policy="daily"}', values: '80000+0x9 90000+0x15'}
   - {series: 'tripod_backup_max_age_seconds{namespace="pay",application="ledger",policy="daily"}', values: '86400+0x9 86400+0x15'}
   promql_expr_test:

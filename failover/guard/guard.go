@@ -49,6 +49,8 @@ type Parts struct {
 	// TestWrite writes durably to the volumes, other than the guard's own, that a commit waits for.
 	TestWrite    func() error
 	Certificates Certificates
+	// ArchiverStatus returns ArchiverReport.status. It may block. It is nil if the guard's binary cannot run as the archiver.
+	ArchiverStatus func() []byte
 }
 
 // Certificates describes the TLS certificates of a database.
@@ -88,7 +90,8 @@ type Guard struct {
 	following  *agentv1.GuardCommand     // started the running replica; see reviveReplica
 	transfer   *agentv1.GuardCommand     // the copy or rewind under way
 	progress   *agentv1.WorkProgress
-	size, free int64 // of the volume
+	size, free int64  // of the volume
+	archiver   []byte // the last result of Parts.ArchiverStatus
 	health     health
 	pledges    pledgeWindow
 	// cancelVerify is set while a snapshot is open, and releases it.
@@ -143,6 +146,7 @@ func (g *Guard) Run(ctx context.Context) error {
 	group.Go(func() error { pledgeServer{g}.serve(ctx.Done()); return nil })
 	group.Go(func() error { g.countCancelled(watching); return nil })
 	group.Go(func() error { meter{g}.watchRoom(ctx); return nil })
+	group.Go(func() error { meter{g}.watchArchiver(ctx); return nil })
 	group.Go(func() error { monitor{g}.watchStorage(ctx); return nil })
 	group.Go(func() error { monitor{g}.watchProcesses(ctx); return nil })
 	return group.Wait()
@@ -326,6 +330,9 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 	}
 	if len(m.Alternates) > 0 {
 		status.WaitsFor, status.Quorum = nil, slices.Concat(m.WaitsFor, m.Alternates)
+	}
+	if g.parts.ArchiverStatus != nil {
+		status.Archiver = &agentv1.ArchiverReport{Status: g.archiver}
 	}
 	if g.cfg.KeyExposure != "" {
 		status.Checks = append(status.Checks, &agentv1.CopyCheck{Name: "GuardKey", Problem: g.cfg.KeyExposure, Advisory: true})

@@ -96,3 +96,15 @@ func (g meter) watchRoom(ctx context.Context) {
 		g.set(func() { g.size, g.free = size, free })
 	})
 }
+
+// watchArchiver reads the sidecar's status in its own goroutine, because the volume may stall.
+func (g meter) watchArchiver(ctx context.Context) {
+	if g.parts.ArchiverStatus != nil {
+		g.everyTick(ctx, func() {
+			status := g.parts.ArchiverStatus()
+			g.mu.Lock()
+			defer g.mu.Unlock()
+			g.archiver = status
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package fleetstate
 
 import (
+	"encoding/json"
 	"iter"
 	"maps"
 	"slices"
@@ -39,6 +40,9 @@ func roleGrant(d *v1alpha1.Dataset, self *v1alpha1.DatasetMember) *agentv1.RoleG
 
 		LosslessEpochs: slices.Clone(d.Status.LosslessEpochs),
 		Tls:            datasetTLS(d),
+	}
+	if d.Status.Archiver != nil {
+		grant.Archiver, _ = json.Marshal(d.Status.Archiver.Sidecar) // a type of the API
 	}
 	// Until a role change has settled, the committed set is the epoch before's:
 	// a replica must not take it for this one's.

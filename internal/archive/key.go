@@ -13,6 +13,9 @@ import (
 // that Tripod writes itself. pgBackRest uses the same text as its passphrase.
 type Key string
 
+// KeyField is the key of the Secret in which a BackupPolicy finds its Key.
+const KeyField = "key"
+
 // NewKey generates a key.
 func NewKey() (Key, error) {
 	identity, err := age.GenerateX25519Identity()
@@ -20,6 +23,15 @@ func NewKey() (Key, error) {
 		return "", err
 	}
 	return Key(identity.String()), nil
+}
+
+// Recipient returns the public key, which `age-keygen -y` also prints. It is empty for an invalid key.
+func (k Key) Recipient() string {
+	identity, err := age.ParseX25519Identity(string(k))
+	if err != nil {
+		return ""
+	}
+	return identity.Recipient().String()
 }
 
 // ParseKey reads a key file, which may have comments like those of age-keygen.

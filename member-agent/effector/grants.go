@@ -85,12 +85,15 @@ func (s *grants) roles() []*agentv1.RoleGrant {
 	return s.latest.GetRoles()
 }
 
-// epoch returns a dataset's epoch in the latest grant, or 0.
-func (s *grants) epoch(k key) int64 {
+// role returns a dataset's role in the latest grant, or nil.
+func (s *grants) role(k key) *agentv1.RoleGrant {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.byKey[k].GetEpoch()
+	return s.byKey[k]
 }
+
+// epoch returns a dataset's epoch in the latest grant, or 0.
+func (s *grants) epoch(k key) int64 { return s.role(k).GetEpoch() }
 
 // promote records a committed PROMOTE, which substitutes for the next grant.
 func (s *grants) promote(k key, role *agentv1.RoleGrant, incarnation uint64, now time.Time) {

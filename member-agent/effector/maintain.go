@@ -108,7 +108,7 @@ func (e maintainer) maintainPod(ctx context.Context, s *replica, role *agentv1.R
 	return err
 }
 
-// observePod stores the pod's state for the observations. The state is zero without a pod.
+// observePod updates the archiver in the template, and stores the pod's state for the observations. The state is zero without a pod.
 func (e maintainer) observePod(ctx context.Context, s *replica, role *agentv1.RoleGrant) (pods.State, error) {
 	if e.cfg.Pods == nil {
 		return pods.State{}, nil
@@ -117,7 +117,14 @@ func (e maintainer) observePod(ctx context.Context, s *replica, role *agentv1.Ro
 	if err != nil && !apierrors.IsNotFound(err) {
 		return pod, err
 	}
-	s.pod.Store(&podState{pod, statefulSet(role), e.addressNode(ctx, role)})
+	archiver, err := e.syncArchiver(ctx, s, pod)
+	if err != nil && !apierrors.IsNotFound(err) { // The database's own maintenance continues.
+		e.cfg.Log.Warn("cannot update the archiver of a database replica", "dataset", s.key.String(), "error", err)
+	}
+	if archiver.Unsettled { // One restart then covers both the user's change and the sidecar's.
+		pod.Outdated = ""
+	}
+	s.pod.Store(&podState{State: pod, set: statefulSet(role), addressNode: e.addressNode(ctx, role), archiver: archiver})
 	return pod, nil
 }
 
@@ -160,6 +167,7 @@ type podState struct {
 	pods.State
 	set         types.NamespacedName
 	addressNode string
+	archiver    pods.ArchiverState
 }
 
 // addTo completes a driver's observation. p may be nil.

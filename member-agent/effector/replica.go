@@ -231,14 +231,14 @@ func (e *Effector) keep(s *replica, o driver.Observation) *agentv1.DatasetObserv
 	o.Epoch = max(o.Epoch, s.foreignEpoch(e.grants.proof(s.key, time.Now())))
 	o.GuardPledges, o.WriteLatency = status.GetConfirmsPledges(), time.Duration(status.GetHealth().GetWriteMillis())*time.Millisecond
 	o.Checks = slices.Concat(o.Checks, peerVerificationCheck(status.GetCertificate()))
-	return s.keep(o, status.GetCertificate(), time.Now())
+	return s.keep(o, status, time.Now())
 }
 
-// keep stores an observation, unless a later one is known.
-func (s *replica) keep(o driver.Observation, certificate *agentv1.ServerCertificate, at time.Time) *agentv1.DatasetObservation {
+// keep stores an observation, unless a later one is known. guard may be nil.
+func (s *replica) keep(o driver.Observation, guard *agentv1.GuardStatus, at time.Time) *agentv1.DatasetObservation {
 	s.pod.Load().addTo(&o)
 	seen := observed(s.key, o)
-	seen.Certificate = certificate
+	seen.Certificate, seen.Archiver = guard.GetCertificate(), s.pod.Load().archiverReport(guard)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if seen.Uid = s.uid; at.Before(s.at) {

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 
+	"tripod.dev/tripod/internal/archive/sidecar"
 	"tripod.dev/tripod/internal/isolation/record"
 )
 
@@ -25,7 +26,7 @@ type State struct {
 	UID types.UID
 	// Outdated names the change for which the pod is to be replaced, or is empty.
 	Outdated string
-	// Down says why the pod runs no container, or is empty.
+	// Down says why the pod runs no container except the archiver, or is empty.
 	Down string
 	// Unordered is true when Kubernetes replaces the pod by itself at a change.
 	Unordered bool
@@ -33,6 +34,8 @@ type State struct {
 	IsolatedNode string
 	// Node is the name of the pod's node.
 	Node string
+	// HasArchiver is true if the pod or its template has the archiver sidecar.
+	HasArchiver bool
 }
 
 // Cluster reads from the cache of its API server. It is safe for concurrent use.
@@ -62,6 +65,7 @@ func (c *Cluster) State(ctx context.Context, name types.NamespacedName) (State, 
 		return State{}, err
 	}
 	s := State{UID: pod.UID, Node: pod.Spec.NodeName, Down: down(pod), Unordered: set.Spec.UpdateStrategy.Type != appsv1.OnDeleteStatefulSetStrategyType}
+	s.HasArchiver = sidecar.Of(&pod.Spec) != nil || sidecar.Of(&set.Spec.Template.Spec) != nil
 	node, err := c.client.CoreV1().Nodes().Get(ctx, pod.Spec.NodeName, cached)
 	cordoned := err == nil && node.Spec.Unschedulable
 	if cordoned && node.Labels[record.LabelIsolated] != "" {
@@ -84,11 +88,14 @@ func (c *Cluster) hasBudget(ctx context.Context, set types.NamespacedName) bool 
 }
 
 func down(pod *corev1.Pod) string {
-	if slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.State.Running != nil }) {
+	statuses := slices.DeleteFunc(slices.Clone(pod.Status.ContainerStatuses), func(c corev1.ContainerStatus) bool {
+		return c.Name == sidecar.Name && sidecar.Of(&pod.Spec) != nil
+	})
+	if slices.ContainsFunc(statuses, func(c corev1.ContainerStatus) bool { return c.State.Running != nil }) {
 		return ""
 	}
 	why := string(pod.Status.Phase)
-	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, statuses) {
 		if c.State.Waiting != nil {
 			why = c.State.Waiting.Reason
 			break

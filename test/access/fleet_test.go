@@ -48,6 +48,7 @@ func TestAccess(t *testing.T) {
 	t.Run("a KeySpace creates and keeps its cells", f.keySpaceCreatesCells)
 	t.Run("a KeySpace has only its authors' permissions", f.keySpaceCannotEscalate)
 	t.Run("a KeySpace protects its slots", f.keySpaceProtectsSlots)
+	t.Run("archiving requires permissions, and reaches its replicas", f.archivingReachesItsReplicas)
 	t.Run("isolation requires permissions", f.isolationRequiresPermissions)
 	t.Run("overrides are judged", f.overridesAreJudged)
 	t.Run("revisions grant no permission", f.revisionsGrantNothing)

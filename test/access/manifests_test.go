@@ -17,8 +17,10 @@ func versionOf(kind string) string {
 		return "scheduling.k8s.io/v1"
 	case "Job", "CronJob":
 		return "batch/v1"
-	case "Deployment", "DaemonSet":
+	case "Deployment", "DaemonSet", "StatefulSet":
 		return "apps/v1"
+	case "NetworkPolicy":
+		return "networking.k8s.io/v1"
 	case "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding":
 		return "rbac.authorization.k8s.io/v1"
 	case "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding":

@@ -15,7 +15,7 @@ var codeInOtherKinds = map[string][]string{
 	"Dataset":       {database, "spec: {driver: postgresql, members: [{cluster: north-1, parameters: {archive_command: CODE}}]}"},
 	"Application":   {"spec: {}", "spec: {standby: {selector: {matchLabels: {a: none}}, clusters: [{name: north-1, registries: {a: a.test}}, {name: north-2, registries: {a: CODE.test}}]}}"},
 	"GlobalService": {"spec: {host: a.NAMESPACE.example.test, drivers: [Service], clusterServices: [{name: db, port: 5432}], endpoints: [{cluster: north-1, address: 192.0.2.1, port: 30432}], proxy: {image: CODE}}"},
-	"BackupPolicy":  {strings.Replace(backingUp, "image: ", "image: CODE", 1)},
+	"BackupPolicy":  {strings.Replace(backingUp, "image: ", "image: CODE", 1), strings.Replace(archiving, "keySecret: key", "keySecret: key, sidecar: {image: CODE}", 1)},
 	"Isolation":     {"spec: {cluster: north-1, kind: Pod, name: a, cause: test}"},
 	"KeySpace": {keySpace("cells: [{name: cell}]", "template: {objects: ["+strings.Join([]string{
 		manifest("ConfigMap ${cell}", "data: {a: TEMPLATE}", ownedBy("unstaged")), manifest("Placement ${cell}", placing("ConfigMap", "'${cell}'")),

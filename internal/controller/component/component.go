@@ -6,17 +6,20 @@ import (
 	"context"
 	"crypto"
 	"log/slog"
+	"time"
 
 	gateway "github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/controller/clustercache"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 // Component is one feature.
@@ -55,9 +58,11 @@ type Member struct {
 	VerifyLeader func(context.Context) error
 	// Incarnation changes when the hub is restored from a backup or recovered from one member. It may then have lost writes.
 	Incarnation func() uint64
-	// Cache reads the kinds that the failover controller watches. Cache and Forecast are set only for NewController.
+	// Cache reads the kinds that the failover controller watches. Cache, Forecast and Observation are set only for NewController.
 	Cache    client.Reader
 	Forecast Forecaster
+	// Observation returns the newest report about a cluster's replica of a Dataset, and its age. The report is nil if there is none.
+	Observation func(dataset types.NamespacedName, cluster string) (*agentv1.DatasetObservation, time.Duration)
 }
 
 // Catalog is the member's cache of clusters and namespaces.

@@ -188,7 +188,7 @@ type Compliance struct {
 	LastMove *Compliance_Move `protobuf:"bytes,8,opt,name=last_move,json=lastMove,proto3" json:"last_move,omitempty"`
 	// The most recent drill in the time range.
 	LastDrill *Compliance_Drill `protobuf:"bytes,9,opt,name=last_drill,json=lastDrill,proto3" json:"last_drill,omitempty"`
-	// The age, at the end of the range, of the newest verified backup that the hub still lists.
+	// The age, at the end of the range, of the newest verified backup or restorable time that the hub still lists.
 	BackupAge *durationpb.Duration `protobuf:"bytes,10,opt,name=backup_age,json=backupAge,proto3" json:"backup_age,omitempty"`
 	// The application's current health state, regardless of the time range. It is Removed if the Application was deleted.
 	Health string `protobuf:"bytes,11,opt,name=health,proto3" json:"health,omitempty"`
@@ -205,8 +205,10 @@ type Compliance struct {
 	MissedOutageCount int32 `protobuf:"varint,16,opt,name=missed_outage_count,json=missedOutageCount,proto3" json:"missed_outage_count,omitempty"`
 	// The longest of those outages.
 	LongestOutage *durationpb.Duration `protobuf:"bytes,17,opt,name=longest_outage,json=longestOutage,proto3" json:"longest_outage,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// The periods that continuous archives can restore now, regardless of the time range.
+	RestorableIntervals []*Compliance_Interval `protobuf:"bytes,18,rep,name=restorable_intervals,json=restorableIntervals,proto3" json:"restorable_intervals,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *Compliance) Reset() {
@@ -354,6 +356,13 @@ func (x *Compliance) GetMissedOutageCount() int32 {
 func (x *Compliance) GetLongestOutage() *durationpb.Duration {
 	if x != nil {
 		return x.LongestOutage
+	}
+	return nil
+}
+
+func (x *Compliance) GetRestorableIntervals() []*Compliance_Interval {
+	if x != nil {
+		return x.RestorableIntervals
 	}
 	return nil
 }
@@ -538,6 +547,78 @@ func (x *Compliance_Move) GetApplicationRto() *durationpb.Duration {
 	return nil
 }
 
+type Compliance_Interval struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the archived Dataset.
+	Dataset string `protobuf:"bytes,1,opt,name=dataset,proto3" json:"dataset,omitempty"`
+	// The name of the store that holds the archive.
+	Store string `protobuf:"bytes,2,opt,name=store,proto3" json:"store,omitempty"`
+	// The earliest restorable time.
+	StartTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
+	// The latest restorable time.
+	EndTime       *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Compliance_Interval) Reset() {
+	*x = Compliance_Interval{}
+	mi := &file_hub_v1_audit_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Compliance_Interval) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Compliance_Interval) ProtoMessage() {}
+
+func (x *Compliance_Interval) ProtoReflect() protoreflect.Message {
+	mi := &file_hub_v1_audit_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Compliance_Interval.ProtoReflect.Descriptor instead.
+func (*Compliance_Interval) Descriptor() ([]byte, []int) {
+	return file_hub_v1_audit_proto_rawDescGZIP(), []int{2, 2}
+}
+
+func (x *Compliance_Interval) GetDataset() string {
+	if x != nil {
+		return x.Dataset
+	}
+	return ""
+}
+
+func (x *Compliance_Interval) GetStore() string {
+	if x != nil {
+		return x.Store
+	}
+	return ""
+}
+
+func (x *Compliance_Interval) GetStartTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.StartTime
+	}
+	return nil
+}
+
+func (x *Compliance_Interval) GetEndTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.EndTime
+	}
+	return nil
+}
+
 var File_hub_v1_audit_proto protoreflect.FileDescriptor
 
 const file_hub_v1_audit_proto_rawDesc = "" +
@@ -554,8 +635,7 @@ const file_hub_v1_audit_proto_rawDesc = "" +
 	"\bend_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\"\x7f\n" +
 	"\x16ListComplianceResponse\x12=\n" +
 	"\fapplications\x18\x01 \x03(\v2\x19.tripod.hub.v1.ComplianceR\fapplications\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xb6\n" +
-	"\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xbc\f\n" +
 	"\n" +
 	"Compliance\x12 \n" +
 	"\vapplication\x18\x01 \x01(\tR\vapplication\x12>\n" +
@@ -579,7 +659,8 @@ const file_hub_v1_audit_proto_rawDesc = "" +
 	"\x12application_result\x18\x0e \x01(\tR\x11applicationResult\x12!\n" +
 	"\foutage_count\x18\x0f \x01(\x05R\voutageCount\x12.\n" +
 	"\x13missed_outage_count\x18\x10 \x01(\x05R\x11missedOutageCount\x12@\n" +
-	"\x0elongest_outage\x18\x11 \x01(\v2\x19.google.protobuf.DurationR\rlongestOutage\x1a\xae\x01\n" +
+	"\x0elongest_outage\x18\x11 \x01(\v2\x19.google.protobuf.DurationR\rlongestOutage\x12U\n" +
+	"\x14restorable_intervals\x18\x12 \x03(\v2\".tripod.hub.v1.Compliance.IntervalR\x13restorableIntervals\x1a\xae\x01\n" +
 	"\x05Drill\x12\x10\n" +
 	"\x03run\x18\x01 \x01(\tR\x03run\x125\n" +
 	"\bend_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12\x1c\n" +
@@ -593,7 +674,13 @@ const file_hub_v1_audit_proto_rawDesc = "" +
 	"\x03rpo\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x03rpo\x12#\n" +
 	"\rchange_number\x18\x06 \x01(\tR\fchangeNumber\x12\x18\n" +
 	"\aserving\x18\a \x01(\tR\aserving\x12B\n" +
-	"\x0fapplication_rto\x18\b \x01(\v2\x19.google.protobuf.DurationR\x0eapplicationRto2f\n" +
+	"\x0fapplication_rto\x18\b \x01(\v2\x19.google.protobuf.DurationR\x0eapplicationRto\x1a\xac\x01\n" +
+	"\bInterval\x12\x18\n" +
+	"\adataset\x18\x01 \x01(\tR\adataset\x12\x14\n" +
+	"\x05store\x18\x02 \x01(\tR\x05store\x129\n" +
+	"\n" +
+	"start_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\x125\n" +
+	"\bend_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime2f\n" +
 	"\x05Audit\x12]\n" +
 	"\x0eListCompliance\x12$.tripod.hub.v1.ListComplianceRequest\x1a%.tripod.hub.v1.ListComplianceResponseB&Z$tripod.dev/tripod/proto/hub/v1;hubv1b\x06proto3"
 
@@ -609,42 +696,46 @@ func file_hub_v1_audit_proto_rawDescGZIP() []byte {
 	return file_hub_v1_audit_proto_rawDescData
 }
 
-var file_hub_v1_audit_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_hub_v1_audit_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_hub_v1_audit_proto_goTypes = []any{
 	(*ListComplianceRequest)(nil),  // 0: tripod.hub.v1.ListComplianceRequest
 	(*ListComplianceResponse)(nil), // 1: tripod.hub.v1.ListComplianceResponse
 	(*Compliance)(nil),             // 2: tripod.hub.v1.Compliance
 	(*Compliance_Drill)(nil),       // 3: tripod.hub.v1.Compliance.Drill
 	(*Compliance_Move)(nil),        // 4: tripod.hub.v1.Compliance.Move
-	(*timestamppb.Timestamp)(nil),  // 5: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),    // 6: google.protobuf.Duration
-	(Run_Action)(0),                // 7: tripod.hub.v1.Run.Action
+	(*Compliance_Interval)(nil),    // 5: tripod.hub.v1.Compliance.Interval
+	(*timestamppb.Timestamp)(nil),  // 6: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),    // 7: google.protobuf.Duration
+	(Run_Action)(0),                // 8: tripod.hub.v1.Run.Action
 }
 var file_hub_v1_audit_proto_depIdxs = []int32{
-	5,  // 0: tripod.hub.v1.ListComplianceRequest.start_time:type_name -> google.protobuf.Timestamp
-	5,  // 1: tripod.hub.v1.ListComplianceRequest.end_time:type_name -> google.protobuf.Timestamp
+	6,  // 0: tripod.hub.v1.ListComplianceRequest.start_time:type_name -> google.protobuf.Timestamp
+	6,  // 1: tripod.hub.v1.ListComplianceRequest.end_time:type_name -> google.protobuf.Timestamp
 	2,  // 2: tripod.hub.v1.ListComplianceResponse.applications:type_name -> tripod.hub.v1.Compliance
-	6,  // 3: tripod.hub.v1.Compliance.rto_objective:type_name -> google.protobuf.Duration
-	6,  // 4: tripod.hub.v1.Compliance.rpo_objective:type_name -> google.protobuf.Duration
-	6,  // 5: tripod.hub.v1.Compliance.longest_rto:type_name -> google.protobuf.Duration
+	7,  // 3: tripod.hub.v1.Compliance.rto_objective:type_name -> google.protobuf.Duration
+	7,  // 4: tripod.hub.v1.Compliance.rpo_objective:type_name -> google.protobuf.Duration
+	7,  // 5: tripod.hub.v1.Compliance.longest_rto:type_name -> google.protobuf.Duration
 	4,  // 6: tripod.hub.v1.Compliance.last_move:type_name -> tripod.hub.v1.Compliance.Move
 	3,  // 7: tripod.hub.v1.Compliance.last_drill:type_name -> tripod.hub.v1.Compliance.Drill
-	6,  // 8: tripod.hub.v1.Compliance.backup_age:type_name -> google.protobuf.Duration
-	6,  // 9: tripod.hub.v1.Compliance.longest_outage:type_name -> google.protobuf.Duration
-	5,  // 10: tripod.hub.v1.Compliance.Drill.end_time:type_name -> google.protobuf.Timestamp
-	6,  // 11: tripod.hub.v1.Compliance.Drill.estimated_rto:type_name -> google.protobuf.Duration
-	7,  // 12: tripod.hub.v1.Compliance.Move.action:type_name -> tripod.hub.v1.Run.Action
-	5,  // 13: tripod.hub.v1.Compliance.Move.end_time:type_name -> google.protobuf.Timestamp
-	6,  // 14: tripod.hub.v1.Compliance.Move.rto:type_name -> google.protobuf.Duration
-	6,  // 15: tripod.hub.v1.Compliance.Move.rpo:type_name -> google.protobuf.Duration
-	6,  // 16: tripod.hub.v1.Compliance.Move.application_rto:type_name -> google.protobuf.Duration
-	0,  // 17: tripod.hub.v1.Audit.ListCompliance:input_type -> tripod.hub.v1.ListComplianceRequest
-	1,  // 18: tripod.hub.v1.Audit.ListCompliance:output_type -> tripod.hub.v1.ListComplianceResponse
-	18, // [18:19] is the sub-list for method output_type
-	17, // [17:18] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	7,  // 8: tripod.hub.v1.Compliance.backup_age:type_name -> google.protobuf.Duration
+	7,  // 9: tripod.hub.v1.Compliance.longest_outage:type_name -> google.protobuf.Duration
+	5,  // 10: tripod.hub.v1.Compliance.restorable_intervals:type_name -> tripod.hub.v1.Compliance.Interval
+	6,  // 11: tripod.hub.v1.Compliance.Drill.end_time:type_name -> google.protobuf.Timestamp
+	7,  // 12: tripod.hub.v1.Compliance.Drill.estimated_rto:type_name -> google.protobuf.Duration
+	8,  // 13: tripod.hub.v1.Compliance.Move.action:type_name -> tripod.hub.v1.Run.Action
+	6,  // 14: tripod.hub.v1.Compliance.Move.end_time:type_name -> google.protobuf.Timestamp
+	7,  // 15: tripod.hub.v1.Compliance.Move.rto:type_name -> google.protobuf.Duration
+	7,  // 16: tripod.hub.v1.Compliance.Move.rpo:type_name -> google.protobuf.Duration
+	7,  // 17: tripod.hub.v1.Compliance.Move.application_rto:type_name -> google.protobuf.Duration
+	6,  // 18: tripod.hub.v1.Compliance.Interval.start_time:type_name -> google.protobuf.Timestamp
+	6,  // 19: tripod.hub.v1.Compliance.Interval.end_time:type_name -> google.protobuf.Timestamp
+	0,  // 20: tripod.hub.v1.Audit.ListCompliance:input_type -> tripod.hub.v1.ListComplianceRequest
+	1,  // 21: tripod.hub.v1.Audit.ListCompliance:output_type -> tripod.hub.v1.ListComplianceResponse
+	21, // [21:22] is the sub-list for method output_type
+	20, // [20:21] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_hub_v1_audit_proto_init() }
@@ -659,7 +750,7 @@ func file_hub_v1_audit_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hub_v1_audit_proto_rawDesc), len(file_hub_v1_audit_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

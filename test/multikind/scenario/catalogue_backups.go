@@ -45,5 +45,13 @@ func backups() []Scenario {
 				{"The application's manifest is applied continuously during a rollback", "The first restore succeeds, and no empty claim is created."},
 			},
 			Proofs: []Proof{sometimes("TestS203RestoresHarmNoExistingVolume")}},
+		{ID: "S210", Disaster: "A center is lost with the primary of a continuously archived database, and with one of its two stores",
+			Passes: "The failover completes, the lost store is reported, and the other store's restorable interval continues without a gap.",
+			variants: []variant{
+				{"A BackupPolicy is added to a running database, and deleted later",
+					"The archiver is added with one switchover. After the deletion, no sidecar, Secret or replication slot remains."},
+				{"A cluster cannot pull the archiver's image", "The database's pod becomes ready, and the policy reports the image."},
+			},
+			Proofs: []Proof{sometimes("TestS210ArchivingSurvivesTheLossOfACenterAndItsStore")}},
 	}
 }

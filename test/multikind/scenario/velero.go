@@ -60,7 +60,7 @@ var veleroManifest string
 // AddVelero gives every center storage with snapshots, an S3 server and Velero, and waits until
 // each Velero reaches each store. After a fault it starts again what has ended.
 func (f *Fleet) AddVelero(ctx context.Context) error {
-	for _, program := range []string{"velero", "velero-restore-helper", "velero-plugin-for-aws", "versitygw"} {
+	for _, program := range []string{"velero", "velero-restore-helper", "velero-plugin-for-aws"} {
 		if _, err := os.Stat(filepath.Join(f.config.BinDir, program)); err != nil {
 			return fmt.Errorf("%w: `make velero` builds it", err)
 		}
@@ -72,10 +72,7 @@ func (f *Fleet) AddVelero(ctx context.Context) error {
 		return err
 	}
 	for _, c := range f.Lab.Centers() {
-		if err := f.startStore(ctx, c.Name, storeSecret); err != nil {
-			return err
-		}
-		if err := f.makeBucket(ctx, c.Name); err != nil {
+		if err := f.addStore(ctx, c.Name); err != nil {
 			return err
 		}
 	}
@@ -88,6 +85,17 @@ func (f *Fleet) AddVelero(ctx context.Context) error {
 	}
 	f.tell("Velero runs in every center, and reaches every store")
 	return nil
+}
+
+// addStore gives a center an S3 server with a locked bucket.
+func (f *Fleet) addStore(ctx context.Context, center string) error {
+	if _, err := os.Stat(filepath.Join(f.config.BinDir, "versitygw")); err != nil {
+		return fmt.Errorf("%w: `make s3-server` builds it", err)
+	}
+	if err := f.startStore(ctx, center, storeSecret); err != nil {
+		return err
+	}
+	return f.makeBucket(ctx, center)
 }
 
 // startStore runs a center's S3 server, unless it runs.

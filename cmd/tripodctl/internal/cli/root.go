@@ -20,6 +20,7 @@ import (
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/isolations"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/login"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/placements"
+	"tripod.dev/tripod/cmd/tripodctl/internal/cli/protection"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/regions"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/releases"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/restores"
@@ -87,7 +88,7 @@ func addCommands(root *cobra.Command, conn *hubconn.Connection, version string) 
 		clusters.NewHoldCommand(conn), runs.NewMaintenanceCommand(conn), regions.NewCommand(conn), traffic.NewCommand(conn), cells.NewCommand(conn))
 	group("data", "Data Protection Commands:",
 		newProtectCommand(conn), droproot.NewCommand(conn), imports.NewCommand(conn), apps.NewVerifyCommand(conn),
-		apps.NewBackupsCommand(conn), apps.NewBackupCommand(conn), restores.Extend(runs.NewRestoreCommand(conn), conn))
+		apps.NewBackupsCommand(conn), apps.NewBackupCommand(conn), protection.NewArchiveKeyCommand(conn), restores.Extend(runs.NewRestoreCommand(conn), conn))
 	group("placement", "Placement Commands:",
 		placements.NewPlacementForCommand(conn), placements.NewExplainCommand(conn), placements.NewLeftBehindCommand(conn),
 		placements.NewImagesCommand(conn), releases.NewCommand(conn))

@@ -29,7 +29,8 @@ func NewCommand(conn *hubconn.Connection) *cobra.Command {
 
 HEALTH summarizes an application's placements, datasets, DNS names, backups, probe and checks.
 An application is Ready when Tripod would handle the next failure automatically. Each problem
-and the command to run next are printed below the table, on standard error.
+and the command to run next are printed below the table, on standard error. A database without a
+backup gets a warning there, which does not affect the exit code.
 
 Exit code 2 means that an application is Unavailable or Degraded, or that it is not
 Available, not Protected or not Ready.`,
@@ -49,7 +50,9 @@ Available, not Protected or not Ready.`,
 				fmt.Fprintln(cmd.ErrOrStderr(), "no applications found; see deploy/ledger for an example")
 				return nil
 			}
-			return printApps(cmd.OutOrStdout(), cmd.ErrOrStderr(), apps, format == "wide")
+			err = printApps(cmd.OutOrStdout(), cmd.ErrOrStderr(), apps, format == "wide")
+			noteMissingBackups(cmd.Context(), conn, namespace, cmd.ErrOrStderr(), apps)
+			return err
 		},
 	}
 	hubconn.NamespaceFlag(c, &namespace)

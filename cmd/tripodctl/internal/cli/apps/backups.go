@@ -33,7 +33,8 @@ func NewBackupsCommand(conn *hubconn.Connection) *cobra.Command {
 
 A backup counts as good after Tripod has restored it in another cluster and it has passed its
 check. It is listed as TargetNotReady while a cluster lacks something that its restore needs.
-Exit code 2 means that a BackupPolicy is not Fresh, not Stored or not Restorable.`,
+For a continuous archive, the command lists the periods that each store can restore.
+Exit code 2 means that a condition of a BackupPolicy, such as Fresh, Stored or Restorable, is not True.`,
 		Example: `  tripodctl backups
   tripodctl backups files/archive`,
 		Args:        cobra.MaximumNArgs(1),
@@ -87,8 +88,11 @@ func printBackups(w io.Writer, policies []v1alpha1.BackupPolicy, each bool, now 
 		if last := p.Status.LastGood; last != nil {
 			age = duration.HumanDuration(now.Sub(last.Time)) + " ago"
 		}
-		fmt.Fprintf(table, "%s/%s\t%s\t%s\t%s\t%s\n", p.Namespace, p.Spec.Application, p.Name, age, duration.HumanDuration(p.Spec.MaxAge()),
-			strings.Join(p.Spec.Stores, ","))
+		allowed := duration.HumanDuration(p.Spec.MaxAge())
+		if p.IsContinuous() {
+			allowed = duration.HumanDuration(p.Spec.Continuous.MaxLag()) + " lag"
+		}
+		fmt.Fprintf(table, "%s/%s\t%s\t%s\t%s\t%s\n", p.Namespace, p.Spec.Application, p.Name, age, allowed, strings.Join(p.Spec.Stores, ","))
 		for _, c := range p.Status.Conditions {
 			if c.Status != metav1.ConditionTrue {
 				faults = append(faults, fmt.Sprintf("backup policy %s/%s has the condition %s=%s: %s",
@@ -96,7 +100,10 @@ func printBackups(w io.Writer, policies []v1alpha1.BackupPolicy, each bool, now 
 			}
 		}
 	}
-	if each {
+	if each && slices.ContainsFunc(policies, func(p v1alpha1.BackupPolicy) bool { return p.IsContinuous() }) {
+		printArchives(table, policies)
+	}
+	if each && slices.ContainsFunc(policies, func(p v1alpha1.BackupPolicy) bool { return !p.IsContinuous() }) {
 		fmt.Fprintln(table, "\nBACKUP\tPHASE\tBEGUN (UTC)\tEXPIRES IN\tTAKEN IN\tSTORE\tCHECKED IN\tMESSAGE")
 		for _, p := range policies {
 			for _, b := range slices.Backward(p.Status.Backups) {

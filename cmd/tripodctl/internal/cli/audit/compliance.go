@@ -109,6 +109,10 @@ func complianceColumns(r *hubv1.Compliance) []complianceColumn {
 	if drill != nil {
 		drilled = map[bool]string{true: "Succeeded", false: "Failed"}[drill.GetSucceeded()]
 	}
+	var intervals []string
+	for _, i := range r.GetRestorableIntervals() {
+		intervals = append(intervals, fmt.Sprintf("%s@%s=%s/%s", i.GetDataset(), i.GetStore(), instant(i.GetStartTime()), instant(i.GetEndTime())))
+	}
 	application := strings.Replace(strings.TrimPrefix(r.GetApplication(), "namespaces/"), "/applications/", "/", 1)
 	return []complianceColumn{
 		{"application", "APPLICATION", application}, {"result", "RESULT", r.GetResult()},
@@ -123,7 +127,7 @@ func complianceColumns(r *hubv1.Compliance) []complianceColumn {
 		{"application_result", "APPLICATION-RESULT", r.GetApplicationResult()}, {"last_move_serving", "", move.GetServing()},
 		{"last_application_rto_seconds", "LAST-APPLICATION-RTO", seconds(move.GetApplicationRto())},
 		{"outages", "", fmt.Sprint(r.GetOutageCount())}, {"missed_outages", "", fmt.Sprint(r.GetMissedOutageCount())},
-		{"longest_outage_seconds", "LONGEST-OUTAGE", seconds(r.GetLongestOutage())},
+		{"longest_outage_seconds", "LONGEST-OUTAGE", seconds(r.GetLongestOutage())}, {"restorable_intervals", "RESTORABLE", strings.Join(intervals, ",")},
 	}
 }
 

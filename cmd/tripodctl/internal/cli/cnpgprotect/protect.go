@@ -28,8 +28,8 @@ type Options struct {
 }
 
 // statefulSetFlags do not apply to a Cluster.
-var statefulSetFlags = []string{"allow-all-pods", "convert-services", "guard-image", "image", "load-balancer-annotations", "pgdata", "proxy", "proxy-image",
-	"replica-service", "restart-timeout", "rollback", "run-as-root", "standby-workloads", "tls-secret", "url"}
+var statefulSetFlags = []string{"allow-all-pods", "archive", "convert-services", "guard-image", "image", "load-balancer-annotations", "pgdata", "proxy",
+	"proxy-image", "replica-service", "restart-timeout", "rollback", "run-as-root", "standby-workloads", "tls-secret", "url"}
 
 // Run protects the Cluster that the options name. If it cannot read such a Cluster, it does nothing and returns false.
 func Run(cmd *cobra.Command, hub *rest.Config, o Options) (found bool, err error) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -38,7 +37,7 @@ func parse(spec *corev1.PodSpec) (*guardedPod, error) {
 		return nil, errors.New("no container has the command `tripod-guard run`")
 	}
 	command := slices.Concat(p.guard.Command, p.guard.Args)
-	p.volume = strings.ReplaceAll(cmp.Or(flagValue(command, "--volume"), defaultVolume), "$$", "$")
+	p.volume = strings.ReplaceAll(cmp.Or(guardpod.FlagValue(command, "--volume"), defaultVolume), "$$", "$")
 	paths := []string{command[0], p.volume}
 	for _, variable := range p.guard.Env {
 		if variable.Name == parameters.WALVolumeVariable {
@@ -47,43 +46,17 @@ func parse(spec *corev1.PodSpec) (*guardedPod, error) {
 	}
 	var mounts []corev1.VolumeMount
 	for _, file := range paths {
-		mount, found := mountOf(p.guard, file)
+		mount, found := guardpod.MountOf(p.guard, file)
 		if !found {
 			return nil, fmt.Errorf("container %s mounts no volume at %s", p.guard.Name, file)
 		}
 		mounts = append(mounts, mount)
 	}
 	p.binaryMount, p.dataMounts = mounts[0], mounts[1:]
-	i := slices.IndexFunc(spec.InitContainers, func(c corev1.Container) bool {
-		return slices.Contains(slices.Concat(c.Command, c.Args), "install") &&
-			slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.Name == p.binaryMount.Name })
-	})
-	if i < 0 {
+	if p.install = guardpod.Installer(spec, p.binaryMount); p.install == nil {
 		return nil, errors.New("no init container has the command `tripod-guard install`")
 	}
-	p.install = &spec.InitContainers[i]
 	return p, nil
-}
-
-func flagValue(command []string, name string) (value string) {
-	for i, word := range command {
-		if rest, found := strings.CutPrefix(word, name+"="); found {
-			value = rest
-		} else if word == name && i+1 < len(command) {
-			value = command[i+1]
-		}
-	}
-	return value
-}
-
-// mountOf returns the deepest mount that holds a file.
-func mountOf(c *corev1.Container, file string) (deepest corev1.VolumeMount, found bool) {
-	for _, m := range c.VolumeMounts {
-		if strings.HasPrefix(path.Clean(file)+"/", path.Clean(m.MountPath)+"/") && len(m.MountPath) > len(deepest.MountPath) {
-			deepest, found = m, true
-		}
-	}
-	return deepest, found
 }
 
 func (p *guardedPod) isNonRoot() bool { return guardpod.IsNonRoot(p.spec, p.guard) }

@@ -10,9 +10,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
+	"k8s.io/client-go/rest"
 
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/cnpgprotect"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/hubconn"
+	"tripod.dev/tripod/cmd/tripodctl/internal/cli/procedure"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/takeover"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -34,6 +36,9 @@ refuses if that would change the effect of address rules or NetworkPolicies; see
 The other clusters reach each replica through a node port or a load balancer. The command refuses
 if that would admit clients that cannot connect today; see --allow-from.
 
+Replication is not a backup. --archive adds continuous archiving, also to a database that was taken
+over earlier. See docs/archiving.md.
+
 If the database does not start after the restart, or you interrupt the restart, the command rolls
 back to the original StatefulSet. --rollback abandons an unfinished takeover.
 
@@ -48,6 +53,7 @@ func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 	var confirmed, convert bool
 	var output string
 	var limit time.Duration
+	var stores []string
 	c := &cobra.Command{
 		Use:     "protect NAMESPACE/STATEFULSET --cluster CLUSTER [--to CLUSTER]",
 		Short:   "Take over a running database's StatefulSet, and add standbys in other clusters",
@@ -75,23 +81,7 @@ func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 			if found, err := cnpgprotect.Run(cmd, hub, options); found || err != nil {
 				return err
 			}
-			if in, ok := cmd.InOrStdin().(*os.File); ok && term.IsTerminal(int(in.Fd())) {
-				r.Terminal = &takeover.Terminal{In: in, Out: cmd.ErrOrStderr()}
-			}
-			t, err := takeover.Prepare(cmd.Context(), hub, r)
-			switch {
-			case err != nil:
-				return err
-			case confirmed:
-				return t.Run(cmd.Context(), cmd.OutOrStdout(), max(limit, r.RestartTimeout))
-			case output == "":
-				t.Steps().Print(cmd.OutOrStdout())
-				return nil
-			case t.Protected():
-				return t.Export(cmd.Context(), cmd.OutOrStdout())
-			}
-			t.Steps().Print(cmd.ErrOrStderr())
-			return t.PrintManifests(cmd.OutOrStdout())
+			return protectStatefulSet(cmd, hub, options, stores)
 		},
 	}
 	fs := c.Flags()
@@ -100,11 +90,50 @@ func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 	fs.BoolVar(&convert, "convert-services", true,
 		"make the database's Services connect to the primary from every cluster; "+
 			"pass this flag explicitly to fail instead of skipping a Service that cannot be converted")
+	fs.StringSliceVar(&stores, "archive", nil, "archive the database continuously to these stores, for point-in-time restores; "+
+		"each is the name of a Secret in the hub")
 	fs.StringVarP(&output, "output", "o", "", "set to yaml to print the manifests for the hub without applying them")
 	fs.BoolVar(&confirmed, "yes", false, "perform the steps; without this flag they are only printed")
 	fs.DurationVar(&limit, "timeout", 5*time.Minute, "timeout for each step")
 	_ = c.MarkFlagRequired("cluster") // the flag exists
 	return c
+}
+
+func protectStatefulSet(cmd *cobra.Command, hub *rest.Config, o cnpgprotect.Options, stores []string) error {
+	ctx, out, r := cmd.Context(), cmd.OutOrStdout(), o.Request
+	if in, ok := cmd.InOrStdin().(*os.File); ok && term.IsTerminal(int(in.Fd())) {
+		r.Terminal = &takeover.Terminal{In: in, Out: cmd.ErrOrStderr()}
+	}
+	var archive *archivePlan
+	if cmd.Flags().Changed("archive") && !r.Rollback {
+		api, err := procedure.NewClient(hub)
+		if err == nil {
+			archive, err = planArchive(ctx, api, r.Set, stores)
+		}
+		if err != nil {
+			return fmt.Errorf("%s cannot be archived, and nothing was changed: %w", r.Set, err)
+		}
+		r.FinalSteps = archive.addSteps
+	}
+	t, err := takeover.Prepare(ctx, hub, r)
+	switch {
+	case err != nil:
+		return err
+	case o.Confirmed:
+		return t.Run(ctx, out, max(o.Timeout, r.RestartTimeout))
+	case !o.Manifests:
+		t.Steps().Print(out)
+		return nil
+	case t.Protected():
+		err = t.Export(ctx, out)
+	default:
+		t.Steps().Print(cmd.ErrOrStderr())
+		err = t.PrintManifests(out)
+	}
+	if err != nil || archive == nil {
+		return err
+	}
+	return archive.printManifest(out)
 }
 
 func checkOutputFlag(output string, confirmed bool) error {

@@ -22,6 +22,7 @@ import (
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/takeover"
 	"tripod.dev/tripod/failover/guard/unguarded"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/archive/sidecar"
 	"tripod.dev/tripod/internal/cnpg"
 	"tripod.dev/tripod/internal/guardpod"
 )
@@ -131,6 +132,14 @@ func (db *database) read(ctx context.Context, key client.ObjectKey) error {
 	if err := steady(d); err != nil {
 		return err
 	}
+	if archiver := d.Status.Archiver; archiver != nil {
+		if archiver.Policy == "" {
+			return fmt.Errorf("the replicas of dataset %s still retain WAL or binlogs for a deleted BackupPolicy. Try again shortly, "+
+				"and see the Dataset's Events if this lasts", key)
+		}
+		return fmt.Errorf("dataset %s is archived continuously. First run `kubectl --context hub -n %s delete bpol %s`, which keeps the archive",
+			key, key.Namespace, archiver.Policy)
+	}
 	db.primary, db.epoch = d.Status.Primary, d.Status.Epoch
 	retire := fmt.Sprintf("To stop and delete the dataset, annotate it with %s=true and delete it", v1alpha1.AnnotationRetire)
 	if !slices.Contains([]string{"postgresql", "mysql", "mariadb", cnpg.Driver}, d.Spec.Driver) {
@@ -177,7 +186,7 @@ func (db *database) askGuard(ctx context.Context) error {
 		return err
 	}
 	c := guardpod.ContainerWith("run", pod.Spec.Containers)
-	if c == nil || pod.Labels[appsv1.StatefulSetRevisionLabel] != db.set.Status.UpdateRevision {
+	if c == nil || pod.Labels[appsv1.StatefulSetRevisionLabel] != db.set.Status.UpdateRevision || sidecar.Of(&pod.Spec) != nil {
 		return fmt.Errorf("protection cannot be removed, because pod %s does not run its StatefulSet's current template yet. Wait until the rollout ends, "+
 			"which `tripodctl apps` shows", pod.Name)
 	}

@@ -38,6 +38,9 @@ func (t *Takeover) Steps() *procedure.Steps {
 	for _, note := range t.notes {
 		s.Note("%s", note)
 	}
+	if t.FinalSteps != nil {
+		t.FinalSteps(s)
+	}
 	return s
 }
 

@@ -64,6 +64,8 @@ type Request struct {
 	URL string
 	// Terminal is asked if To is empty; nil asks nobody.
 	Terminal *Terminal
+	// FinalSteps, if set, adds steps that follow the takeover.
+	FinalSteps func(*procedure.Steps)
 }
 
 // findings are the problems that block a takeover, and notes for the user.

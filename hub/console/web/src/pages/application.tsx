@@ -14,6 +14,7 @@ import { Card, Facts, Figure, Links, Missing, Page, Table } from "../parts/layou
 import { runColumns } from "../parts/runtable";
 import { Notice, Said, State } from "../parts/state";
 import { to } from "../route";
+import { Archives, NoBackup } from "./archives";
 import { Backups } from "./backups";
 import { HoldDialog } from "./clusters";
 import { ObjectivesDialog } from "./edit";
@@ -69,6 +70,7 @@ export function ApplicationPage({ name }: { name: string }) {
           ))}
         </Notice>
       ))}
+      <NoBackup row={row} />
       <Measures row={row} history={history} />
       <div class="halves">
         <Protection row={row} />
@@ -87,10 +89,15 @@ export function ApplicationPage({ name }: { name: string }) {
       {row.datasets.filter(isVerifiable).map((dataset) => (
         <Verification key={dataset.metadata.uid} dataset={dataset} />
       ))}
-      {backupPolicies.all.map(
-        (policy) =>
-          `${policy.metadata.namespace}/${policy.spec.application}` === name && <Backups key={policy.metadata.uid} policy={policy} row={row} />,
-      )}
+      {backupPolicies.all
+        .filter(({ metadata, spec }) => `${metadata.namespace}/${spec.application}` === name)
+        .map((policy) =>
+          policy.spec.continuous ? (
+            <Archives key={policy.metadata.uid} policy={policy} />
+          ) : (
+            <Backups key={policy.metadata.uid} policy={policy} row={row} />
+          ),
+        )}
       {row.app.spec.standby && <Standby app={row.app} />}
       <Card title={t("Runs and drills", "切换与演练记录")}>
         <Table rows={history} columns={runColumns()} pageSize={10} empty={t("It has never moved or been drilled.", "尚未切换或演练过。")} />

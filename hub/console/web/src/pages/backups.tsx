@@ -49,16 +49,25 @@ export const backupColumns = (): Column<Backup>[] => [
   [t("Kept until", "保留至"), (backup) => <time>{moment(backup.expiresAt)}</time>],
 ];
 
-export function Backups({ policy, row }: { policy: BackupPolicy; row: ApplicationRow }) {
-  const [restoring, setRestoring] = useState<Backup>();
+/** Returns the button that requests a backup, and the error of that request. */
+export function useBackUpNow(policy: BackupPolicy) {
   const asking = useAction();
-  const { lastGood, stores = [], hookWarning } = policy.status ?? {};
-  const restorable = row.datasets.some(movesByRestore) && mayMove(row.app.metadata);
   const backUp = () =>
     request(`${tripod}/namespaces/${policy.metadata.namespace}/backuppolicies/${policy.metadata.name}`, {
       method: "PATCH",
       body: { metadata: { annotations: { "tripod.dev/backup-request": new Date().toISOString() } } },
     });
+  return {
+    button: mayEdit("backuppolicies", policy.metadata) && <button onClick={() => asking.run(backUp)}>{t("Back up now", "立即备份")}</button>,
+    problem: <Problem error={asking.error} />,
+  };
+}
+
+export function Backups({ policy, row }: { policy: BackupPolicy; row: ApplicationRow }) {
+  const [restoring, setRestoring] = useState<Backup>();
+  const { button, problem } = useBackUpNow(policy);
+  const { lastGood, stores = [], hookWarning } = policy.status ?? {};
+  const restorable = row.datasets.some(movesByRestore) && mayMove(row.app.metadata);
   const age: Health = {
     tone: condition(policy, "Fresh")?.status === "True" ? "good" : "warn",
     label: lastGood ? duration(Math.max(0, Math.round((second.value - Date.parse(lastGood)) / 1000))) : t("There is none", "暂无"),
@@ -73,11 +82,8 @@ export function Backups({ policy, row }: { policy: BackupPolicy; row: Applicatio
     ]);
   }
   return (
-    <Card
-      title={t("Backups", "备份")}
-      aside={mayEdit("backuppolicies", policy.metadata) && <button onClick={() => asking.run(backUp)}>{t("Back up now", "立即备份")}</button>}
-    >
-      <Problem error={asking.error} />
+    <Card title={t("Backups", "备份")} aside={button}>
+      {problem}
       {warnings.map((text) => (
         <Notice tone="warn">
           <Said text={text} />
@@ -86,7 +92,7 @@ export function Backups({ policy, row }: { policy: BackupPolicy; row: Applicatio
       <Facts
         of={[
           [t("Age of the newest verified backup in another center", "异地最新可用备份距今"), <State of={age} />],
-          [t("Objective", "目标"), `≤ ${duration(policy.spec.maxAgeSeconds)}`],
+          [t("Objective", "目标"), `≤ ${duration(policy.spec.maxAgeSeconds ?? 0)}`],
           [
             t("Stores", "存储"),
             stores.map(({ name, center = "–", message }) => (

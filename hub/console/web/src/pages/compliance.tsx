@@ -66,6 +66,9 @@ function csvRecord(row: v1Compliance): Record<string, string> {
     outages: String(row.outageCount),
     missed_outages: String(row.missedOutageCount),
     longest_outage_seconds: seconds(row.longestOutage),
+    restorable_intervals: (row.restorableIntervals ?? [])
+      .map((one) => `${one.dataset}@${one.store}=${time(one.startTime)}/${time(one.endTime)}`)
+      .join(","),
   };
 }
 
@@ -127,6 +130,15 @@ const columns = (): Column<v1Compliance>[] => [
   ],
   [t("Estimated RTO", "预计 RTO"), (row) => span(row.lastDrill?.estimatedRto)],
   [t("Backup age", "备份距今"), (row) => span(row.backupAge)],
+  [
+    t("Restorable now", "当前可恢复区间"),
+    ({ restorableIntervals = [] }) =>
+      restorableIntervals.length === 0
+        ? "–"
+        : restorableIntervals.map((one) => (
+            <div>{`${one.dataset} · ${one.store}: ${moment(one.startTime).slice(0, 16)} – ${moment(one.endTime).slice(0, 16)}`}</div>
+          )),
+  ],
 ];
 
 export function Compliance() {

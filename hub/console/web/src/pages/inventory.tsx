@@ -1,4 +1,4 @@
-// Fleet-wide lists of datasets, names, backups and Events.
+// Fleet-wide lists of datasets, names, backups, archives and Events.
 import type { Metadata } from "api-types";
 import { Collection, keyOf } from "../hub/collection";
 import { backupPolicies, datasets, fleet, services } from "../hub/fleet";
@@ -7,6 +7,7 @@ import { condition, copiesOf, type Condition, type Health } from "../model/healt
 import { byName } from "../model/survey";
 import { FilteredTable, Link, Page, Tabs, type Column } from "../parts/layout";
 import { Said, State } from "../parts/state";
+import { archiveColumns } from "./archives";
 import { backupColumns, backupsOf } from "./backups";
 import { CopyChip } from "./map";
 
@@ -15,12 +16,23 @@ export function Inventory({ part = "" }: { part: string | undefined }) {
     ["", t("Datasets", "数据集")],
     ["names", t("DNS names", "域名")],
     ["backups", t("Backups", "备份")],
+    ["archives", t("Archives", "归档")],
     ["events", t("Events", "事件")],
   ];
   return (
     <Page title={t("Inventory", "资源")}>
       <Tabs name={t("Inventory", "资源")} tabs={tabs.map(([name, label]) => [label, `#/inventory/${name}`, name === part])} />
-      {part === "names" ? <Names /> : part === "backups" ? <Backups /> : part === "events" ? <Events /> : <Datasets />}
+      {part === "names" ? (
+        <Names />
+      ) : part === "backups" ? (
+        <Backups />
+      ) : part === "archives" ? (
+        <Archives />
+      ) : part === "events" ? (
+        <Events />
+      ) : (
+        <Datasets />
+      )}
     </Page>
   );
 }
@@ -96,6 +108,24 @@ function Backups() {
       words={(backup) => `${backup.application} ${backup.name} ${backup.store} ${backup.phase}`}
       empty={t("No backup has been taken. A BackupPolicy schedules them.", "尚无备份。请通过 BackupPolicy 安排备份。")}
       columns={[[t("Application", "应用"), (backup) => <Link page="applications" name={backup.application} />], ...backupColumns()]}
+    />
+  );
+}
+
+function Archives() {
+  const rows = backupPolicies.all.flatMap(({ metadata, spec, status }) =>
+    (status?.archives ?? []).map((archive) => ({ ...archive, application: `${metadata.namespace}/${spec.application}` })),
+  );
+  return (
+    <FilteredTable
+      from={backupPolicies}
+      rows={rows}
+      words={(archive) => `${archive.application} ${archive.dataset} ${archive.store} ${archive.reason}`}
+      empty={t(
+        "No database is archived. A BackupPolicy with spec.continuous archives them.",
+        "尚无数据库被归档。请使用带 spec.continuous 的 BackupPolicy。",
+      )}
+      columns={[[t("Application", "应用"), (archive) => <Link page="applications" name={archive.application} />], ...archiveColumns()]}
     />
   );
 }
