@@ -16,6 +16,7 @@ type section struct{ page, heading string }
 // notRunVerbatim lists the sections whose commands no test takes from the page, each with the test that performs the same operation.
 // cmd/tripodctl/internal/cli still checks their tripodctl commands against the command tree.
 var notRunVerbatim = map[section]string{
+	{"archiving", ""}:                              "S210",
 	{"backups", "Retention"}:                       "Velero's own commands; S58 tests retention",
 	{"backups", "Recover files after a mistake"}:   "S59",
 	{"backups", "Fail over by restoring a backup"}: "S59",

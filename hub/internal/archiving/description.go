@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/go-containerregistry/pkg/name"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -72,8 +73,11 @@ func runningImage(pod *corev1.Pod) string {
 		if database == nil || status.Name != database.Name || status.ImageID == "" {
 			continue
 		}
-		if _, digest, found := strings.Cut(status.ImageID, "@"); found && !strings.Contains(database.Image, "@") {
-			return database.Image + "@" + digest
+		// The digest of an image that was imported on the node, or pulled under another name, may not exist in the image's repository.
+		digest, badDigest := name.NewDigest(strings.TrimPrefix(status.ImageID, "docker-pullable://"))
+		tag, badTag := name.NewTag(database.Image)
+		if !strings.Contains(database.Image, "@") && badDigest == nil && badTag == nil && digest.Context().Name() == tag.Context().Name() {
+			return database.Image + "@" + digest.DigestStr()
 		}
 		return database.Image
 	}

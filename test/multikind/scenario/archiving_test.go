@@ -169,3 +169,28 @@ func (f *Fleet) retainsNothing(t *testing.T, d *v1alpha1.Dataset) {
 		}
 	}
 }
+
+// S210: the database runs without root, in a layout of its own.
+func TestS210ProtectTurnsArchivingOn(t *testing.T) {
+	s := fleet(t).openShop(t, "archived", 30670)
+	protect := s.protection("--archive", storeNorth+","+storeSouth, "--yes")
+	if _, err := s.Tripodctl(t.Context(), protect...); err == nil || !strings.Contains(err.Error(), storeNorth) {
+		t.Fatalf("without the stores' Secrets: %v", err)
+	}
+	must(t)(s.atHub(t, "create", "namespace", s.namespace))
+	s.addArchiveStores(t, s.namespace, "north-2")
+	says(t, must(t)(s.Tripodctl(t.Context(), protect...)), "tripodctl archive-key archived/postgres-archive-key")
+	key := must(t)(s.Tripodctl(t.Context(), "archive-key", "archived/postgres-archive-key"))
+	noError(t, s.await(t.Context(), 5*time.Minute, "both stores can restore", func(context.Context) (string, error) {
+		conditions, err := s.atHub(t, "-n", s.namespace, "get", "bpol/postgres-archive", "-o", "jsonpath={.status.conditions}")
+		if strings.Contains(conditions, `"IntervalsOpen"`) && strings.Contains(conditions, `"Archiving"`) {
+			return "", nil
+		}
+		return conditions, err
+	}))
+	says(t, key, s.kubectl(t, "hub", "get bpol/postgres-archive -o jsonpath={.status.publicKey}"))
+	says(t, must(t)(s.Tripodctl(t.Context(), s.protection("--archive", storeNorth+","+storeSouth, "-o", "yaml")...)), "kind: BackupPolicy")
+	if _, err := s.Tripodctl(t.Context(), "remove", "protection", "archived/postgres"); err == nil || !strings.Contains(err.Error(), "postgres-archive") {
+		t.Errorf("remove protection does not name the policy: %v", err)
+	}
+}

@@ -53,5 +53,8 @@ func backups() []Scenario {
 				{"A cluster cannot pull the archiver's image", "The database's pod becomes ready, and the policy reports the image."},
 			},
 			Proofs: []Proof{sometimes("TestS210ArchivingSurvivesTheLossOfACenterAndItsStore")}},
+		{ID: "S210", Disaster: "An existing database has no backup",
+			Passes: "`tripodctl protect --archive` creates the policy and its key, and both stores become restorable.",
+			Proofs: []Proof{sometimes("TestS210ProtectTurnsArchivingOn")}},
 	}
 }
