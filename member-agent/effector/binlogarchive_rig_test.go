@@ -27,6 +27,7 @@ import (
 	"tripod.dev/tripod/failover/guard/volume"
 	"tripod.dev/tripod/internal/archive"
 	"tripod.dev/tripod/internal/archive/bucket"
+	"tripod.dev/tripod/internal/archive/restorejob"
 	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	"tripod.dev/tripod/test/freeport"
@@ -231,6 +232,33 @@ func (a *binlogArchive) restore(store bucket.Bucket, target archive.Target) *res
 	return r
 }
 
+// restoreWithCommands runs the two containers of a restore's pod.
+func (a *binlogArchive) restoreWithCommands(store bucket.Bucket, target archive.Target) *restoredServer {
+	r, readiness := a.newRestore(store, target), freeport.Addresses(a.t, 1)[0]
+	pod := r.job.Place.Volume
+	claim, jobFile, passwd := filepath.Join(pod, "claim"), filepath.Join(pod, "job.json"), filepath.Join(pod, "passwd")
+	job, err := json.Marshal(restorejob.Job{Archive: store.ID, Store: store.Store, Key: store.Key, Target: target})
+	must(a.t, errors.Join(err, os.WriteFile(jobFile, job, 0o644), os.Mkdir(claim, 0o700), os.Chown(claim, arbitraryUID, 0),
+		os.WriteFile(passwd, nil, 0o600), os.Chown(passwd, arbitraryUID, 0)))
+	container := func(args ...string) *exec.Cmd {
+		c := exec.Command("unshare", append([]string{"--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", `mount --bind "$0" /etc/passwd && exec "$@"`, passwd,
+			"setpriv", fmt.Sprint("--reuid=", arbitraryUID), "--regid=0", "--clear-groups", "--bounding-set=-all", guardBinary, "restore", "--driver", a.driver,
+			"--programs", a.programs, "--volume", claim, "--owner=test", "--job", jobFile, "--port", fmt.Sprint(r.job.Place.Port), "--result=/dev/null",
+			"--secrets", filepath.Join(a.centers[a.primary].dir, "secrets")}, args...)...)
+		c.Stderr = a.t.Output()
+		return c
+	}
+	must(a.t, container("fetch").Run())
+	serve := container("serve", "--readiness", readiness)
+	must(a.t, serve.Start())
+	r.job.Place.Volume, r.stop = filepath.Join(claim, "data"), func() { signalNamespace(serve, syscall.SIGKILL) }
+	wait(a.t, 3*time.Minute, "the restore is ready", func() bool {
+		probe, err := net.Dial("tcp", readiness)
+		return err == nil && probe.Close() == nil
+	})
+	return r
+}
+
 // runUntil kills an earlier process of the restore, and starts another. It returns when that prints the line.
 func (r *restoredServer) runUntil(line string) error {
 	r.stop()
@@ -241,7 +269,7 @@ func (r *restoredServer) runUntil(line string) error {
 	output, pipeErr := child.StdoutPipe()
 	must(r.t, errors.Join(err, selfErr, pipeErr, child.Start()))
 	r.stop, r.terminate = func() { signalNamespace(child, syscall.SIGKILL) }, func() { signalNamespace(child, syscall.SIGTERM) }
-	defer time.AfterFunc(5*time.Minute, func() { child.Process.Kill() }).Stop()
+	defer time.AfterFunc(5*time.Minute, func() { output.Close() }).Stop()
 	lines := bufio.NewReader(output)
 	for {
 		got, err := lines.ReadString('\n')

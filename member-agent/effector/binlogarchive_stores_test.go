@@ -2,9 +2,11 @@ package effector_test
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -211,4 +213,29 @@ func testHangingStore(t *testing.T, newFleet func(*testing.T, ...string) *mariad
 	if got := r.admin("SELECT count(*) FROM ledger.noise"); got != "131072" || len(a.objects(a.stores[1], "base/", "")) < 4 {
 		t.Errorf("the restored table has %s rows, and the store has %v", got, a.objects(a.stores[1], "base/", ""))
 	}
+}
+
+func TestMariaDBBackupLeavesFreeSpace(t *testing.T) { forBothProducts(t, testBackupLeavesFreeSpace) }
+func TestMySQLBackupLeavesFreeSpace(t *testing.T)   { forBothProducts(t, testBackupLeavesFreeSpace) }
+
+func testBackupLeavesFreeSpace(t *testing.T, newFleet func(*testing.T, ...string) *mariadbs) {
+	f := newFleet(t, "north-1")
+	f.powerOff("north-1")
+	must(t, syscall.Mount("tmpfs", f.volume("north-1"), "tmpfs", 0, "size=500m,mode=755"))
+	t.Cleanup(func() { syscall.Unmount(f.volume("north-1"), syscall.MNT_DETACH) })
+	f.comeBack("north-1")
+	a := newBinlogArchive(f.withoutStandby(), "north")
+	// The reserve is 50 MiB. MariaDB needs no more, and MySQL needs space for a clone.
+	free, filler := map[string]int64{server.Name: 40 << 20, "mysql": 60 << 20}[a.driver], a.volume("north-1", "filler")
+	var stat syscall.Statfs_t
+	must(t, syscall.Statfs(a.volume("north-1"), &stat))
+	must(t, os.WriteFile(filler, make([]byte, int64(stat.Bavail)*stat.Bsize-free), 0o600))
+	err := a.drivers["north-1"].Backup(t.Context(), a.config, a.stores[0])
+	if left, _ := filepath.Glob(a.volume("north-1", "archiver", "backups", "*")); err == nil || len(left) > 0 {
+		t.Fatalf("the backup returned %v, and left %v", err, left)
+	}
+	t.Log(err)
+	a.transfers("north-1", 3)
+	must(t, os.Remove(filler))
+	a.backUp(0)
 }

@@ -49,7 +49,7 @@ func testDroppedTable(a *binlogArchive) {
 		t.Errorf("the archive lists only these transfers: %v", changes)
 	}
 	drop := a.transaction(store, "DROP TABLE")
-	r := a.restore(store, archive.Target{Time: drop.CommittedAt, BeforeTransaction: drop.ID}).requireTransfers(want)
+	r := a.restoreWithCommands(store, archive.Target{BeforeTransaction: drop.ID}).requireTransfers(want)
 	if got := r.admin("SELECT @@event_scheduler, @@log_bin; SHOW REPLICA STATUS; SHOW TABLES FROM ledger"); got != "OFF\t0\ntransfer" {
 		t.Errorf("the scheduler, the binlog, the replication and the tables of the restored database are %q", got)
 	}
@@ -273,7 +273,7 @@ func testExactTargets(t *testing.T, newFleet func(*testing.T, ...string) *mariad
 	must(t, r.runUntil(archive.StepBackup+" true"))
 	must(t, r.runUntil(archive.StepReplay+" false"))
 	r.terminate()
-	relayLog := filepath.Join(r.job.Place.Volume, "restore", "relay", "relay.000001")
+	relayLog := filepath.Join(r.job.Place.Volume, "restore", "relay", "relay.000002")
 	whole, err := os.ReadFile(relayLog)
 	must(t, err)
 	must(t, os.WriteFile(relayLog, whole[:len(whole)-10], 0o600))
@@ -318,11 +318,11 @@ func testArchiveWithoutRoot(t *testing.T, newFleet func(*testing.T, ...string) *
 }
 
 func TestMariaDBArchivesADatabaseThatWasTakenOver(t *testing.T) {
-	testArchiveAfterTakeover(newTakeoverRig(t, "mariadb", imageLayout{"official", ".", "lower_case_table_names=1\ninnodb_page_size=8K"}))
+	testArchiveAfterTakeover(newTakeoverRig(t, "mariadb", imageLayout{"official", ".", "lower_case_table_names=1\nsql_mode=\ninnodb_page_size=8K"}))
 }
 
 func TestMySQLArchivesADatabaseThatWasTakenOver(t *testing.T) {
-	testArchiveAfterTakeover(newTakeoverRig(t, "mysql", imageLayout{"official", ".", "lower_case_table_names=1"}))
+	testArchiveAfterTakeover(newTakeoverRig(t, "mysql", imageLayout{"official", ".", "lower_case_table_names=1\nsql_mode=\nloose-mysql-native-password=ON"}))
 }
 
 // testArchiveAfterTakeover has a root account with the user's password, and options without which the data directory does not start.
@@ -336,8 +336,10 @@ func testArchiveAfterTakeover(f takeoverRig) {
 	a := newBinlogArchive(f.mariadbs, "north")
 	a.backUp(0)
 	a.transfers("north-1", 3)
+	root := f.open(server.Login{Address: f.volume("north-1", "run", f.driver+".sock"), Local: true, User: "root", Password: originalRootPassword, Logged: true})
+	must(f.t, root.Exec(f.t.Context(), "CREATE USER legacy IDENTIFIED WITH mysql_native_password"))
 	r := a.restore(a.stores[0], archive.Target{Time: a.ship("north-1", 0)}).requireTransfers(a.current())
-	if got := r.admin("SELECT count(*) FROM LEDGER.TRANSFER"); got != "3" {
-		f.t.Errorf("the administrator counts %q transfers", got)
+	if got := r.admin("SELECT count(*), length(@@sql_mode) FROM LEDGER.TRANSFER"); got != "3\t0" {
+		f.t.Errorf("the number of transfers and the length of sql_mode are %q", got)
 	}
 }

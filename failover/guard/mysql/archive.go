@@ -42,7 +42,7 @@ func readCommitted(ctx context.Context, db *server.Client) (committed binlogarch
 	return committed, err
 }
 
-// restoredServer applies without workers, because their scheduler rejects a relay log that joins several binlog files.
+// restoredServer applies without workers, so that its last transaction proves that it has applied all others.
 func restoredServer(p *mysqlfamily.Place) process.Spec {
 	return place{p}.mysqld(p.Data(), "--plugin-load-add=auth_socket.so;mysql_clone.so", "--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--skip-log-bin",
 		"--skip-replica-start", "--replica-parallel-workers=0", "--loose-mysqlx=OFF", "--secure-file-priv=NULL")

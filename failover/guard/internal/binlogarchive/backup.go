@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -103,8 +104,8 @@ func (d *Driver) takeBackup(ctx context.Context, parts *spool, m *manifest) erro
 		return err
 	}
 	defer os.RemoveAll(job.Directory)
-	if m.Arguments, err = mysqlfamily.FixedArgumentsOf(d.place.Volume); err != nil {
-		return err
+	if m.Arguments, err = d.restoreArguments(ctx); err != nil {
+		return fmt.Errorf("cannot read the server's options: %w", err)
 	}
 	m.Parts, m.Bytes, err = parts.fill(ctx, func(output io.Writer) error {
 		job.Output = output
@@ -114,6 +115,25 @@ func (d *Driver) takeBackup(ctx context.Context, parts *spool, m *manifest) erro
 		return d.dialect.Pack(job.Directory, output)
 	})
 	return err
+}
+
+// restoreArguments returns the options that the data directory requires, and those that decide how statements and logins behave.
+// It leaves out all others, because a restore may have less memory, and lacks the files that they can name.
+func (d *Driver) restoreArguments(ctx context.Context) ([]string, error) {
+	args, fixedErr := mysqlfamily.FixedArgumentsOf(d.place.Volume)
+	db, _, err := d.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer db.Close()
+	options, err := db.Row(ctx, `SELECT @@GLOBAL.character_set_server AS character_set_server, @@GLOBAL.collation_server AS collation_server,
+		@@GLOBAL.sql_mode AS sql_mode, @@GLOBAL.time_zone AS default_time_zone, @@GLOBAL.innodb_strict_mode AS innodb_strict_mode,
+		@@GLOBAL.innodb_default_row_format AS innodb_default_row_format /*!80400 , (SELECT if(plugin_status = 'ACTIVE', 'ON', 'OFF')
+		FROM information_schema.PLUGINS WHERE plugin_name = 'mysql_native_password') AS mysql_native_password */`)
+	for _, name := range slices.Sorted(maps.Keys(options)) {
+		args = append(args, "--"+name+"="+options[name])
+	}
+	return args, errors.Join(fixedErr, err)
 }
 
 // makeWorkDirectory creates a directory in which the server may write.

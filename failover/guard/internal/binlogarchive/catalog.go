@@ -29,7 +29,7 @@ type manifest struct {
 	// The backup has all GTIDs of AtLeast, and none beyond AtMost. MySQL tells the exact set only when the backup is started.
 	AtLeast string `json:"atLeast"`
 	AtMost  string `json:"atMost"`
-	// Arguments are the server options that the data directory requires.
+	// Arguments are the server options of a restore.
 	Arguments []string `json:"arguments,omitempty"`
 
 	atLeast, atMost gtidset.Set

@@ -2,7 +2,6 @@ package binlogarchive
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,7 +26,6 @@ const (
 	restoreDirectory = "restore"
 	planFile         = restoreDirectory + "/plan.json"
 	relayDirectory   = restoreDirectory + "/relay"
-	relayLog         = relayDirectory + "/relay.000001"
 )
 
 // ErrUnreachable means that the store cannot restore the database to the target.
@@ -41,6 +39,7 @@ type plan struct {
 	End    string `json:"end"`
 	// LastCommit is the time of the last transaction, or the end of the base backup if none is replayed.
 	LastCommit time.Time `json:"lastCommit"`
+	RelayFiles int       `json:"relayFiles"`
 	Arguments  []string  `json:"arguments,omitempty"`
 	// Replayed is true once the data directory has reached the target.
 	Replayed bool `json:"replayed,omitempty"`
@@ -64,7 +63,7 @@ func (p plan) save(volume string) error {
 	return durable.WriteFile(filepath.Join(volume, planFile), text, 0o600)
 }
 
-// Fetch extracts the base backup to the directory data, and writes the transactions up to the target into one relay log.
+// Fetch extracts the base backup to the directory data, and writes the transactions up to the target into a relay log.
 func (d *Driver) Fetch(ctx context.Context, store bucket.Bucket, target archive.Target, report func(archive.Progress)) error {
 	switch fetched, err := readPlan(d.place.Volume); {
 	case err == nil && (!fetched.Target.Time.Equal(target.Time) || fetched.Target.BeforeTransaction != target.BeforeTransaction):
@@ -86,13 +85,14 @@ func (d *Driver) Fetch(ctx context.Context, store bucket.Bucket, target archive.
 	if err := d.fetchBackup(ctx, f); err != nil {
 		return fmt.Errorf("cannot restore the base backup %s: %w", f.backup.Name, err)
 	}
-	if err := f.writeRelayLog(ctx, segments, filepath.Join(d.place.Volume, relayLog)); err != nil {
+	if err := f.writeRelayLog(ctx, segments, filepath.Join(d.place.Volume, relayDirectory)); err != nil {
 		return err
 	}
 	if err := errors.Join(mysqlfamily.SyncTree(d.data()), mysqlfamily.SyncTree(filepath.Join(d.place.Volume, restoreDirectory))); err != nil {
 		return err
 	}
-	return plan{Target: target, Backup: f.backup.AtLeast, End: f.format.FormatSet(f.end), LastCommit: f.lastCommit, Arguments: f.backup.Arguments}.save(d.place.Volume)
+	return plan{Target: target, Backup: f.backup.AtLeast, End: f.format.FormatSet(f.end), LastCommit: f.lastCommit,
+		RelayFiles: f.relay.files, Arguments: f.backup.Arguments}.save(d.place.Volume)
 }
 
 // claimVolume deletes only what an interrupted Fetch has written.
@@ -128,7 +128,7 @@ type fetcher struct {
 	lastCommit time.Time
 	// stopped is true when the next transaction is beyond the target, and found is true if that is the transaction before.
 	stopped, found bool
-	preamble       []byte
+	relay          *relayWriter
 }
 
 // choose selects the newest base backup before the target, and returns the segments from there to the target.
@@ -212,22 +212,14 @@ func (r *partsReader) Close() (err error) {
 	return err
 }
 
-func (f *fetcher) writeRelayLog(ctx context.Context, segments []segment, path string) error {
-	file, err := nofollow.Create(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	progress, buffered := archive.Progress{Step: archive.StepLogs}, bufio.NewWriterSize(file, 1<<20)
-	out := writerFunc(func(p []byte) (int, error) {
-		progress.Done += int64(len(p))
-		return buffered.Write(p)
-	})
+func (f *fetcher) writeRelayLog(ctx context.Context, segments []segment, directory string) error {
+	f.relay = &relayWriter{format: f.format, directory: directory}
+	defer f.relay.Close()
 	for _, s := range segments {
-		if f.report(progress); s.idle || f.stopped {
+		if f.report(archive.Progress{Step: archive.StepLogs, Done: f.relay.bytes}); s.idle || f.stopped {
 			continue
 		}
-		if err := readSegment(ctx, f.format, f.store, s.name, func(h header, content *bufio.Reader) error { return f.copySegment(h, content, out) }); err != nil {
+		if err := readSegment(ctx, f.format, f.store, s.name, f.copySegment); err != nil {
 			return err
 		}
 	}
@@ -238,10 +230,10 @@ func (f *fetcher) writeRelayLog(ctx context.Context, segments []segment, path st
 		return fmt.Errorf("%w: the transaction %s did not commit between %s and %s", ErrUnreachable, f.target.BeforeTransaction,
 			f.backup.FinishedAt.Format(time.RFC3339Nano), f.target.Time.Format(time.RFC3339Nano))
 	}
-	return errors.Join(buffered.Flush(), file.Close())
+	return f.relay.Close()
 }
 
-func (f *fetcher) copySegment(h header, content *bufio.Reader, out io.Writer) error {
+func (f *fetcher) copySegment(h header, content *bufio.Reader) error {
 	if missing := h.start.Subtract(f.end); len(missing) > 0 {
 		return fmt.Errorf("%w: the transactions up to GTID %.200s are missing before the segment", ErrUnreachable, f.format.FormatSet(missing))
 	}
@@ -257,9 +249,9 @@ func (f *fetcher) copySegment(h header, content *bufio.Reader, out io.Writer) er
 			return nil
 		}
 		if b.copyTo = nil; !has(f.end, c.GTID) {
-			b.copyTo, f.lastCommit = out, c.time()
+			b.copyTo, f.lastCommit = f.relay, c.time()
 			f.format.add(f.end, c.GTID)
-			if err := f.writePreamble(b.preamble, out); err != nil {
+			if err := f.relay.continueWith(b.preamble); err != nil {
 				return err
 			}
 		}
@@ -268,19 +260,4 @@ func (f *fetcher) copySegment(h header, content *bufio.Reader, out io.Writer) er
 		}
 	}
 	return nil
-}
-
-// writePreamble begins the relay log, and repeats the format description when the server's version changes.
-func (f *fetcher) writePreamble(preamble []byte, out io.Writer) (err error) {
-	const versionEnd = len(magic) + headerSize + 2 + 50
-	version := func(p []byte) []byte { return p[min(len(p), len(magic)+headerSize):min(len(p), versionEnd)] }
-	if f.preamble == nil {
-		if _, err = out.Write(preamble); err == nil && f.format.RelayLogPrevious != nil {
-			_, err = out.Write(encodeEvent(f.format.PreviousEvent, f.format.RelayLogPrevious))
-		}
-	} else if !bytes.Equal(version(f.preamble), version(preamble)) {
-		_, err = out.Write(preamble[len(magic):])
-	}
-	f.preamble = preamble
-	return err
 }

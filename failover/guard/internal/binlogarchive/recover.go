@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -104,7 +105,7 @@ func (r *recovery) apply(ctx context.Context, db *server.Client, p pending, repo
 			return err
 		}
 	}
-	err := r.dialect.Replay(ctx, db, filepath.Base(relayLog), p.from)
+	err := r.dialect.Replay(ctx, db, p.file, p.offset)
 	if err == nil {
 		err = r.awaitReplayed(ctx, db, p, report)
 	}
@@ -118,10 +119,12 @@ func (r *recovery) apply(ctx context.Context, db *server.Client, p pending, repo
 func (r *recovery) prepareFiles() error {
 	index := r.Volume.Path(relayDirectory, "relay.index")
 	// An earlier attempt has added files of its own, and the server may remember them.
-	if info, err := os.Stat(r.Volume.Path(relayLog)); err != nil {
-		return err
-	} else if info.Size() > 0 && !mysqlfamily.Exists(index) {
-		if err := durable.WriteFile(index, []byte(r.Volume.Path(relayLog)+"\n"), 0o600); err != nil {
+	if !mysqlfamily.Exists(index) {
+		var paths []byte
+		for number := range r.plan.RelayFiles {
+			paths = fmt.Appendln(paths, r.Volume.Path(relayDirectory, relayFileName(number+1)))
+		}
+		if err := durable.WriteFile(index, paths, 0o600); err != nil {
 			return err
 		}
 	}
@@ -132,61 +135,80 @@ func (r *recovery) prepareFiles() error {
 	return errors.Join(filepath.WalkDir(r.Data(), own), filepath.WalkDir(r.Volume.Path(restoreDirectory), own))
 }
 
-// pending is the part of the relay log that the server has not applied. It is zero if there is none.
+// pending is the part of the relay log that the server has not applied. Its last is zero if there is none.
 type pending struct {
-	from, to int64
-	last     GTID
+	// file and offset are its beginning.
+	file   string
+	offset int64
+	last   GTID
+	// bytesBefore has the size of the relay log before each file, and bytes is the whole size.
+	bytesBefore map[string]int64
+	bytes       int64
 }
 
-// findPending also proves that the relay log reaches the target, because the SQL thread would wait forever at an early end.
+// findPending also proves that the relay log reaches the target.
 func (r *recovery) findPending(ctx context.Context, db *server.Client) (p pending, _ error) {
 	format := r.dialect.Format
 	reached, backupErr := format.ParseSet(r.plan.Backup)
 	end, endErr := format.ParseSet(r.plan.End)
 	applied, err := r.dialect.Applied(ctx, db)
-	if err := errors.Join(backupErr, endErr, err); err != nil || reached.Contains(end) {
+	if err := errors.Join(backupErr, endErr, err); err != nil {
 		return p, err
 	}
-	file, err := nofollow.Open(r.Volume.Path(relayLog))
-	if err != nil {
-		return p, err
-	}
-	defer file.Close()
-	s := newScanner(format, file, 0)
-	if _, err = s.preamble(); err == nil {
-		err = s.each(func(t transaction) bool {
+	p.bytesBefore = map[string]int64{}
+	for number := range r.plan.RelayFiles {
+		name := relayFileName(number + 1)
+		size, err := scanRelayFile(format, r.Volume.Path(relayDirectory, name), func(t transaction) bool {
 			if format.add(reached, t.GTID); !applied(t.GTID) {
-				if p.to, p.last = t.end, t.GTID; p.from == 0 {
-					p.from = t.start
+				if p.last = t.GTID; p.file == "" {
+					p.file, p.offset = name, t.start
 				}
 			}
 			return ctx.Err() == nil
 		})
+		if err := errors.Join(err, ctx.Err()); err != nil {
+			return p, fmt.Errorf("cannot read the relay log file %s: %w", name, err)
+		}
+		p.bytesBefore[name], p.bytes = p.bytes, p.bytes+size
 	}
-	if err = errors.Join(err, ctx.Err()); err == nil && !reached.Contains(end) {
-		err = errDamaged
-	}
-	if err != nil {
-		return p, fmt.Errorf("%w: cannot read %s: %w", ErrUnreachable, file.Name(), err)
+	if missing := end.Subtract(reached); len(missing) > 0 {
+		return p, fmt.Errorf("%w: the relay log lacks the transactions up to GTID %.200s", ErrUnreachable, format.FormatSet(missing))
 	}
 	return p, nil
 }
 
+func scanRelayFile(format Format, path string, visit func(transaction) bool) (size int64, _ error) {
+	file, err := nofollow.Open(path)
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	s := newScanner(format, file, 0)
+	if _, err = s.preamble(); err == nil {
+		err = s.each(visit)
+	}
+	return s.offset, err
+}
+
 func (r *recovery) awaitReplayed(ctx context.Context, db *server.Client, p pending, report func(archive.Progress)) error {
 	return mysqlfamily.Every(ctx, mysqlfamily.PollInterval, func() (bool, error) {
-		// The status comes first, so the applied transactions are final if the thread has stopped.
+		// The status comes first, so the applied transactions are final if the thread has stopped or is idle.
 		status, statusErr := db.Row(ctx, "SHOW REPLICA STATUS")
 		applied, err := r.dialect.Applied(ctx, db)
 		if err := errors.Join(statusErr, err); err != nil {
 			return false, err
 		}
-		progress := archive.Progress{Step: archive.StepReplay, Done: min(status.Int("Relay_Log_Pos"), p.to), Total: p.to}
-		if applied(p.last) { // The thread applies one transaction after the other.
-			progress.Done = p.to
-		} else if status["Slave_SQL_Running"]+status["Replica_SQL_Running"] != "Yes" {
+		thread := func(column string) string { return status["Slave_SQL_"+column] + status["Replica_SQL_"+column] }
+		done := min(p.bytesBefore[filepath.Base(status["Relay_Log_File"])]+status.Int("Relay_Log_Pos"), p.bytes)
+		switch {
+		case applied(p.last): // The thread applies one transaction after the other.
+			done = p.bytes
+		case thread("Running") != "Yes":
 			return false, fmt.Errorf("%w: the replication SQL thread has stopped: %s", ErrUnreachable, redact(status["Last_SQL_Error"]))
+		case strings.Contains(thread("Running_State"), "has read all relay log"):
+			return false, fmt.Errorf("%w: the server has not applied the transaction %s", ErrUnreachable, r.dialect.Format.formatGTID(p.last))
 		}
-		report(progress)
+		report(archive.Progress{Step: archive.StepReplay, Done: done, Total: p.bytes})
 		return applied(p.last), nil
 	})
 }
@@ -206,11 +228,8 @@ func (r *recovery) serve(ctx context.Context, ready func(time.Time)) error {
 	if err := durable.WriteFile(r.Volume.Path(adminOptions), []byte(options), 0o600); err != nil {
 		return err
 	}
-	if mysqlfamily.Exists(r.Volume.Path(relayLog)) {
-		if err := d.Exec(ctx, "RESET REPLICA ALL"); err != nil {
-			return fmt.Errorf("cannot remove the relay log: %w", err)
-		}
-		_ = os.Remove(r.Volume.Path(relayLog)) // The server has usually deleted it.
+	if err := d.Exec(ctx, "RESET REPLICA ALL"); err != nil {
+		return fmt.Errorf("cannot remove the relay log: %w", err)
 	}
 	ready(r.plan.LastCommit)
 	select {
