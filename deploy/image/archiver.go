@@ -37,7 +37,8 @@ func Archiver(compression int, guard []byte, packages string) (v1.Image, error) 
 	if err != nil {
 		return nil, err
 	}
-	configured, err := mutate.Config(base, v1.Config{Entrypoint: []string{"/tripod-guard"}, Env: []string{"PATH=/:/usr/bin", "SSL_CERT_FILE=/" + caBundle}, WorkingDir: "/"})
+	environment := []string{"PATH=/:/usr/bin", "SSL_CERT_FILE=/" + caBundle}
+	configured, err := mutate.Config(base, v1.Config{Entrypoint: []string{"/tripod-guard"}, Env: environment, WorkingDir: "/"})
 	if err != nil {
 		return nil, fmt.Errorf("cannot configure image: %w", err)
 	}

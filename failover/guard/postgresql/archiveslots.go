@@ -28,7 +28,8 @@ func (u *upkeep) dropOrphanedArchiveSlots(ctx context.Context, started time.Time
 	if report, err := os.Stat(u.volume.Path(archive.StatusFile)); err != nil || time.Since(report.ModTime()) < archiverAbsence {
 		return nil // A new sidecar creates its slots before its first report.
 	}
-	if _, err := u.ask(ctx, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE starts_with(slot_name, '"+ArchiveSlotPrefix+"')"); err != nil {
+	const drop = "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE starts_with(slot_name, '" + ArchiveSlotPrefix + "')"
+	if _, err := u.ask(ctx, drop); err != nil {
 		return fmt.Errorf("cannot drop the replication slots of a removed archiver: %w", err)
 	}
 	return nil

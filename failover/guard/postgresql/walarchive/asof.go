@@ -25,7 +25,8 @@ func serveAsOf(ctx context.Context, store bucket.Bucket) (view archive.Store, st
 	if err != nil {
 		return view, nil, err
 	}
-	view = archive.Store{Endpoint: "http://" + listener.Addr().String(), Bucket: strings.ToLower(rand.Text()), Region: "none", AccessKeyID: "none", SecretAccessKey: "none"}
+	view = archive.Store{Endpoint: "http://" + listener.Addr().String(), Bucket: strings.ToLower(rand.Text()),
+		Region: "none", AccessKeyID: "none", SecretAccessKey: "none"}
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		// A restore lists only a stanza's history files, and Ship stores none.
 		if strings.Trim(request.URL.Path, "/") == view.Bucket && request.URL.Query().Has("list-type") {

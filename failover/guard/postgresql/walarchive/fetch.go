@@ -149,7 +149,8 @@ func (r *repository) fetchBackup(ctx context.Context, b backup, report func(arch
 	}
 	report(archive.Progress{Step: archive.StepBackup, Total: b.Bytes})
 	return r.run(ctx, command{name: "restore", stanza: b.Stanza,
-		args: []string{"--pg1-path=" + r.data(), "--set=" + b.Label, "--type=none", "--tablespace-map-all=" + tablespaces, "--process-max=2", "--log-level-console=detail"},
+		args: []string{"--pg1-path=" + r.data(), "--set=" + b.Label, "--type=none", "--tablespace-map-all=" + tablespaces,
+			"--process-max=2", "--log-level-console=detail"},
 		stdout: writerFunc(func(log []byte) {
 			if matches := restoredShare.FindAllSubmatch(log, -1); matches != nil {
 				percent, _ := strconv.ParseFloat(string(matches[len(matches)-1][1]), 64)
@@ -173,7 +174,8 @@ func (r *repository) fetchWAL(ctx context.Context, s span, b backup, isTarget fu
 	report(archive.Progress{Step: archive.StepLogs})
 	err := r.stream(ctx, s, first, func(segment wal.LSN, content []byte) error {
 		end = segment + s.SegmentSize
-		padded := append(content, make([]byte, int(s.SegmentSize)-len(content))...) //nolint:gocritic // content keeps its length for the reader.
+		padded := make([]byte, s.SegmentSize)
+		copy(padded, content)
 		if err := durable.WriteFile(r.data("pg_wal", s.fileName(segment)), padded, 0o600); err != nil {
 			return err
 		}

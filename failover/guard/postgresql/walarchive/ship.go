@@ -203,7 +203,8 @@ func (s *shipper) pushBatch(ctx context.Context, batch []wal.LSN) error {
 			return []string{name}, writeReadable(name, content)
 		}
 		uploads.Go(func() error {
-			return s.run(ctx, command{name: "archive-push", stanza: s.db.owner(segment).Stanza, args: []string{"--compress-level=1"}, asOwner: true, prepare: copySegment})
+			return s.run(ctx, command{name: "archive-push", stanza: s.db.owner(segment).Stanza, args: []string{"--compress-level=1"},
+				asOwner: true, prepare: copySegment})
 		})
 	}
 	return uploads.Wait()

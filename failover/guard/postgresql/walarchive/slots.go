@@ -57,8 +57,8 @@ func (d *driver) Retain(ctx context.Context, config archive.Config) error {
 			err = errors.Join(err, fmt.Errorf("cannot retain WAL for the store %s in the replication slot %s: %w", store.Name, s.name, failed))
 		}
 	}
-	_, dropErr := db.query(ctx, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE starts_with(slot_name, '%s') AND slot_name <> ALL ('{%s}')",
-		postgresql.ArchiveSlotPrefix, strings.Join(wanted, ","))
+	_, dropErr := db.query(ctx, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots "+
+		"WHERE starts_with(slot_name, '%s') AND slot_name <> ALL ('{%s}')", postgresql.ArchiveSlotPrefix, strings.Join(wanted, ","))
 	return errors.Join(err, dropErr)
 }
 
