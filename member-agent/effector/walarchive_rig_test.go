@@ -57,7 +57,6 @@ type journaledInsert struct {
 
 func newWALArchive(f *fleet, servers ...*s3store.Server) *walArchive {
 	f.t.Helper()
-	f.commit(func() { f.lease = time.Minute }) // Backups and restores compete with the agents for CPU.
 	key, err := archive.NewKey()
 	must(f.t, err)
 	a := &walArchive{fleet: f, servers: servers, drivers: map[string]archiver.Driver{}, config: archive.Config{
