@@ -3,7 +3,7 @@ package console
 import (
 	"testing"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -29,7 +29,8 @@ func TestArchivesInChromium(t *testing.T) {
 	browser.Play(t, "../..", "archives", map[string]string{"local": h.local(t), "pictures": *pictures}, func(string) string {
 		h.create(t, `{apiVersion: tripod.dev/v1alpha1, kind: BackupPolicy, metadata: {name: shop, namespace: default},
 			spec: {application: shop, stores: [north, south], continuous: {keySecret: key}, schedules: [{cron: "@daily", keepHours: 336}]}}`)
-		policy := &v1alpha1.BackupPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "shop"}}
+		policy := &unstructured.Unstructured{Object: map[string]any{"apiVersion": v1alpha1.GroupVersion.String(), "kind": "BackupPolicy",
+			"metadata": map[string]any{"namespace": "default", "name": "shop"}}}
 		if err := h.api.Status().Patch(t.Context(), policy, client.RawPatch(types.MergePatchType, []byte(lastKnownArchives))); err != nil {
 			t.Error(err)
 		}

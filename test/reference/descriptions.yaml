@@ -301,6 +301,8 @@ reasons:
   RestoreCheckFailed: A scheduled restore of a continuous archive, or the command of its check, has failed.
   RestoreCheckPassed: A scheduled restore of a continuous archive has passed its check.
   RestoreCheckPending: An archive has not had its first restore check yet.
+  RestorePointFailed: Three attempts in a row to record a restore point of a KeySpace have failed.
+  RestorePointRecorded: The hub records the restore points of a KeySpace again.
   RetentionNotEnforced: A backup store does not enforce the retention that the policy requires.
   Returns: The switchover is being rolled back to its source.
   RevisionCreated: The hub has stored the templates of a staged Placement as a new revision.

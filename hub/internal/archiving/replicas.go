@@ -63,10 +63,12 @@ func (r replica) store(name string) *archive.StoreStatus {
 	return nil
 }
 
-// problem says why the replica's sidecar does not work. It is empty if the sidecar works.
+// problem says why the replica's sidecar does not work. It is empty if the sidecar works. The zero replica stands for a missing primary.
 func (r replica) problem(d *v1alpha1.Dataset) problem {
 	where := "dataset " + d.Name + " in cluster " + r.cluster
 	switch {
+	case r.cluster == "":
+		return problemf(reasonLagging, "dataset %s has no primary, so nothing is archived. See tripodctl apps", d.Name)
 	case !r.connected:
 		return problemf(reasonArchiverSilent, "the agent does not report %s. See tripodctl clusters", where)
 	case r.state == sidecar.StateGuardOutdated:

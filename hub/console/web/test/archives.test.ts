@@ -10,7 +10,7 @@ await play(async () => {
   await person.page.getByText("Tripod has no backup").waitFor({ state: "detached" });
   await person.inspect("archives");
   await person.go("inventory/archives");
-  await person.sees("Not archiving");
+  await person.sees(/Not archiving|Lagging/);
   await person.inspect("archive-list");
   await person.go("audit/compliance");
   await person.sees("db · north");
