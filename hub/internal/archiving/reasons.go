@@ -14,7 +14,7 @@ const (
 	reasonInvalidSecret = "InvalidSecret"
 	// reasonKeyChanged means that the key's Secret no longer holds the key of the existing archives.
 	reasonKeyChanged = "KeyChanged"
-	// reasonUpgradeRequired means that a replica's guard is too old to archive.
+	// reasonUpgradeRequired means that a replica's agent or guard is too old for certificates or for archiving.
 	reasonUpgradeRequired = "UpgradeRequired"
 	// reasonSidecarPending means that a replica's pod has not been restarted with the archiver yet.
 	reasonSidecarPending = "SidecarPending"

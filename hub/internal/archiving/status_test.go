@@ -123,6 +123,14 @@ func TestAHealthyArchiveIsWrittenOnceAMinute(t *testing.T) {
 	}
 }
 
+func TestADatasetWithoutAPrimaryLags(t *testing.T) {
+	w := newWorld(t, noon)
+	w.databases[0].Status.Primary = ""
+	if got := w.status().Archive("db", "south"); got.Reason != reasonLagging {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func TestABackupRequestReachesTheSidecarsOnce(t *testing.T) {
 	w := newWorld(t, noon)
 	w.policy.Status = *w.status()
