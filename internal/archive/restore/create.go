@@ -40,7 +40,7 @@ type Cluster struct {
 // Connect does not contact the cluster.
 func Connect(name string, config *rest.Config) (Cluster, error) {
 	config = rest.CopyConfig(config)
-	config.QPS, config.Burst, config.WarningHandlerWithContext = 100, 200, rest.NoWarnings{}
+	config.QPS, config.WarningHandlerWithContext = -1, rest.NoWarnings{}
 	api, err := kinds.NewClient(config)
 	if err != nil {
 		return Cluster{}, err

@@ -57,7 +57,7 @@ func (c Cluster) Observe(ctx context.Context, r Record) (Status, error) {
 	case !exists:
 		started, err := c.getOwn(ctx, r, r.workload())
 		if started {
-			return Status{Phase: PhaseRestoring, Message: "the pod does not exist yet; see the Events of StatefulSet " + r.Name}, err
+			return Status{Phase: PhaseRestoring, Message: "waiting for the pod of StatefulSet " + r.Name}, err
 		}
 		return Status{Phase: PhaseIncomplete, Message: "the restore has no pod"}, err
 	}
@@ -129,6 +129,9 @@ func statusOf(pod *corev1.Pod) (s Status, running string) {
 	if pod.Status.Phase == corev1.PodSucceeded || check.Terminated != nil && check.Terminated.ExitCode == 0 {
 		s.Phase, s.Message = PhaseSucceeded, ""
 		return s, ""
+	}
+	if slices.ContainsFunc(pod.Status.InitContainerStatuses, func(c corev1.ContainerStatus) bool { return c.State.Terminated != nil }) {
+		s.Message = "" // The pod is between two containers, unless one of them says more.
 	}
 	// The check comes first, because the database is stopped after it.
 	for _, name := range []string{ContainerCheck, "guard", ContainerFetch, ContainerDatabase} {

@@ -56,5 +56,12 @@ func backups() []Scenario {
 		{ID: "S210", Disaster: "An existing database has no backup",
 			Passes: "`tripodctl protect --archive` creates the policy and its key, and both stores become restorable.",
 			Proofs: []Proof{sometimes("TestS210ProtectTurnsArchivingOn")}},
+		{ID: "S211", Disaster: "A user drops a table, and replication drops it everywhere",
+			Passes: "The manual's commands find the transaction, restore the database beside the original, and copy the table back.",
+			variants: []variant{
+				{"The hub's leader dies during a scheduled restore check", "The checks of both stores pass with valid signatures, and leave nothing behind."},
+				{"The hub is down, and every object of a store is overwritten and deleted", "The store's Secret and the key restore the last write."},
+			},
+			Proofs: []Proof{sometimes("TestS211ADroppedTableComesBack")}},
 	}
 }

@@ -59,7 +59,7 @@ func await(ctx context.Context, log io.Writer, cluster restore.Cluster, r restor
 		} else if err != nil {
 			status = restore.Status{Phase: restore.PhaseRestoring, Message: err.Error()}
 		}
-		if status.Phase == restore.PhaseRestoring && status.Message != printed {
+		if status.Phase == restore.PhaseRestoring && status.Message != "" && status.Message != printed {
 			printed = status.Message
 			fmt.Fprintf(log, "%s %s\n", time.Now().UTC().Format(time.TimeOnly), output.OneLine(printed))
 		}
