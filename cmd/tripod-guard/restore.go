@@ -104,7 +104,7 @@ func (f *restoreFlags) transactionsCommand() *cobra.Command {
 		return restorer.WriteTransactions(ctx, driver, store, filter, os.Stdout)
 	})
 	c.Flags().TimeVar(&filter.Since, "since", time.Time{}, []string{time.RFC3339Nano}, "start of the period")
-	c.Flags().TimeVar(&filter.Until, "until", time.Time{}, []string{time.RFC3339Nano}, "end of the period")
+	c.Flags().TimeVar(&filter.Until, "until", time.Time{}, []string{time.RFC3339Nano}, "end of the period (default: the end of the archive)")
 	c.Flags().StringVar(&filter.Match, "match", "", "text that a transaction's summary must contain")
 	c.Flags().IntVar(&filter.Limit, "limit", 100, "number of transactions to print, counted from the end")
 	return c

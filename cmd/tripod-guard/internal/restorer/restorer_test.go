@@ -111,3 +111,22 @@ func TestListHasTheLastMatchingRestorableTransactions(t *testing.T) {
 		t.Errorf("%v, %s", err, &log)
 	}
 }
+
+// lateHistory dates its only commit after the present, as MariaDB's archive can.
+type lateHistory struct{ history }
+
+func (h *lateHistory) Transactions(_ context.Context, _ bucket.Bucket, _, to time.Time, visit func(archive.Transaction)) error {
+	if to.After(time.Now()) {
+		visit(archive.Transaction{ID: "0-1-2", CommittedAt: to})
+	}
+	return nil
+}
+
+func TestListWithoutAnEndHasTheLatestCommit(t *testing.T) {
+	var log bytes.Buffer
+	h := &lateHistory{history{end: func() time.Time { return time.Now().Add(time.Minute) }}}
+	err := WriteTransactions(t.Context(), h, bucket.Bucket{}, Filter{Since: time.Now().Add(-time.Hour), Limit: 1}, &log)
+	if got := restorejob.ParseReports(log.Bytes()); err != nil || len(got) != 2 {
+		t.Errorf("%v, %s", err, &log)
+	}
+}

@@ -1,6 +1,7 @@
 package restorer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -60,6 +61,8 @@ func later(a, b time.Time) time.Time {
 
 // Filter selects transactions.
 type Filter struct {
+	// If Until is zero, the period ends with the archive, once that has reached the present. It does not end with the present,
+	// because MariaDB's archive can date a commit a few seconds late.
 	Since, Until time.Time
 	// Match is text that the summary must contain, in any case.
 	Match string
@@ -69,7 +72,7 @@ type Filter struct {
 
 // WriteTransactions prints the restorable transactions that pass the filter, oldest first.
 func WriteTransactions(ctx context.Context, driver archiver.Restorer, store bucket.Bucket, filter Filter, w io.Writer) error {
-	catalog, err := listThrough(ctx, driver, store, filter.Until)
+	catalog, err := listThrough(ctx, driver, store, cmp.Or(filter.Until, time.Now()))
 	if err != nil {
 		return err
 	}

@@ -124,8 +124,11 @@ func (q *transactionQuery) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	reports, err := s.query(cmd, "transactions", "--since="+restorejob.FormatTime(since), "--until="+restorejob.FormatTime(until),
-		"--match="+q.match, fmt.Sprint("--limit=", q.limit))
+	arguments := []string{"transactions", "--since=" + restorejob.FormatTime(since), "--match=" + q.match, fmt.Sprint("--limit=", q.limit)}
+	if q.until != "" {
+		arguments = append(arguments, "--until="+restorejob.FormatTime(until))
+	}
+	reports, err := s.query(cmd, arguments...)
 	if err != nil {
 		return err
 	}
