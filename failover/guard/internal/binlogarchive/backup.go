@@ -16,7 +16,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"tripod.dev/tripod/failover/guard/internal/dirmode"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/archive"
 	"tripod.dev/tripod/internal/archive/bucket"
@@ -41,6 +40,10 @@ func (d *Driver) backupDirectory(names ...string) string {
 	return filepath.Join(append([]string{d.place.Volume, mysqlfamily.ArchiverBackups}, names...)...)
 }
 
+func (d *Driver) workDirectory(store string) string {
+	return filepath.Join(d.place.Volume, mysqlfamily.ArchiverWorkPrefix+store)
+}
+
 // removeStaleBackupFiles deletes what a killed archiver has left.
 func (d *Driver) removeStaleBackupFiles() error {
 	entries, _ := os.ReadDir(d.backupDirectory()) // It exists only after a backup.
@@ -51,7 +54,7 @@ func (d *Driver) removeStaleBackupFiles() error {
 	}
 	d.mu.Unlock()
 	for _, entry := range entries {
-		errs = append(errs, os.RemoveAll(d.backupDirectory(entry.Name())))
+		errs = append(errs, os.RemoveAll(d.workDirectory(entry.Name())), os.RemoveAll(d.backupDirectory(entry.Name())))
 	}
 	return errors.Join(errs...)
 }
@@ -98,8 +101,8 @@ func (d *Driver) deleteIncompleteBackups(ctx context.Context, store bucket.Bucke
 
 // takeBackup fills the spool and the manifest.
 func (d *Driver) takeBackup(ctx context.Context, parts *spool, m *manifest) error {
-	job := BackupJob{Programs: d.place.Programs, Directory: filepath.Join(parts.directory, "work")}
-	err := d.makeWorkDirectory(job.Directory)
+	job := BackupJob{Programs: d.place.Programs, Directory: d.workDirectory(filepath.Base(parts.directory))}
+	err := errors.Join(os.RemoveAll(parts.directory), os.MkdirAll(parts.directory, 0o700), d.makeWorkDirectory(job.Directory))
 	if err != nil {
 		return err
 	}
@@ -139,15 +142,11 @@ func (d *Driver) restoreArguments(ctx context.Context) ([]string, error) {
 // makeWorkDirectory creates a directory in which the server may write.
 func (d *Driver) makeWorkDirectory(directory string) error {
 	data, statErr := os.Stat(d.data())
-	if err := errors.Join(statErr, os.RemoveAll(filepath.Dir(directory)), os.MkdirAll(directory, 0o700)); err != nil || os.Geteuid() != 0 {
+	if err := errors.Join(statErr, os.RemoveAll(directory), os.Mkdir(directory, 0o700)); err != nil || os.Geteuid() != 0 {
 		return err
 	}
 	owner := data.Sys().(*syscall.Stat_t)
-	err := os.Lchown(directory, int(owner.Uid), int(owner.Gid))
-	for _, parent := range []string{filepath.Dir(directory), d.backupDirectory(), filepath.Dir(d.backupDirectory())} {
-		err = errors.Join(err, dirmode.AllowTraversal(parent))
-	}
-	return err
+	return os.Lchown(directory, int(owner.Uid), int(owner.Gid))
 }
 
 // copyDatabase is the part of a backup that involves the server. It records the backup's GTIDs and its end.

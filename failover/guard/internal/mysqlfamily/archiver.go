@@ -7,6 +7,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -24,6 +25,9 @@ const (
 	RetainedBinlogs = "tripod.retained"
 	// ArchiverBackups is the directory, relative to the volume, for the temporary files of base backups.
 	ArchiverBackups = "archiver/backups"
+	// ArchiverWorkPrefix begins the names of the directories into which the server writes a base backup. The guard's
+	// sandbox lets the server write only below directories that existed when the guard started.
+	ArchiverWorkPrefix = "run/base-backup-"
 
 	// archiverTimeout is how long the files of an archiver outlast its last report.
 	archiverTimeout = time.Hour
@@ -74,7 +78,8 @@ func pruneArchiverFiles(volume string, now time.Time) error {
 		return nil
 	}
 	links, err := SeriesIn(filepath.Join(volume, "data"), RetainedBinlogs)
-	for _, path := range append(links, filepath.Join(volume, ArchiverBackups)) {
+	work, _ := filepath.Glob(filepath.Join(volume, ArchiverWorkPrefix+"*")) // The pattern is valid.
+	for _, path := range slices.Concat(links, work, []string{filepath.Join(volume, ArchiverBackups)}) {
 		err = errors.Join(err, os.RemoveAll(path))
 	}
 	return err
