@@ -21,7 +21,7 @@ func TestAnAddressOfAnotherNodeIsReported(t *testing.T) {
 	cluster := pods.New(fake.NewClientset(node("own", "192.0.2.1"), node("other", "192.0.2.2"),
 		&appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "db"}},
 		&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "db-0", UID: "1"}, Spec: corev1.PodSpec{NodeName: "own"}}))
-	e := maintainer{&Effector{cfg: Config{Cluster: "north-1", Pods: cluster}}}
+	e := maintainer{&Effector{grants: &grants{}, cfg: Config{Cluster: "north-1", Pods: cluster}}}
 	for address, want := range map[string]bool{"192.0.2.1:30432": false, "192.0.2.2:30432": true, "192.0.2.100:5432": false} {
 		var s replica
 		if _, err := e.observePod(t.Context(), &s, &agentv1.RoleGrant{Dataset: &agentv1.DatasetKey{Namespace: "pay", Name: "db"},
