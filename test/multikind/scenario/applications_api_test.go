@@ -3,6 +3,7 @@ package scenario
 import (
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -151,8 +152,11 @@ var giteaAPI = webAPI{
 		var attachments []struct{ UUID string }
 		err := c.call(ctx, "GET "+giteaRepository+"/issues/1/assets", "", &attachments)
 		for _, a := range attachments {
-			if content := ""; c.call(ctx, "GET /attachments/"+a.UUID, "", &content) == nil {
+			var content string
+			if err := c.call(ctx, "GET /attachments/"+a.UUID, "", &content); err == nil {
 				keys = append(keys, content)
+			} else if errors.As(err, new(*url.Error)) { // Only Gitea's answer shows that a file is lost.
+				return nil, err
 			}
 		}
 		return keys, err

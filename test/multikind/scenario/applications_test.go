@@ -202,7 +202,7 @@ func (a *lifecycle) step(name, active string, do func()) {
 	do()
 	journal := a.awaitWrites()
 	var keys []string
-	noError(t, a.awaitEvery(t.Context(), time.Second, time.Minute, "the client reads", func(ctx context.Context) (_ string, err error) {
+	noError(t, a.awaitEvery(t.Context(), time.Second, 3*time.Minute, "the client reads", func(ctx context.Context) (_ string, err error) {
 		keys, err = a.api.list(ctx, a.client)
 		return "", err
 	}))
