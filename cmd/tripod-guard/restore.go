@@ -46,7 +46,7 @@ func restoreCommand() *cobra.Command {
 	fs.StringVar(&f.place.Programs, "programs", "", "directory with the database's binaries in this container")
 	fs.StringVar(&f.place.Scratch, "scratch", os.TempDir(), "directory for temporary files")
 	c.AddCommand(f.command("fetch", "Download a base backup and the log up to the target", f.fetch), f.serveCommand(),
-		f.command("list", "Print the base backups and the restorable intervals", f.list), f.transactionsCommand())
+		f.command("list", "Print the base backups and the restorable intervals", f.list), f.transactionsCommand(), f.pointCommand())
 	return c
 }
 
@@ -107,6 +107,23 @@ func (f *restoreFlags) transactionsCommand() *cobra.Command {
 	c.Flags().TimeVar(&filter.Until, "until", time.Time{}, []string{time.RFC3339Nano}, "end of the period (default: the end of the archive)")
 	c.Flags().StringVar(&filter.Match, "match", "", "text that a transaction's summary must contain")
 	c.Flags().IntVar(&filter.Limit, "limit", 100, "number of transactions to print, counted from the end")
+	return c
+}
+
+func (f *restoreFlags) pointCommand() *cobra.Command {
+	var until time.Time
+	c := f.command("point", "Print the last restore point of a KeySpace up to a time", func(ctx context.Context, _ archiver.Restorer) error {
+		store, _, err := restorer.Open(f.job)
+		if err != nil {
+			return err
+		}
+		point, err := archiver.FindPoint(ctx, store, until)
+		if err != nil {
+			return err
+		}
+		return restorejob.Report{Point: &point}.Write(os.Stdout)
+	})
+	c.Flags().TimeVar(&until, "until", time.Time{}, []string{time.RFC3339Nano}, "latest time of the point")
 	return c
 }
 

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 	"time"
 
 	"tripod.dev/tripod/internal/archive"
@@ -49,6 +51,27 @@ func (u *pointUploader) upload(ctx context.Context) error {
 		u.uploaded = entry.Name()
 	}
 	return nil
+}
+
+// FindPoint returns the last restore point up to a time.
+func FindPoint(ctx context.Context, b bucket.Bucket, until time.Time) (point archive.Point, _ error) {
+	objects, err := b.List(ctx, archive.PointPrefix)
+	if err != nil {
+		return point, err
+	}
+	var earliest time.Time
+	for _, o := range slices.Backward(objects) {
+		if at, ok := archive.PointTime(o.Name); ok && !at.After(until) {
+			err := b.GetJSON(ctx, o.Name, &point)
+			return point, err
+		} else if ok {
+			earliest = at
+		}
+	}
+	if earliest.IsZero() {
+		return point, fmt.Errorf("the archive of Dataset %s has no restore points. The hub records them only while every cell of a KeySpace is archived", b.ID.Dataset)
+	}
+	return point, fmt.Errorf("the earliest restore point is from %s", earliest.Format(time.RFC3339Nano))
 }
 
 // expirePoints deletes the restore points before a time.

@@ -32,6 +32,7 @@ type Report struct {
 	Ready       *Ready               `json:"ready,omitempty"`
 	Catalog     *archive.Catalog     `json:"catalog,omitempty"`
 	Transaction *archive.Transaction `json:"transaction,omitempty"`
+	Point       *archive.Point       `json:"point,omitempty"`
 	// Omitted counts the earlier transactions that a list lacks because of its limit.
 	Omitted int `json:"omitted,omitempty"`
 }

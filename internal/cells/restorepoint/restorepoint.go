@@ -59,11 +59,9 @@ func (r Recorder) Record(ctx context.Context, point archive.Point) (_ archive.Po
 	if err != nil {
 		return point, pause, err
 	}
-	// A restore reads the points of all cells, so one copy is enough.
-	if _, failures := step(cellcommand.SpoolPoint, stepTimeout, encoded); !slices.Contains(failures, nil) {
-		return point, pause, errors.Join(failures...)
-	}
-	return point, pause, nil
+	// Each copy is valid by itself, but a restore may start from any cell's archive.
+	_, failures := step(cellcommand.SpoolPoint, stepTimeout, encoded)
+	return point, pause, errors.Join(failures...)
 }
 
 func failed(failures []error) bool { return errors.Join(failures...) != nil }

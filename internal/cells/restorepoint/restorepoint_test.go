@@ -97,7 +97,7 @@ func TestAPointIsSpooledOnlyIfAllCellsWerePausedAtOnce(t *testing.T) {
 			}
 		})
 	}
-	if recorded < seeds/4 || recorded > seeds*9/10 {
+	if recorded < seeds/5 || recorded > seeds*9/10 {
 		t.Errorf("%d of %d attempts succeeded, so the simulation does not cover both outcomes", recorded, seeds)
 	}
 }

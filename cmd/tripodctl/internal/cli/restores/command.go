@@ -31,7 +31,7 @@ is not changed. The command uses your permissions in the cluster. If it is inter
 
 var (
 	targetFlags  = []string{"at", "before-transaction", "before-release", "latest"}
-	archiveFlags = []string{"store", "image", "store-file", "key-file", "as-of", "uid", "storage-class", "size"}
+	archiveFlags = []string{"store", "image", "store-file", "key-file", "as-of", "uid", "storage-class", "size", "all-cells"}
 	// runFlags belong to the restore of a Velero backup.
 	runFlags = []string{"from", "plan", "key", "reason", "change", "break-glass", "until-asked"}
 )
@@ -40,7 +40,7 @@ var (
 type request struct {
 	sourceFlags
 	at, transaction, release, storageClass, size string
-	latest                                       bool
+	latest, allCells                             bool
 }
 
 // Extend adds point-in-time restores to the command that restores Velero backups. They share its flags --to, --detach, --dry-run, --timeout and --output.
@@ -51,6 +51,7 @@ func Extend(c *cobra.Command, conn *hubconn.Connection) *cobra.Command {
 	fs.StringVar(&r.transaction, "before-transaction", "", "restore to just before this XID or GTID; with --at, the search for it starts at that time")
 	fs.StringVar(&r.release, "before-release", "", "restore to just before the first migration of this ReleaseOrder")
 	fs.BoolVar(&r.latest, "latest", false, "restore to the end of the archive")
+	fs.BoolVar(&r.allCells, "all-cells", false, "restore all cells of the Dataset's KeySpace, to their last common restore point up to the target")
 	fs.StringVar(&r.storageClass, "storage-class", "", "the StorageClass of the new volume (default: the original's, or else the cluster's default)")
 	fs.StringVar(&r.size, "size", "", "the size of the new volume, such as 200Gi (default: the original's, and at least twice the base backup's)")
 	r.addTo(c)
@@ -116,6 +117,9 @@ func (r *request) run(cmd *cobra.Command, argument string) error {
 	target, err := r.target(cmd, dataset.Namespace)
 	if err != nil {
 		return err
+	}
+	if r.allCells {
+		return r.restoreCells(f, dataset, target, dryRun)
 	}
 	if dryRun && f.direct {
 		return errors.New("--dry-run is not possible with --store-file, because only a pod can list the archive's intervals")

@@ -35,6 +35,8 @@ type follower struct {
 	direct, detach bool
 	timeout        time.Duration
 	format         string
+	// collect, if set, receives each result instead of the JSON output.
+	collect func(summary)
 }
 
 // command returns the command line of a subcommand for a restore.
@@ -104,9 +106,13 @@ func (f follower) follow(cluster restore.Cluster, r restore.Record) error {
 }
 
 func (f follower) print(s summary, text func()) error {
-	if f.format == "json" {
+	if f.collect != nil {
+		f.collect(s)
+	}
+	if f.format != "json" {
+		text()
+	} else if f.collect == nil {
 		return output.JSON(f.cmd.OutOrStdout(), s)
 	}
-	text()
 	return nil
 }

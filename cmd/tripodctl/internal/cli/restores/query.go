@@ -24,6 +24,8 @@ const (
 	maxTransactions = 5000
 )
 
+var errNoResult = errors.New("the log of the pod that read the archive has no result. Repeat the command")
+
 // query reads the archive in a temporary pod, because only the database's tools can parse it.
 func (s *source) query(cmd *cobra.Command, arguments ...string) (_ []restorejob.Report, err error) {
 	ctx, plan := cmd.Context(), s.plan
@@ -63,7 +65,7 @@ func (s *source) list(cmd *cobra.Command) (archive.Catalog, error) {
 			return *report.Catalog, nil
 		}
 	}
-	return archive.Catalog{}, cmp.Or(err, errors.New("the log of the pod that read the archive has no result. Repeat the command"))
+	return archive.Catalog{}, cmp.Or(err, errNoResult)
 }
 
 // transactionQuery is the command `restore transactions`.
