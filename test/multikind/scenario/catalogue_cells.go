@@ -13,6 +13,9 @@ func cellScenarios() []Scenario {
 			Passes: "The first Job waits until the moved rows are deleted. The order resumes with the second cell, and the move waits until the last " +
 				"cell is migrated. No transfer is lost, duplicated or misplaced.",
 			Proofs: []Proof{sometimes("TestS190AMigrationReachesEveryCell")}},
+		{ID: "S212", Disaster: "Three archived cells are restored to a moment at which transfers between them were under way",
+			Passes: "The restore points fail no request. In the restored cells, every credit has its debit, and every other debit is in an outbox.",
+			Proofs: []Proof{sometimes("TestS212CellsAreRestoredToOnePoint")}},
 		{ID: "S191", Disaster: "The databases of pgbench and TPC-C are assessed and split into three cells under load; the source loses power during a move",
 			Passes: "The manual's commands work as written. Every acknowledged transaction exists once, a transaction for two cells is refused whole, and " +
 				"TPC-C's consistency checks pass on the union of the cells.",

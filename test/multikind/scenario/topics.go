@@ -18,7 +18,7 @@ var topics = []struct{ title, feature, scenarios string }{
 	{"The hub fails", "hub",
 		"S10 S11 S21 S36 S83 S84 TestFullDiskUnderTheHubsLeader TestEmptiedDiskUnderAHubMember TestOldCopyUnderAHubMember TestAClusterOnTheHubsStore"},
 	{"A region is lost", "region", "S9 S151 S152 S153 S154 S155 S156 S157"},
-	{"Cells", "cells", "S107 S108 S190 S191"},
+	{"Cells", "cells", "S107 S108 S190 S191 S212"},
 	{"Switchovers, drills and maintenance", "runs", "S17 S18 S19 S23 S40 S41 S86 S200"},
 	{"Approvals, plans and automation", "runs", "S22 S26 S27 S30 S31 S32 S33 S34 S35 S42 S43 S44 TestATeamMovesItsOwnApplication"},
 	{"Faulty pods and nodes", "isolation", "S130 S131 S132 S133 S134 S135 S136"},
