@@ -151,6 +151,8 @@ func TestCellsRestoreToConsistentPoints(t *testing.T) {
 		})
 		if credits, transfers := cells.creditsWithoutDebit(t, point); credits > 0 || i > 0 && transfers == 0 {
 			t.Errorf("point %d has %d credits without a debit in %d transfers", i, credits, transfers)
+		} else {
+			t.Logf("point %d has %d consistent transfers", i, transfers)
 		}
 	}
 

@@ -40,7 +40,6 @@ var notRunVerbatim = map[section]string{
 	{"release-orders", ""}:                           "S110, test/console and cmd/tripodctl/internal/cli/releases",
 	{"required-approvals", ""}:                       "test/access",
 	{"restore", "MySQL"}:                             "S211 runs the same steps with PostgreSQL",
-	{"restore", "MariaDB"}:                           "S211 runs the same steps with PostgreSQL",
 	{"runs", "Attest that a cluster is powered off"}: "S16",
 	{"runs", "When the target cannot take over"}:     "S20",
 	{"scenarios", ""}:                                "the commands run the tests",

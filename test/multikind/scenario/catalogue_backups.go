@@ -62,6 +62,6 @@ func backups() []Scenario {
 				{"The hub's leader dies during a scheduled restore check", "The checks of both stores pass with valid signatures, and leave nothing behind."},
 				{"The hub is down, and every object of a store is overwritten and deleted", "The store's Secret and the key restore the last write."},
 			},
-			Proofs: []Proof{sometimes("TestS211ADroppedTableComesBack")}},
+			Proofs: []Proof{sometimes("TestS211ADroppedTableComesBack"), sometimes("TestS211ADroppedTableComesBackOnMariaDB")}},
 	}
 }

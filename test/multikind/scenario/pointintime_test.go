@@ -47,6 +47,29 @@ func TestS211ADroppedTableComesBack(t *testing.T) {
 	f.restoreFromFiles(t, key)
 }
 
+// S211 with MariaDB, whose restore downloads with the database's own image.
+func TestS211ADroppedTableComesBackOnMariaDB(t *testing.T) {
+	f := mariadbFleet(t)
+	f.addDefaultStorage(t)
+	f.archiveLedger(t, northernCenters[0])
+	primary, standby, _ := f.pair(t)
+	query := func(center, statement string) (string, error) {
+		return f.execInDatabase(t.Context(), center, "mariadb", "-NBS", "/var/lib/tripod-db/run/mariadb.sock", "ledger", "-e", statement)
+	}
+	must(t)(query(primary, "CREATE TABLE payee (id serial); INSERT INTO payee VALUES (), (), (); DROP TABLE payee"))
+	drops := strings.Split(strings.TrimSpace(f.follows(t, "restore", "Find the moment", "--match drop", "--match 'drop table'")), "\n")
+	pairs := []string{exampleTransaction, strings.Fields(drops[len(drops)-1])[0], "north-2", standby, "north-1", primary,
+		"payee.sql", filepath.Join(t.TempDir(), "payee.sql")}
+	pairs = append(pairs, exampleRestore, restoreName.FindString(f.follows(t, "restore", "Restore", pairs...)))
+	defer f.follows(t, "restore", "Delete a restore", pairs...)
+	f.follows(t, "restore", "MariaDB", pairs...)
+	noError(t, f.await(t.Context(), time.Minute, "the standby has the table again", func(context.Context) (string, error) {
+		rows, err := query(standby, "SELECT count(*) FROM payee")
+		return strings.TrimPrefix(strings.TrimSpace(rows)+" rows", "3 rows"), err
+	}))
+	must(t)(query(primary, "DROP TABLE payee"))
+}
+
 func (f *Fleet) addDefaultStorage(t *testing.T) {
 	noError(t, f.AddStorage(t.Context()))
 	for _, cluster := range f.others() {

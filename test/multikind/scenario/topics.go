@@ -49,7 +49,7 @@ var programs = []struct{ target, scenarios string }{
 	{"miniflux", "S195 S196 S200"},
 	{"otlp-receiver", "S69"},
 	{"policy-controller", "S200 S208 S209 S211"},
-	{"s3-server", "S210 S211"},
+	{"s3-server", "S210 S211 S212"},
 	{"velero", "S56 S57 S58 S59 S62 S120 S121 S203"},
 }
 
