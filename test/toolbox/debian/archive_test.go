@@ -58,7 +58,7 @@ func pinOf(content []byte) []Package {
 
 func TestAPackageIsUnpackedIntoAMergedUsr(t *testing.T) {
 	content := deb(tar.Header{Typeflag: tar.TypeDir, Name: "./bin/", Mode: 0o755}, regular("./bin/hello"), regular("./usr/share/doc/hello"),
-		tar.Header{Typeflag: tar.TypeLink, Name: "./bin/hi", Linkname: "./bin/hello"})
+		regular("./usr/share/doc/libhello/copyright"), tar.Header{Typeflag: tar.TypeLink, Name: "./bin/hi", Linkname: "./bin/hello"})
 	files := fstest.MapFS{"pool/hello_1+b1.deb": {Data: content}}
 	archive, _ := serve(t, files)
 	root := t.TempDir()
@@ -73,6 +73,9 @@ func TestAPackageIsUnpackedIntoAMergedUsr(t *testing.T) {
 	}
 	if _, err := os.Stat(filepath.Join(root, "usr/share/doc/hello")); err == nil {
 		t.Error("documentation was unpacked")
+	}
+	if _, err := os.Stat(filepath.Join(root, "usr/share/doc/libhello/copyright")); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -121,7 +121,12 @@ func dataMember(deb *bufio.Reader) (io.Reader, error) {
 
 func extractEntry(root *os.Root, header *tar.Header, content io.Reader) error {
 	name := path.Clean(header.Name)
-	if _, merged := mergedLinks[name]; merged || name == "." || skipped(name) {
+	// The archiver's image is distributed, so it needs the licenses of its packages.
+	if isLicense, _ := path.Match("usr/share/doc/*/copyright", name); isLicense && header.Typeflag == tar.TypeReg {
+		if err := makeDirectory(root, path.Dir(name), 0o755); err != nil {
+			return err
+		}
+	} else if _, merged := mergedLinks[name]; merged || name == "." || skipped(name) {
 		return nil
 	}
 	if header.Typeflag == tar.TypeDir {
