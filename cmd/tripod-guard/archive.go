@@ -48,6 +48,7 @@ func archiveRunCommand() *cobra.Command {
 	fs.IntVar(&place.Port, "port", 5432, "port of the database")
 	fs.StringVar(&place.Programs, "programs", "", "directory with the database's binaries in this container")
 	fs.StringVar(&place.Scratch, "scratch", os.TempDir(), "directory for files with credentials, which the database's container must not mount")
-	fs.StringVar(&sidecar.ConfigFile, "config", "/etc/tripod-archive/config.json", "file with the stores, the key and the schedules; it is read again every few seconds")
+	fs.StringVar(&sidecar.ConfigFile, "config", "/etc/tripod-archive/config.json",
+		"file with the stores, the key and the schedules; it is read again every few seconds")
 	return c
 }

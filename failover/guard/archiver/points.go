@@ -69,7 +69,8 @@ func FindPoint(ctx context.Context, b bucket.Bucket, until time.Time) (point arc
 		}
 	}
 	if earliest.IsZero() {
-		return point, fmt.Errorf("the archive of Dataset %s has no restore points. The hub records them only while every cell of a KeySpace is archived", b.ID.Dataset)
+		return point, fmt.Errorf("the archive of Dataset %s has no restore points. The hub records them only while every cell of a KeySpace is archived",
+			b.ID.Dataset)
 	}
 	return point, fmt.Errorf("the earliest restore point is from %s", earliest.Format(time.RFC3339Nano))
 }

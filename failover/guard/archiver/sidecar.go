@@ -45,12 +45,12 @@ func (s *Sidecar) Run(ctx context.Context) {
 	s.Tick, s.ListInterval = cmp.Or(s.Tick, defaultTick), cmp.Or(s.ListInterval, defaultListInterval)
 	var failure, writeFailure string
 	repeat(ctx, func() time.Duration {
-		logChange(ctx, s.Log, "cannot archive", &failure, s.configure(ctx))
+		logChange(ctx, s.Log, "apply the configuration", &failure, s.configure(ctx))
 		status := archive.Status{ObservedAt: time.Now(), Error: failure}
 		for _, w := range s.workers {
 			status.Stores = append(status.Stores, w.report())
 		}
-		logChange(ctx, s.Log, "cannot write the status", &writeFailure, writeStatus(s.Volume, status))
+		logChange(ctx, s.Log, "write the status", &writeFailure, writeStatus(s.Volume, status))
 		return s.Tick
 	})
 	for _, w := range s.workers {
@@ -147,12 +147,12 @@ func repeat(ctx context.Context, step func() time.Duration) {
 }
 
 // logChange stores the text of err, which may be nil, and logs it if it is new.
-func logChange(ctx context.Context, log *slog.Logger, message string, text *string, err error) {
+func logChange(ctx context.Context, log *slog.Logger, task string, text *string, err error) {
 	previous := *text
 	if *text = ""; err != nil {
 		*text = err.Error()
 	}
 	if err != nil && *text != previous && ctx.Err() == nil {
-		log.Error(message, "error", err)
+		log.Error("a task of the archiver failed", "task", task, "error", err)
 	}
 }

@@ -91,7 +91,7 @@ func (w *worker) ship(ctx context.Context, config archive.Config) time.Duration 
 			shipment.ArchivedThrough = w.status.ArchivedThrough
 		}
 		w.status.Shipment = shipment
-		logChange(ctx, w.log, "cannot archive the log", &w.status.ShipError, err)
+		logChange(ctx, w.log, "archive the log", &w.status.ShipError, err)
 		if err != nil || !shipment.Primary {
 			w.decidableSince = time.Time{}
 		} else if w.decidableSince.IsZero() {
@@ -135,7 +135,7 @@ func (w *worker) list(ctx context.Context, _ archive.Config) time.Duration {
 		days, _ = w.bucket.LockedDays(call)
 	}
 	w.update(func() {
-		if logChange(ctx, w.log, "cannot read the catalog", &w.status.ListError, err); err == nil {
+		if logChange(ctx, w.log, "read the catalog", &w.status.ListError, err); err == nil {
 			w.status.Catalog, w.status.ListedAt, w.status.LockedDays = catalog, started, days
 		}
 	})
@@ -174,7 +174,7 @@ func (w *worker) maintain(ctx context.Context, config archive.Config) time.Durat
 	}
 	w.notBefore = time.Now().Add(delay)
 	w.update(func() {
-		logChange(ctx, w.log, "cannot maintain the base backups", &w.status.BackupError, err)
+		logChange(ctx, w.log, "maintain the base backups", &w.status.BackupError, err)
 		if changed && !w.decidableSince.IsZero() {
 			w.decidableSince = time.Now()
 		}

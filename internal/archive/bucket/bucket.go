@@ -99,7 +99,8 @@ type Object struct {
 func (b Bucket) List(ctx context.Context, prefix string) ([]Object, error) {
 	var objects []Object
 	newest := map[string]minio.ObjectInfo{}
-	for info := range b.client.ListObjectsIter(ctx, b.Store.Bucket, minio.ListObjectsOptions{Prefix: b.key(prefix), Recursive: true, WithVersions: !b.AsOf.IsZero()}) {
+	options := minio.ListObjectsOptions{Prefix: b.key(prefix), Recursive: true, WithVersions: !b.AsOf.IsZero()}
+	for info := range b.client.ListObjectsIter(ctx, b.Store.Bucket, options) {
 		if info.Err != nil {
 			return nil, b.failed("list", prefix, info.Err)
 		}

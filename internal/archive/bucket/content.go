@@ -40,7 +40,8 @@ func (b Bucket) Put(ctx context.Context, name string, content io.Reader) error {
 		return b.failed("write", name, err)
 	}
 	// A bucket with object lock requires the checksum.
-	_, err = b.client.PutObject(ctx, b.Store.Bucket, b.key(name), failOnUnexpectedEOF(body, size), size, minio.PutObjectOptions{PartSize: partSize, SendContentMd5: true})
+	options := minio.PutObjectOptions{PartSize: partSize, SendContentMd5: true}
+	_, err = b.client.PutObject(ctx, b.Store.Bucket, b.key(name), failOnUnexpectedEOF(body, size), size, options)
 	return b.failed("write", name, err)
 }
 

@@ -150,11 +150,12 @@ func statusOf(pod *corev1.Pod) (s Status, running string) {
 			s.Message = "the pod is not scheduled: " + tail(condition.Message)
 		}
 	}
-	if pod.Status.Phase == corev1.PodFailed {
+	switch {
+	case pod.Status.Phase == corev1.PodFailed:
 		s.Phase, s.Message = PhaseFailed, "the pod has failed: "+tail(pod.Status.Message)
-	} else if check.Running != nil {
+	case check.Running != nil:
 		s.Phase, s.Message = PhaseReady, "running the check's command"
-	} else if len(pod.Spec.Containers) > 0 && pod.Spec.Containers[0].Name == ContainerDatabase && containerStatus(pod, ContainerDatabase).Ready {
+	case len(pod.Spec.Containers) > 0 && pod.Spec.Containers[0].Name == ContainerDatabase && containerStatus(pod, ContainerDatabase).Ready:
 		s.Phase, s.Message = PhaseReady, ""
 	}
 	return s, running

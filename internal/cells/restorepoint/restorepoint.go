@@ -67,7 +67,8 @@ func (r Recorder) Record(ctx context.Context, point archive.Point) (_ archive.Po
 func failed(failures []error) bool { return errors.Join(failures...) != nil }
 
 // sendAll sends a request to all cells at once, and returns their results in the same order.
-func (r Recorder) sendAll(ctx context.Context, timeout time.Duration, cells []archive.PointCell, request cellcommand.Request) ([]cellcommand.Response, []error) {
+func (r Recorder) sendAll(ctx context.Context, timeout time.Duration, cells []archive.PointCell, request cellcommand.Request) (
+	[]cellcommand.Response, []error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	responses, failures := make([]cellcommand.Response, len(cells)), make([]error, len(cells))

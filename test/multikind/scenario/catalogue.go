@@ -48,7 +48,7 @@ func InSlice(test string) bool {
 
 func disasters() []Scenario {
 	return slices.Concat(losses(), controlPlaneFailures(), fencingFailures(), isolationScenarios(),
-		singleFailures(), nodeFailures(), operations(), runbooks(), backups(), databases(), adoption(), volumes(),
+		singleFailures(), nodeFailures(), operations(), runbooks(), backups(), archives(), databases(), adoption(), volumes(),
 		standbys(), applications(), takeovers(), hardening(), viewing(), monitoring(), mariadbs(), verifications(), maintenances(), console(), hubOutages(),
 		multiClusterServices(), inspectionScenarios(), gatewayRoutes(), cellScenarios(), releaseScenarios(), cloudNativePGScenarios(), regionScenarios())
 }

@@ -45,6 +45,11 @@ func backups() []Scenario {
 				{"The application's manifest is applied continuously during a rollback", "The first restore succeeds, and no empty claim is created."},
 			},
 			Proofs: []Proof{sometimes("TestS203RestoresHarmNoExistingVolume")}},
+	}
+}
+
+func archives() []Scenario {
+	return []Scenario{
 		{ID: "S210", Disaster: "A center is lost with the primary of a continuously archived database, and with one of its two stores",
 			Passes: "The failover completes, the lost store is reported, and the other store's restorable interval continues without a gap.",
 			variants: []variant{

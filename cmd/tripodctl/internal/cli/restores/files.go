@@ -228,11 +228,12 @@ func newArchivesCommand() *cobra.Command {
 				return err
 			}
 			found, err := discover(cmd.Context(), job, archive.ID{})
-			if err != nil {
+			switch {
+			case err != nil:
 				return err
-			} else if len(found) == 0 {
+			case len(found) == 0:
 				return fmt.Errorf("the store %s has no archives. Check the key prefix of its Secret. %s", job.Store.Name, asOfAdvice)
-			} else if format == "json" {
+			case format == "json":
 				return output.JSON(cmd.OutOrStdout(), found)
 			}
 			var rows [][]string

@@ -110,7 +110,8 @@ func (l *locator) one(cmd *cobra.Command, argument string) (located, error) {
 
 func newListCommand(conn *hubconn.Connection) *cobra.Command {
 	var format string
-	c := &cobra.Command{Use: "list NAMESPACE", Short: "List the restored databases of a namespace", Args: cobra.ExactArgs(1), Example: "  tripodctl restore list pay"}
+	c := &cobra.Command{Use: "list NAMESPACE", Short: "List the restored databases of a namespace", Args: cobra.ExactArgs(1),
+		Example: "  tripodctl restore list pay"}
 	l := newLocator(c, conn)
 	output.Flag(c, &format, "table", "json")
 	c.RunE = func(cmd *cobra.Command, args []string) error {

@@ -104,11 +104,12 @@ func beforeMigration(order *v1alpha1.ReleaseOrder) (time.Time, error) {
 	}
 	previous := order.Status.StartedAt
 	for _, step := range order.Status.Steps {
-		if step.Type != v1alpha1.ReleaseStepMigration || step.StartedAt == nil {
+		switch {
+		case step.Type != v1alpha1.ReleaseStepMigration || step.StartedAt == nil:
 			previous = cmp.Or(step.FinishedAt, previous)
-		} else if step.Attempt > 1 { // A retry has replaced the step's start time.
+		case step.Attempt > 1: // A retry has replaced the step's start time.
 			return previous.Add(-clockMargin).UTC(), nil
-		} else {
+		default:
 			return step.StartedAt.Add(-clockMargin).UTC(), nil
 		}
 	}
