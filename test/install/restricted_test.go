@@ -108,7 +108,8 @@ func TestShippedPodsMeetTheLevelRestricted(t *testing.T) {
 }
 
 // createsNoPod lists the packages whose pod specs never run.
-var createsNoPod = []string{"failover/driver/restore", "member-agent/internal/release/podupdate", "member-agent/reporter", "placement/internal/imagecontroller"}
+var createsNoPod = []string{"failover/driver/restore", "hub/internal/archiving", "member-agent/internal/release/podupdate", "member-agent/reporter",
+	"placement/internal/imagecontroller"}
 
 func TestEveryPackageThatGeneratesAPodEvaluatesIt(t *testing.T) {
 	generates, evaluates := map[string]bool{}, map[string]bool{}

@@ -24,6 +24,7 @@ import (
 	"tripod.dev/tripod/internal/archive"
 	"tripod.dev/tripod/internal/archive/restorejob"
 	"tripod.dev/tripod/test/multikind/kubeapi"
+	"tripod.dev/tripod/test/restricted"
 )
 
 func must(t *testing.T, err error) {
@@ -48,6 +49,7 @@ func newPlan(t *testing.T, namespace string) *Plan {
 func TestPodIsSeparateFromProduction(t *testing.T) {
 	p := newPlan(t, "pay")
 	pod := p.pod(p.Record())
+	restricted.Require(t, "a restore's pod", &pod.Spec)
 	if _, selected := pod.Labels["app"]; selected {
 		t.Errorf("the pod has the original's label: %v", pod.Labels)
 	}
