@@ -107,9 +107,14 @@ func (f *Fleet) deployJavaClient(t *testing.T, proxyMode string, port int) *shop
 		s.namespace, s.port, f.address("north-1"), f.address("north-2"), proxyMode))
 	s.kubectl(t, "hub", "wait tapp/postgres --for condition=Ready --timeout 3m")
 	s.kubectl(t, "direct-north-1", "create configmap writer --from-file testdata/Writer.java")
-	s.apply(t, "direct-north-1", fmt.Sprintf(javaClient, f.address("north-2")))
-	s.kubectl(t, "direct-north-1", "wait pod/writer --for condition=Ready --timeout 1m")
+	s.restartJavaClient(t)
 	return s
+}
+
+func (s *shop) restartJavaClient(t *testing.T) {
+	s.kubectl(t, "direct-north-1", "delete pod/writer --ignore-not-found --grace-period 1")
+	s.apply(t, "direct-north-1", fmt.Sprintf(javaClient, s.address("north-2")))
+	s.kubectl(t, "direct-north-1", "wait pod/writer --for condition=Ready --timeout 1m")
 }
 
 // S194: HikariCP and pgJDBC run with their default settings, which include no timeout for a result.
@@ -151,6 +156,8 @@ func TestS194ASharedProxySurvivesTheLossOfANode(t *testing.T) {
 		return "", err
 	}))
 	t.Logf("new connections have avoided the lost node after %v", time.Since(loss.Wall))
+	// With a shared proxy, a thread without timeouts hangs if it was waiting for a result from the lost node (docs/services.md).
+	s.restartJavaClient(t)
 	s.repairPool(t)
 	ended := s.waitThroughEachProxy(t)
 	s.wantPoolToSurviveAFailover(t)
