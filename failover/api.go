@@ -59,6 +59,7 @@ type (
 	ProbeOutage = snapshot.ProbeOutage
 	Result      = snapshot.Result
 	Snapshot    = snapshot.Snapshot
+	Staging     = snapshot.Staging
 	Verb        = snapshot.Verb
 	Target      = targets.Target
 )
@@ -149,6 +150,7 @@ const (
 	VerbReclone               = snapshot.VerbReclone
 	VerbRestart               = snapshot.VerbRestart
 	VerbSetSyncSet            = snapshot.VerbSetSyncSet
+	VerbStageRestore          = snapshot.VerbStageRestore
 	VerbUnfencePeer           = snapshot.VerbUnfencePeer
 	VerbWithhold              = snapshot.VerbWithhold
 )

@@ -126,6 +126,9 @@ func (o *order) ofApplication(ctx context.Context) error {
 				to, d.Name, name, strings.Join(membersOf(d), ", "))
 		}
 	}
+	if o.spec.RestoredDatabase != nil {
+		return o.ofRestoredDatabase(datasets)
+	}
 	if o.spec.Backup != "" {
 		return o.ofRestore(ctx, app, datasets)
 	}

@@ -21,7 +21,7 @@ func showAction(a v1alpha1.Action) hubv1.Run_Action {
 }
 
 func actionOf(run *v1alpha1.RecoveryRun) hubv1.Run_Action {
-	if run.Spec.Backup != "" {
+	if run.Spec.RestoreSource() != "" {
 		return hubv1.Run_RESTORE
 	}
 	return showAction(run.Spec.Action)
@@ -74,14 +74,12 @@ func showRun(run *v1alpha1.RecoveryRun, view hubv1.View) *hubv1.Run {
 	spec, st := &run.Spec, &run.Status
 	shown := &hubv1.Run{Name: named(runs, run.Name), Uid: string(run.UID), Action: actionOf(run), Requester: spec.Requester,
 		Application: ApplicationName(spec.Application.Namespace, spec.Application.Name), Plan: named(plans, spec.Plan),
-		Source: spec.From.Name(), Target: run.Destination().Name(), State: stateOf(run), Phase: string(st.Phase), Reason: st.Reason, Message: run.BareMessage(),
+		Source: cmp.Or(spec.RestoreSource(), spec.From.Name()), Target: run.Destination().Name(),
+		State: stateOf(run), Phase: string(st.Phase), Reason: st.Reason, Message: run.BareMessage(),
 		CreateTime: timestamppb.New(run.CreationTimestamp.Time), EndTime: showTime(st.Timeline.FinishedAt), Object: whole(run, view),
 		Maintenance: showMaintenance(run), RequestReason: spec.Reason, ChangeNumber: spec.ChangeNumber, BreakGlass: spec.Override == v1alpha1.OverrideBreakGlass,
 		Rto: showSeconds(st.Measured.RTO()), EstimatedRto: estimatedRTO(run), ConflictingRun: named(runs, st.ConflictingRun),
 		Serving: servingOf(run), ApplicationRto: showSeconds(st.Measured.ApplicationRTO()), ReturnRun: named(runs, st.ReturnRun)}
-	if spec.Backup != "" {
-		shown.Source = spec.Backup
-	}
 	if spec.Slots != nil {
 		showSlotMoves(run, shown)
 	}

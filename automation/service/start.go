@@ -85,7 +85,8 @@ func draft(asked *hubv1.StartRunRequest) (run *v1alpha1.RecoveryRun, err error) 
 	spec := v1alpha1.RecoveryRunSpec{Action: actions[asked.GetAction()],
 		From: v1alpha1.Place{Center: asked.GetFromCenter(), Region: asked.GetFromRegion(), Cluster: asked.GetFromCluster()},
 		To:   v1alpha1.Place{Cluster: asked.GetTo()}, PauseLimitSeconds: int32(asked.GetPauseLimit().GetSeconds()),
-		Plan: optional(plans, "plan", asked.GetPlan()), InsteadOf: optional(runs, "instead_of", asked.GetInsteadOf()), Backup: asked.GetBackup()}
+		Plan: optional(plans, "plan", asked.GetPlan()), InsteadOf: optional(runs, "instead_of", asked.GetInsteadOf()), Backup: asked.GetBackup(),
+		RestoredDatabase: restoredDatabase(asked)}
 	prefix := cmp.Or(spec.Plan, nameOfPlace(spec.From)) + ".ordered-"
 	if spec.Action.Drains() {
 		prefix = nameOfPlace(spec.From) + "." + strings.ToLower(string(spec.Action)) + "-"
@@ -104,7 +105,7 @@ func draft(asked *hubv1.StartRunRequest) (run *v1alpha1.RecoveryRun, err error) 
 	justify(&spec, asked)
 	run = &v1alpha1.RecoveryRun{Spec: spec}
 	run.Annotations = map[string]string{annotationRequest: digest(spec.Action, spec.Plan, spec.From.Center, spec.From.Region,
-		asked.GetTo()+spec.From.Cluster, spec.InsteadOf+spec.Backup, spec.PauseLimit())}
+		asked.GetTo()+spec.From.Cluster, spec.InsteadOf+spec.Backup+asked.GetRestoredDatabase().GetUid(), spec.PauseLimit())}
 	run.Name, err = keyedName(prefix, asked.GetRequestId())
 	return run, err
 }
@@ -128,7 +129,7 @@ func nameOfPlace(p v1alpha1.Place) string {
 }
 
 func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) error {
-	limitErr, place := validatePauseLimit(asked), spec.From.Name() != ""
+	limitErr, restoreErr, place := validatePauseLimit(asked), validateRestore(asked, spec), spec.From.Name() != ""
 	switch {
 	case asked.GetBreakGlass() && strings.TrimSpace(asked.GetReason()) == "":
 		return invalid("reason",
@@ -144,10 +145,8 @@ func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) 
 		return invalid("from_cluster", "from_cluster is valid only for the action MAINTENANCE. Specify an application, a data center or a region instead")
 	case spec.Action == v1alpha1.ActionMaintenance && ((spec.From.Center == "") == (spec.From.Cluster == "") || spec.From.Region+asked.GetTo() != ""):
 		return invalid("from_center", "a maintenance request must specify either a data center or a cluster, and must not specify a region or a target")
-	case asked.GetAction() != hubv1.Run_RESTORE && spec.Backup != "":
-		return invalid("backup", "only a restore accepts a backup. Omit the backup, or use the action RESTORE")
-	case (asked.GetAction() == hubv1.Run_RESTORE) != (spec.Backup != ""), spec.Backup != "" && (spec.ForPlan() || asked.GetTo() == "" || spec.InsteadOf != ""):
-		return invalid("backup", "a restore requires an application, a backup (--from) and a target cluster (--to)")
+	case restoreErr != nil:
+		return restoreErr
 	case limitErr != nil:
 		return limitErr
 	case spec.From.Center != "" && spec.From.Region != "":

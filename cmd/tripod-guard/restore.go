@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"os/signal"
-	"sync"
 	"syscall"
 	"time"
 
@@ -132,7 +130,7 @@ func (f *restoreFlags) serveCommand() *cobra.Command {
 	c := f.command("serve", "Replay the downloaded log, and then serve clients", func(ctx context.Context, driver archiver.Restorer) error {
 		return f.serve(ctx, driver, readiness)
 	})
-	c.Flags().StringVar(&readiness, "readiness", ":7480", "address that accepts TCP connections once the database has reached the target")
+	c.Flags().StringVar(&readiness, "readiness", ":7480", "address for readiness probes and for the replica that copies the database; it opens at the target")
 	return c
 }
 
@@ -147,19 +145,18 @@ func (f *restoreFlags) serve(ctx context.Context, driver archiver.Restorer, read
 	defer at.Volume.Close()
 	// The supervisor outlives the database, so that it can stop in order.
 	supervising, stopSupervisor := context.WithCancel(context.WithoutCancel(ctx))
+	server := &archiver.RestoreServer{Driver: driver, Place: at, Address: readiness, Dataset: os.Getenv(restorejob.DatasetVariable), UID: f.volume.Owner,
+		Progress: restorer.ProgressWriter(os.Stdout), Ready: func(lastCommit time.Time) {
+			_ = restorejob.Report{Ready: &restorejob.Ready{LastCommit: lastCommit}}.Write(os.Stdout) // A restore does not depend on its log.
+		}}
 	group, serving := errgroup.WithContext(ctx)
 	group.Go(func() error { return at.Processes.Run(supervising) })
-	var once sync.Once
 	group.Go(func() error {
 		defer stopSupervisor()
-		err := driver.Recover(serving, at, restorer.ProgressWriter(os.Stdout), func(lastCommit time.Time) {
-			_ = restorejob.Report{Ready: &restorejob.Ready{LastCommit: lastCommit}}.Write(os.Stdout) // A restore does not depend on its log.
-			once.Do(func() { group.Go(func() error { return acceptProbes(supervising, readiness) }) })
-		})
-		if ctx.Err() != nil {
-			return nil
+		if err := server.Run(serving); ctx.Err() == nil {
+			return err
 		}
-		return err
+		return nil
 	})
 	return group.Wait()
 }
@@ -182,22 +179,4 @@ func (f *restoreFlags) openPlace() (at guard.Place, err error) {
 	}
 	at.Volume, err = volume.Open(f.volume.Data())
 	return at, err
-}
-
-// acceptProbes answers the kubelet until ctx ends. The database's own port is of no use for that, because it may be open during the replay.
-func acceptProbes(ctx context.Context, address string) error {
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
-	if err != nil {
-		return fmt.Errorf("cannot listen for readiness probes: %w", err)
-	}
-	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
-	for {
-		conn, err := listener.Accept()
-		if ctx.Err() != nil {
-			return nil
-		} else if err != nil {
-			return fmt.Errorf("cannot accept a readiness probe: %w", err)
-		}
-		_ = conn.Close()
-	}
 }

@@ -67,7 +67,19 @@ func directive(cmd failover.Command, d *v1alpha1.Dataset) *agentv1.Directive {
 	}
 	return &agentv1.Directive{Id: cmd.ID, Run: cmd.Run, Step: cmd.Step, Attempt: cmd.Attempt, Epoch: cmd.Epoch, Dataset: key,
 		Verb: verbs[cmd.Verb], Role: role, DeadlineMillis: cmd.Bound.Milliseconds(), Revision: cmd.Revision, PositionBytes: cmd.PositionBytes, CopyId: cmd.CopyID,
-		Peer: cmd.Peer}
+		Peer: cmd.Peer, StageRestore: stageRestore(cmd), StagedRestoreId: string(cmd.StagedRestore)}
+}
+
+func stageRestore(cmd failover.Command) *agentv1.StageRestore {
+	if cmd.Staging == nil {
+		return nil
+	}
+	source := cmd.Staging.Source
+	if source == nil {
+		return &agentv1.StageRestore{Id: string(cmd.Staging.Run), Discard: true}
+	}
+	return &agentv1.StageRestore{Id: string(cmd.Staging.Run), RestoreUid: string(source.UID),
+		Address: fmt.Sprintf("%s.%s.svc:%d", source.Name, cmd.Dataset.Namespace, v1alpha1.RestoreTransferPort)}
 }
 
 var verbs = map[failover.Verb]agentv1.Verb{
@@ -91,6 +103,8 @@ var verbs = map[failover.Verb]agentv1.Verb{
 	failover.VerbFencePeer:   agentv1.Verb_VERB_FENCE_PEER,
 	failover.VerbUnfencePeer: agentv1.Verb_VERB_UNFENCE_PEER,
 	failover.VerbCheckSync:   agentv1.Verb_VERB_CHECK_SYNC,
+
+	failover.VerbStageRestore: agentv1.Verb_VERB_STAGE_RESTORE,
 }
 
 var verbRoles = map[failover.Verb]agentv1.Role{
@@ -114,6 +128,8 @@ var verbRoles = map[failover.Verb]agentv1.Role{
 	failover.VerbFencePeer:   agentv1.Role_ROLE_NONE,
 	failover.VerbUnfencePeer: agentv1.Role_ROLE_NONE,
 	failover.VerbCheckSync:   agentv1.Role_ROLE_REPLICA,
+
+	failover.VerbStageRestore: agentv1.Role_ROLE_REPLICA,
 }
 
 var protections = map[v1alpha1.Protection]agentv1.Protection{

@@ -102,7 +102,7 @@ func describeMove(run *v1alpha1.RecoveryRun) string {
 	if run.Spec.Override == v1alpha1.OverrideBreakGlass {
 		text = "break-glass " + text
 	}
-	if from := cmp.Or(run.Spec.Backup, run.Spec.From.Name()); from != "" {
+	if from := cmp.Or(run.Spec.RestoreSource(), run.Spec.From.Name()); from != "" {
 		text += " from " + from
 	}
 	if to := run.Destination().Name(); to != "" {

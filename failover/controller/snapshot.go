@@ -222,6 +222,7 @@ func fromWire(d *agentv1.DatasetObservation, age time.Duration) failover.Observe
 	o.FenceCIDRs, o.NodeAddresses = d.GetFenceCidrs(), d.GetNodeAddresses()
 	o.Crashes, o.GuardSilent, o.HeldEpoch, o.GuardPledges = d.GetCrashes(), d.GetGuardSilent(), d.GetHeldEpoch(), d.GetGuardPledges()
 	o.WriteLatency, o.Certificate = time.Duration(d.GetWriteMillis())*time.Millisecond, certificateFromWire(d.GetCertificate())
+	o.Staging = stagingFromWire(d.GetStaging())
 	if f := d.GetFault(); f != nil {
 		o.Fault = failover.Fault{Reason: v1alpha1.FaultReason(f.GetReason()), Message: f.GetMessage(),
 			Lasted: time.Duration(f.GetMillis()) * time.Millisecond, Epoch: f.GetEpoch()}
@@ -239,6 +240,18 @@ func fromWire(d *agentv1.DatasetObservation, age time.Duration) failover.Observe
 		}
 	}
 	return o
+}
+
+func stagingFromWire(s *agentv1.RestoreStaging) *failover.Staging {
+	if s == nil {
+		return nil
+	}
+	staging := &failover.Staging{Run: types.UID(s.GetId()), DoneBytes: s.GetDoneBytes(), TotalBytes: s.GetTotalBytes(), Complete: s.GetComplete(),
+		Failure: s.GetFailure(), FreeBytes: s.GetFreeBytes()}
+	if s.GetLastCommitUnix() > 0 {
+		staging.LastCommit = new(metav1.Unix(s.GetLastCommitUnix(), 0))
+	}
+	return staging
 }
 
 func certificateFromWire(c *agentv1.ServerCertificate) *v1alpha1.MemberCertificate {

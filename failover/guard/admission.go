@@ -51,6 +51,8 @@ func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 		return c.admitReplace(cmd.GetEpoch())
 	case *agentv1.GuardCommand_Copy:
 		return c.admitReplace(cmd.GetEpoch())
+	case *agentv1.GuardCommand_InstallRestore:
+		return c.admitInstall(cmd.GetEpoch(), now)
 	case *agentv1.GuardCommand_WaitFor:
 		return c.admitWaitFor(work.WaitFor)
 	}
@@ -168,6 +170,18 @@ func (c *Core) admitReplace(epoch int64) error {
 	primary := c.claim.GetRole() == agentv1.Role_ROLE_PRIMARY && c.claim.GetEpoch() == c.memory.Epoch
 	if primary || (c.memory.Held != 0 && c.memory.Held >= epoch) {
 		return fmt.Errorf("this replica is the current primary (failover epoch %d), so it cannot be rewound or re-cloned: %w", epoch, ErrRefused)
+	}
+	return nil
+}
+
+// admitInstall lets a restored database replace the data of a stopped replica that has been granted the primary role, but
+// has not used it yet.
+func (c *Core) admitInstall(epoch int64, now Instant) error {
+	if err := cmp.Or(c.proven(epoch, now), c.admitStopped()); err != nil {
+		return err
+	}
+	if c.memory.Held >= epoch {
+		return fmt.Errorf("this replica has already been the primary (failover epoch %d), so a restored database cannot replace it: %w", epoch, ErrRefused)
 	}
 	return nil
 }

@@ -39,6 +39,9 @@ func (g worker) command(cmd *agentv1.GuardCommand, reply func(*agentv1.GuardResu
 	case *agentv1.GuardCommand_ConfirmPledge:
 		reply(pledgeServer(g).confirm(cmd))
 		return
+	case *agentv1.GuardCommand_StageRestore:
+		reply(failed(cmd, g.parts.Stager.Request(g.cfg.Identity.Dataset, cmd.GetStageRestore())))
+		return
 	}
 	g.parts.Dialect.Hear(cmd)
 	g.mu.Lock()

@@ -30,6 +30,9 @@ func (p Parts) withDefaults() Parts {
 	if p.Certificates == nil {
 		p.Certificates = absent{}
 	}
+	if p.Stager == nil {
+		p.Stager = noStager{}
+	}
 	if p.TestWrite == nil {
 		p.TestWrite = func() error { return nil }
 	}

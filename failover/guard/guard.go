@@ -51,6 +51,8 @@ type Parts struct {
 	Certificates Certificates
 	// ArchiverStatus returns ArchiverReport.status. It may block. It is nil if the guard's binary cannot run as the archiver.
 	ArchiverStatus func() []byte
+	// Stager is nil if a restored database cannot replace the replica's data.
+	Stager Stager
 }
 
 // Certificates describes the TLS certificates of a database.
@@ -145,6 +147,7 @@ func (g *Guard) Run(ctx context.Context) error {
 	group.Go(func() error { cellServer{g}.serve(ctx); return nil })
 	group.Go(func() error { pledgeServer{g}.serve(ctx.Done()); return nil })
 	group.Go(func() error { g.countCancelled(watching); return nil })
+	group.Go(func() error { g.parts.Stager.Run(ctx); return nil })
 	group.Go(func() error { meter{g}.watchRoom(ctx); return nil })
 	group.Go(func() error { meter{g}.watchArchiver(ctx); return nil })
 	group.Go(func() error { monitor{g}.watchStorage(ctx); return nil })
@@ -310,6 +313,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 	awaits, settings, crashCheck := g.parts.Gate.Awaits(), g.parts.Tuner.SettingFacts(), g.parts.CrashCheck()
 	unqueryable := g.parts.Unqueryable.State()
 	certificate, peerCA := g.parts.Certificates.Report()
+	staging := g.parts.Stager.Staged()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	m := g.core.Memory()
@@ -326,7 +330,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 		CopyId: m.CopyID, CanVerify: g.parts.Verifier != nil, Verifying: g.cancelVerify != nil || crashCheck != nil && !crashCheck.GetReplayStopped(),
 		Health: g.health.report(g.cfg.Clock(), g.cfg.Tick), SupportsQuorum: true, CanOwnSlots: g.parts.Cell != nil,
 		SupportsSemisyncQuorum: g.parts.SemisyncQuorum, CrashCheck: crashCheck, UnqueryableStandby: unqueryable, ConfirmsPledges: true,
-		Certificate: certificate, PeerCa: peerCA,
+		Certificate: certificate, PeerCa: peerCA, Staging: withFreeSpace(staging, g.free),
 	}
 	if len(m.Alternates) > 0 {
 		status.WaitsFor, status.Quorum = nil, slices.Concat(m.WaitsFor, m.Alternates)

@@ -125,6 +125,13 @@ func (m *Memory) copied(source *agentv1.SourceFacts) {
 	m.forgetRoles()
 }
 
+// installed remembers that the volume holds a restored database, which shares no history with any other replica.
+func (m *Memory) installed(id string) {
+	m.CopyID, m.Lineage, m.Follows = id, nil, ""
+	m.Formed, m.Torn, m.Standby = true, false, false
+	m.forgetRoles()
+}
+
 // rewound remembers that the copy is a replica's again. What it waited for as
 // primary went with the log after the fork.
 func (m *Memory) rewound(source *agentv1.SourceFacts) {

@@ -43,6 +43,8 @@ func (g worker) carry(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.
 		return nil, g.rewind(ctx, cmd.GetEpoch(), w.Rewind)
 	case *agentv1.GuardCommand_Copy:
 		return nil, g.copy(ctx, cmd.GetEpoch(), w.Copy)
+	case *agentv1.GuardCommand_InstallRestore:
+		return nil, g.installRestore(cmd.GetEpoch(), w.InstallRestore)
 	case *agentv1.GuardCommand_WaitFor:
 		return nil, g.waitFor(ctx, w.WaitFor)
 	case *agentv1.GuardCommand_SetOptions:

@@ -27,7 +27,6 @@ import (
 	"tripod.dev/tripod/failover/guard/volume"
 	"tripod.dev/tripod/internal/archive"
 	"tripod.dev/tripod/internal/archive/bucket"
-	"tripod.dev/tripod/internal/archive/restorejob"
 	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	"tripod.dev/tripod/test/freeport"
@@ -72,28 +71,8 @@ func (a *binlogArchive) restartDriver(name string) {
 	a.drivers[name] = newBinlogDriver(a.driver, archiver.Place{Volume: a.volume(name), Programs: a.programs})
 }
 
-// startSidecar runs `tripod-guard archive run` as the user of the center's guard.
 func (a *binlogArchive) startSidecar(name string) (stop func()) {
-	c := a.centers[name]
-	text, err := json.Marshal(a.config)
-	must(a.t, errors.Join(err, os.WriteFile(filepath.Join(c.dir, "archive.json"), text, 0o644)))
-	passwd, _ := os.ReadFile(filepath.Join(c.dir, "passwd"))
-	sidecar := exec.Command("unshare", slices.Concat([]string{"--pid", "--fork", "--kill-child", "--mount-proc"}, a.asUser(c), []string{guardBinary, "archive", "run",
-		"--driver", a.driver, "--volume", a.volume(name), "--programs", a.programs, "--config", filepath.Join(c.dir, "archive.json")})...)
-	must(a.t, os.WriteFile(filepath.Join(c.dir, "passwd"), passwd, 0o666)) // asUser has removed the running guard's entry.
-	sidecar.Stderr = a.t.Output()
-	must(a.t, sidecar.Start())
-	stop = func() { signalNamespace(sidecar, syscall.SIGKILL) }
-	a.t.Cleanup(stop)
-	return stop
-}
-
-// signalNamespace signals the first process below an unshare, and returns when all have ended.
-func signalNamespace(unshare *exec.Cmd, s syscall.Signal) {
-	if unshare.ProcessState == nil {
-		_ = syscall.Kill(append(below(unshare.Process.Pid), unshare.Process.Pid)[0], s)
-		_ = unshare.Wait()
-	}
+	return a.startArchiveCommand(name, a.config, "--driver", a.driver, "--programs", a.programs)
 }
 
 // ship archives to a store until an attempt succeeds, and returns the time up to which the store has every commit.
@@ -211,6 +190,8 @@ type restoredServer struct {
 	client *server.Client
 	// stop kills the restore, and terminate stops it in order.
 	stop, terminate func()
+	// transferAddress is where a guard can copy a restore that runs with the commands.
+	transferAddress string
 }
 
 func (a *binlogArchive) newRestore(store bucket.Bucket, target archive.Target) *restoredServer {
@@ -234,28 +215,10 @@ func (a *binlogArchive) restore(store bucket.Bucket, target archive.Target) *res
 
 // restoreWithCommands runs the two containers of a restore's pod.
 func (a *binlogArchive) restoreWithCommands(store bucket.Bucket, target archive.Target) *restoredServer {
-	r, readiness := a.newRestore(store, target), freeport.Addresses(a.t, 1)[0]
-	pod := r.job.Place.Volume
-	claim, jobFile, passwd := filepath.Join(pod, "claim"), filepath.Join(pod, "job.json"), filepath.Join(pod, "passwd")
-	job, err := json.Marshal(restorejob.Job{Archive: store.ID, Store: store.Store, Key: store.Key, Target: target})
-	must(a.t, errors.Join(err, os.WriteFile(jobFile, job, 0o644), os.Mkdir(claim, 0o700), os.Chown(claim, arbitraryUID, 0),
-		os.WriteFile(passwd, nil, 0o600), os.Chown(passwd, arbitraryUID, 0)))
-	container := func(args ...string) *exec.Cmd {
-		c := exec.Command("unshare", append([]string{"--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", `mount --bind "$0" /etc/passwd && exec "$@"`, passwd,
-			"setpriv", fmt.Sprint("--reuid=", arbitraryUID), "--regid=0", "--clear-groups", "--bounding-set=-all", guardBinary, "restore", "--driver", a.driver,
-			"--programs", a.programs, "--volume", claim, "--owner=test", "--job", jobFile, "--port", fmt.Sprint(r.job.Place.Port), "--result=/dev/null",
-			"--secrets", filepath.Join(a.centers[a.primary].dir, "secrets")}, args...)...)
-		c.Stderr = a.t.Output()
-		return c
-	}
-	must(a.t, container("fetch").Run())
-	serve := container("serve", "--readiness", readiness)
-	must(a.t, serve.Start())
-	r.job.Place.Volume, r.stop = filepath.Join(claim, "data"), func() { signalNamespace(serve, syscall.SIGKILL) }
-	wait(a.t, 3*time.Minute, "the restore is ready", func() bool {
-		probe, err := net.Dial("tcp", readiness)
-		return err == nil && probe.Close() == nil
-	})
+	r := a.newRestore(store, target)
+	pod := restorePod{directory: r.job.Place.Volume, port: r.job.Place.Port, fetchPrograms: a.programs, servePrograms: a.programs}
+	r.transferAddress, r.stop = a.runRestorePod(pod, store, target)
+	r.job.Place.Volume = pod.data()
 	return r
 }
 

@@ -141,6 +141,8 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 		s.preempt()
 	case agentv1.Verb_VERB_DRILL_START:
 		return e.startDrill(ctx, d, role)
+	case agentv1.Verb_VERB_STAGE_RESTORE:
+		return nil, "", stageRestore(ctx, e.guards, c, d.GetStageRestore())
 	case agentv1.Verb_VERB_CATCH_UP:
 		return e.catchUp(ctx, drv, c, d.GetPositionBytes())
 	case agentv1.Verb_VERB_FOLLOW, agentv1.Verb_VERB_DISCARD:
@@ -206,7 +208,7 @@ func (e *Effector) perform(ctx context.Context, drv driver.Driver, d *agentv1.Di
 	c driver.Call) (*driver.Observation, string, error) {
 	switch d.GetVerb() {
 	case agentv1.Verb_VERB_PROMOTE:
-		return e.promote(ctx, drv, role, c)
+		return e.promote(ctx, drv, role, c, d.GetStagedRestoreId())
 	case agentv1.Verb_VERB_CLOSE:
 		w := e.newStopCheck(ctx, e.replica(keyOf(d.GetDataset())), drv, role)
 		o, err := drv.Demote(ctx, c)
@@ -241,8 +243,8 @@ func (e *Effector) perform(ctx context.Context, drv driver.Driver, d *agentv1.Di
 }
 
 // promote waits until the guard can be given a proof: from the current grant if it has the same epoch, or
-// else from the next grant, which it requests immediately.
-func (e *Effector) promote(ctx context.Context, drv driver.Driver, role *agentv1.RoleGrant, c driver.Call) (*driver.Observation, string, error) {
+// else from the next grant, which it requests immediately. If staged is set, that restored database replaces the replica's data.
+func (e *Effector) promote(ctx context.Context, drv driver.Driver, role *agentv1.RoleGrant, c driver.Call, staged string) (*driver.Observation, string, error) {
 	k := keyOf(role.GetDataset())
 	c.Primary = e.cfg.Cluster
 	e.grants.promote(k, role, c.Incarnation, time.Now())
@@ -268,6 +270,11 @@ func (e *Effector) promote(ctx context.Context, drv driver.Driver, role *agentv1
 		}
 	}
 	e.guards.push()
+	if staged != "" {
+		if err := installRestore(ctx, e.guards, c, staged); err != nil {
+			return nil, "", err
+		}
+	}
 	o, err := drv.Promote(ctx, c)
 	return seen(o, err), "", err
 }

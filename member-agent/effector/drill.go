@@ -16,7 +16,8 @@ import (
 // change it.
 func isReadOnly(v agentv1.Verb) bool {
 	switch v {
-	case agentv1.Verb_VERB_PROBE, agentv1.Verb_VERB_CATCH_UP, agentv1.Verb_VERB_CHECK_SYNC, agentv1.Verb_VERB_DRILL_START, agentv1.Verb_VERB_DRILL_STOP:
+	case agentv1.Verb_VERB_PROBE, agentv1.Verb_VERB_CATCH_UP, agentv1.Verb_VERB_CHECK_SYNC, agentv1.Verb_VERB_DRILL_START, agentv1.Verb_VERB_DRILL_STOP,
+		agentv1.Verb_VERB_STAGE_RESTORE:
 		return true
 	}
 	return false

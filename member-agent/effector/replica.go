@@ -238,7 +238,7 @@ func (e *Effector) keep(s *replica, o driver.Observation) *agentv1.DatasetObserv
 func (s *replica) keep(o driver.Observation, guard *agentv1.GuardStatus, at time.Time) *agentv1.DatasetObservation {
 	s.pod.Load().addTo(&o)
 	seen := observed(s.key, o)
-	seen.Certificate, seen.Archiver = guard.GetCertificate(), s.pod.Load().archiverReport(guard)
+	seen.Certificate, seen.Archiver, seen.Staging = guard.GetCertificate(), s.pod.Load().archiverReport(guard), guard.GetStaging()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if seen.Uid = s.uid; at.Before(s.at) {

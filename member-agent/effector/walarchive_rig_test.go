@@ -103,23 +103,6 @@ func (a *walArchive) runSidecar(name string) (stop func()) {
 	return stop
 }
 
-// awaitStatus waits for the sidecar's report about a store.
-func (a *walArchive) awaitStatus(name string, store int, what string, met func(archive.StoreStatus) bool) archive.StoreStatus {
-	a.t.Helper()
-	var status archive.Status
-	defer func() {
-		if a.t.Failed() {
-			a.t.Logf("status of %s: %+v", name, status)
-		}
-	}()
-	wait(a.t, 2*time.Minute, what, func() bool {
-		status = archive.Status{}
-		content, _ := os.ReadFile(a.volume(name, archive.StatusFile))
-		return json.Unmarshal(content, &status) == nil && len(status.Stores) > store && met(status.Stores[store])
-	})
-	return status.Stores[store]
-}
-
 func (a *walArchive) awaitRestorable(name string, store int, t time.Time) archive.Catalog {
 	a.t.Helper()
 	return a.awaitStatus(name, store, "an interval with "+t.String(), func(s archive.StoreStatus) bool {
@@ -211,6 +194,8 @@ type restoreRequest struct {
 	Programs  string
 	User      *syscall.Credential
 	FetchOnly bool
+	// TransferAddress is where a guard can copy the restored database.
+	TransferAddress string
 }
 
 const restoreVariable = "TRIPOD_TEST_WAL_RESTORE"
@@ -250,7 +235,9 @@ func restoreInThisProcess(text string) error {
 		return err
 	}
 	go at.Processes.Run(context.Background())
-	return driver.Recover(ctx, at, report, func(lastCommit time.Time) { fmt.Println("ready", lastCommit.Format(time.RFC3339Nano)) })
+	server := &archiver.RestoreServer{Driver: driver, Place: at, Address: r.TransferAddress, Dataset: dataset.GetName(), UID: restoreUID, Progress: report,
+		Ready: func(lastCommit time.Time) { fmt.Println("ready", lastCommit.Format(time.RFC3339Nano)) }}
+	return server.Run(ctx)
 }
 
 // restoredDatabase is a center of the fleet without an agent, so that the fleet's clients can query it.
@@ -265,15 +252,21 @@ type restoredDatabase struct {
 
 const restoredName = "restored"
 
+// serverPrograms returns the directory of the PostgreSQL that the guards run.
+func (a *walArchive) serverPrograms() string {
+	postmaster, _ := os.ReadFile(a.volume("north-1", "data/postmaster.opts"))
+	return filepath.Dir(strings.Fields(string(postmaster))[0])
+}
+
 func (a *walArchive) prepareRestore(store bucket.Bucket, target archive.Target, asRoot bool) *restoredDatabase {
 	a.t.Helper()
 	directory, err := os.MkdirTemp(a.dir, "restore-")
 	must(a.t, err)
 	c := &center{dir: directory, address: freeport.Addresses(a.t, 1)[0]}
 	r := &restoredDatabase{fleet: &fleet{t: a.t, centers: map[string]*center{restoredName: c}}, progress: map[string]string{},
-		request: restoreRequest{Place: a.place(directory, c.address), Config: a.config, Store: store.Store, AsOf: store.AsOf, Target: target}}
-	postmaster, _ := os.ReadFile(a.volume("north-1", "data/postmaster.opts"))
-	r.request.Programs = filepath.Dir(strings.Fields(string(postmaster))[0])
+		request: restoreRequest{Place: a.place(directory, c.address), Config: a.config, Store: store.Store, AsOf: store.AsOf, Target: target,
+			TransferAddress: freeport.Addresses(a.t, 1)[0]}}
+	r.request.Programs = a.serverPrograms()
 	postgres, err := user.Lookup("postgres")
 	must(a.t, err)
 	c.uid, _ = strconv.Atoi(postgres.Uid)

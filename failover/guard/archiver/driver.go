@@ -64,4 +64,7 @@ type Restorer interface {
 	// place's port until ctx ends, and does only that when it is called again. The database neither replicates nor
 	// archives, and starts no scheduler, subscription or other background job.
 	Recover(ctx context.Context, at guard.Place, report func(archive.Progress), ready func(lastCommit time.Time)) error
+	// BeginHistory prepares a recovered database that has stopped to replace production. Afterwards a guard can start its
+	// data directory as a primary, which shares no history with the original. Recover can still serve it.
+	BeginHistory(ctx context.Context, at guard.Place) error
 }

@@ -30,7 +30,7 @@ func NewArchiveDriver(at archiver.Place) archiver.Driver {
 	return binlogarchive.New(binlogarchive.Dialect{
 		Product: "MariaDB", Format: archiveFormat, Committed: readCommitted,
 		Backup: streamBaseBackup, BackupWaits: readBackupWaits, Extract: extractBaseBackup,
-		Server: restoredServer, Applied: readReplayed, Replay: startReplay,
+		Server: restoredServer, Applied: readReplayed, Replay: startReplay, BeginHistory: beginHistory,
 	}, at)
 }
 
@@ -168,4 +168,22 @@ func startReplay(ctx context.Context, db *server.Client, file string, offset int
 		return err
 	}
 	return db.Exec(ctx, "START SLAVE SQL_THREAD")
+}
+
+// beginHistory uses a new GTID domain, as a takeover does.
+func beginHistory(ctx context.Context, shared *mysqlfamily.Place, arguments []string) error {
+	p := &place{Place: shared}
+	args, err := p.arguments(p.Data(), freshID(), nil)
+	if err != nil {
+		return err
+	}
+	d, err := p.launch(ctx, append(args, arguments...))
+	if err != nil {
+		return err
+	}
+	defer d.Kill()
+	if err := d.All(ctx, "RESET MASTER", "SET GLOBAL gtid_slave_pos = ''"); err != nil {
+		return err
+	}
+	return errors.Join(p.LogFirstTransaction(ctx), d.Retire(ctx))
 }

@@ -33,7 +33,8 @@ func open(at guard.Place) (guard.Database, error) {
 	return guard.Database{
 		Releaser: adopter,
 		Parts: guard.Parts{Engine: e, Copier: adopter, Probe: p.Listening, Waits: e.Early, Gate: e, Tuner: e.Options, Gauge: &mysqlfamily.Gauge{Place: p.Place},
-			Vacant: adopter.Vacant, Verifier: newVerifier(p), CrashCheck: p.crashCheck.Load, Dialect: e.Checks, Certificates: p.Certificates},
+			Vacant: adopter.Vacant, Verifier: newVerifier(p), CrashCheck: p.crashCheck.Load, Dialect: e.Checks, Certificates: p.Certificates,
+			Stager: p.NewStagingArea(func() { p.publishCrashCheck(nil) })},
 		Wait: e.Wait, Rehearse: mysqlfamily.Rehearsal{Place: p.Place, Engine: e, Copier: adopter}.Run,
 	}, nil
 }

@@ -3,6 +3,7 @@ package mysql
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"tripod.dev/tripod/failover/guard/archiver"
@@ -10,6 +11,7 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/mysql/internal/binlog"
 	"tripod.dev/tripod/failover/guard/process"
+	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/gtidset"
 	"tripod.dev/tripod/internal/mysql/server"
 )
@@ -20,7 +22,7 @@ func NewArchiveDriver(at archiver.Place) archiver.Driver {
 	return binlogarchive.New(binlogarchive.Dialect{
 		Product: "MySQL", Format: archiveFormat, Committed: readCommitted,
 		Backup: cloneLocally, Pack: packDirectory, BackupWaits: readBackupWaits, Extract: unpackDirectory,
-		Server: restoredServer, Applied: readReplayed, Replay: startReplay, AtomicReplay: true,
+		Server: restoredServer, Applied: readReplayed, Replay: startReplay, BeginHistory: beginHistory, AtomicReplay: true,
 	}, at)
 }
 
@@ -58,4 +60,16 @@ func startReplay(ctx context.Context, db *server.Client, file string, offset int
 		return err
 	}
 	return db.Exec(ctx, "START REPLICA SQL_THREAD")
+}
+
+func beginHistory(ctx context.Context, shared *mysqlfamily.Place, arguments []string) error {
+	d, err := place{shared}.launch(ctx, shared.Data(), nil, append(arguments, "--super-read-only=OFF"))
+	if err != nil {
+		return err
+	}
+	defer d.Kill()
+	if err := resetGTIDs(ctx, d.Client); err != nil {
+		return err
+	}
+	return errors.Join(shared.LogFirstTransaction(ctx), d.Retire(ctx), durable.WriteFile(shared.Data(initialGTIDs), nil, 0o600))
 }

@@ -1,18 +1,16 @@
 package mysql
 
 import (
-	"archive/tar"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"time"
 
 	"tripod.dev/tripod/failover/guard/internal/binlogarchive"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/tardir"
 	"tripod.dev/tripod/internal/mysql/server"
 )
 
@@ -72,50 +70,9 @@ func readBackupWaits(ctx context.Context, db *server.Client) (binlogarchive.Back
 }
 
 func packDirectory(directory string, output io.Writer) error {
-	root, err := os.OpenRoot(directory) // The server owns the directory, so no link in it may lead elsewhere.
-	if err != nil {
-		return err
-	}
-	defer root.Close()
-	cloned, err := fs.Sub(root.FS(), clonedDirectory)
-	if err != nil {
-		return err
-	}
-	archive := tar.NewWriter(output)
-	return errors.Join(archive.AddFS(cloned), archive.Close())
+	return tardir.Pack(directory, clonedDirectory, output)
 }
 
 func unpackDirectory(ctx context.Context, _ string, backup io.Reader, directory string) error {
-	root, err := os.OpenRoot(directory)
-	if err != nil {
-		return err
-	}
-	defer root.Close()
-	for archive := tar.NewReader(backup); ctx.Err() == nil; {
-		entry, err := archive.Next()
-		switch {
-		case errors.Is(err, io.EOF):
-			return nil
-		case err != nil:
-		case entry.Typeflag == tar.TypeDir:
-			err = root.MkdirAll(filepath.Clean(entry.Name), 0o700)
-		case entry.Typeflag == tar.TypeReg:
-			err = unpackFile(root, entry.Name, archive)
-		default:
-			err = fmt.Errorf("%q is neither a file nor a directory", entry.Name)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return ctx.Err()
-}
-
-func unpackFile(root *os.Root, name string, content io.Reader) error {
-	file, err := root.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(file, content)
-	return errors.Join(err, file.Close())
+	return tardir.Unpack(ctx, backup, directory, nil)
 }

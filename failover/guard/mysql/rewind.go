@@ -95,14 +95,20 @@ func (c copier) forgetErrantTransactions(ctx context.Context, theirs gtidset.Set
 		return false, err
 	}
 	common := state.Executed.Subtract(state.Executed.Subtract(theirs)).String()
-	const syntaxError = 1064 // MySQL 8.0 has only the old name
-	if err = d.Exec(ctx, "RESET BINARY LOGS AND GTIDS"); server.ErrorNumber(err) == syntaxError {
-		err = d.Exec(ctx, "RESET MASTER")
-	}
-	if err == nil {
+	if err = resetGTIDs(ctx, d.Client); err == nil {
 		err = d.Exec(ctx, "SET GLOBAL gtid_purged = ?", common)
 	}
 	d.Close() // an open session delays the shutdown by two seconds
 	err = errors.Join(err, shutDown(ctx, d), durable.WriteFile(c.Data(initialGTIDs), []byte(common), 0o600))
 	return err != nil, err
+}
+
+// resetGTIDs empties gtid_executed, and deletes the binlog.
+func resetGTIDs(ctx context.Context, db *server.Client) error {
+	const syntaxError = 1064 // MySQL 8.0 has only the old name
+	err := db.Exec(ctx, "RESET BINARY LOGS AND GTIDS")
+	if server.ErrorNumber(err) == syntaxError {
+		return db.Exec(ctx, "RESET MASTER")
+	}
+	return err
 }

@@ -35,11 +35,14 @@ type Recovery struct {
 	Ready     func()
 }
 
+func restoredConfig(at guard.Place) Config {
+	return Config{Programs: at.Programs, TLS: at.TLS, Secrets: at.Secrets, Port: at.Port, User: at.User, Apart: true, Listens: true}
+}
+
 // ServeRestored recovers the data directory on the volume with a drill's isolation, and serves it until ctx ends. It fails
 // if the WAL ends before the target. A data directory without recovery.signal has been recovered, and is only served.
 func ServeRestored(ctx context.Context, at guard.Place, r Recovery) error {
-	cfg := Config{Programs: at.Programs, TLS: at.TLS, Secrets: at.Secrets, Port: at.Port, User: at.User, Apart: true, Listens: true}
-	e, _, err := New(cfg, at.Volume, at.Processes)
+	e, _, err := New(restoredConfig(at), at.Volume, at.Processes)
 	if err != nil {
 		return err
 	}

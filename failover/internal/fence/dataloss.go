@@ -31,6 +31,9 @@ type dataLoss struct {
 // role ended with the commit at revision.
 func finalLoss(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64) v1alpha1.LossEstimate {
 	target := d.Status.Primary
+	if restore := d.Status.PromotingRestore(); restore != nil {
+		return restoreLoss(c, restore)
+	}
 	if stated, ok := targets.StatedLoss(c.Snapshot, d, cluster, target); ok {
 		return stated
 	}
@@ -63,6 +66,14 @@ func finalLoss(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision i
 		lacks -= max(0, silent-c.Config.LeaseBound())
 	}
 	return v1alpha1.LossEstimate{Possible: true, Seconds: max(0, snapshot.CeilSeconds(lacks))}
+}
+
+// restoreLoss bounds the writes that a restored database lacks.
+func restoreLoss(c *runstate.Case, restore *v1alpha1.DataReplacement) v1alpha1.LossEstimate {
+	if restore.LastCommit == nil {
+		return snapshot.UnboundedLoss(fmt.Sprintf("restore %s has not reported the time of its last commit", restore.Restore))
+	}
+	return v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(backups.Age(c.Snapshot, *restore.LastCommit))}
 }
 
 // DescribeRPO describes the data loss: the bound that was found when the old primaries were proven stopped, and
@@ -100,6 +111,7 @@ func dataLossOf(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision 
 	switch stated, isStated := targets.StatedLoss(c.Snapshot, d, cluster, target); {
 	case c.IsPlanned():
 		return dataLoss{}
+	case d.Status.PromotingRestore() != nil: // Neither the sync set nor a statement describes the restored database.
 	case isStated && c.StatementAccepts():
 		return dataLoss{found: &stated, stated: true}
 	case isStated:

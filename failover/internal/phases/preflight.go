@@ -23,6 +23,7 @@ func (x preflight) advance() {
 		x.Apply(o)
 		return
 	}
+	stageRestoredDatabase(x.Step)
 	target, why := runstate.ChooseTarget(x.Case, moving)
 	if why != "" {
 		x.Apply(&runstate.Blocker{Action: runstate.WaitInPreflight, Reason: snapshot.ReasonNoTarget, Message: why})

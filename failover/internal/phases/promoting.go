@@ -87,6 +87,9 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	}
 	c := snapshot.Command{Cluster: rd.Target, Dataset: snapshot.Key(d), Verb: snapshot.VerbPromote, Epoch: d.Status.Epoch, Primary: rd.Target,
 		SyncSet: append([]string{rd.Target}, replicas.FirstStandbys(d)...), Parameters: backups.Parameters(x.Snapshot, d, rd)}
+	if restore := d.Status.PromotingRestore(); restore != nil {
+		c.StagedRestore = restore.RunUID
+	}
 	if catchUp != nil {
 		// Until the target is opened, it acknowledges nothing that the source lacks, so the run can still
 		// roll back without data loss. If it also waits for its first standby already, opening only removes the source.

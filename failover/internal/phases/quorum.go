@@ -47,7 +47,7 @@ func comparable(c *runstate.Case, d *v1alpha1.Dataset) bool {
 	overdue := step != nil && step.State == v1alpha1.StepFailed && step.FinishedAt.Sub(step.StartedAt.Time) >= c.Config.Directive &&
 		(step.Attempt >= maxComparisons || !targetLeads(c, d))
 	return d.Status.Phase == v1alpha1.DatasetFencing && !c.IsPlanned() && d.Status.UnsettledAfter == 0 && !overdue &&
-		!snapshot.InSyncSet(d, d.Status.Primary) && replicas.Lossless(c.Snapshot, c.Detection, d, d.Status.Primary)
+		d.Status.PromotingRestore() == nil && !snapshot.InSyncSet(d, d.Status.Primary) && replicas.Lossless(c.Snapshot, c.Detection, d, d.Status.Primary)
 }
 
 // maxComparisons bounds the attempts that time out, because operators cannot accept a data loss during one.

@@ -62,6 +62,7 @@ func Protect(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset)
 		p.endWaiver()
 		p.follow()
 		verification{p}.advance()
+		dataReplacement{p}.advance()
 	}
 	p.beginWaiver()
 	p.trackCommitsAlone()
@@ -233,6 +234,8 @@ func (p *reconciler) follow() {
 		o, ok := snapshot.FreshObservation(p.Snapshot, p.committed, m.Cluster)
 		switch {
 		case !ok, replicas.StorageFenced(p.Snapshot, p.committed, m.Cluster):
+		case p.committed.Status.HasReplacedData(m.Cluster):
+			dataReplacement{p}.reclone(m.Cluster, o)
 		case o.State == v1alpha1.StateDiverged:
 			if p.discardApproved(m.Cluster) {
 				p.send(snapshot.Command{Cluster: m.Cluster, Verb: snapshot.VerbDiscard}, "discard", followInterval)

@@ -282,7 +282,7 @@ func (p *reconciler) protected() (bool, string, string) {
 func (p *reconciler) diverged() []string {
 	var names []string
 	for _, ms := range p.next.Status.Members {
-		if ms.State == v1alpha1.StateDiverged {
+		if ms.State == v1alpha1.StateDiverged && !p.next.Status.HasReplacedData(ms.Cluster) {
 			names = append(names, ms.Cluster)
 		}
 	}

@@ -24,11 +24,11 @@ const (
 // falls back to the old primary if a standby is required.
 func ChooseFirstStandby(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset) *v1alpha1.FirstStandby {
 	st, traits := d.Status, s.TraitsOf(d)
-	if d.Spec.Protection != v1alpha1.ZeroLoss || !traits.QuickAttach && !traits.StreamsLog {
+	if d.Spec.Protection != v1alpha1.ZeroLoss || !traits.QuickAttach && !traits.StreamsLog || st.PromotingRestore() != nil {
 		return nil
 	}
 	usable := func(m v1alpha1.DatasetMember) bool {
-		return Operable(s, det, d, m.Cluster) && MayBeAwaited(s, d, m)
+		return Operable(s, det, d, m.Cluster) && MayBeAwaited(s, d, m) && !st.HasReplacedData(m.Cluster)
 	}
 	// If every replica has to restart, the source of a switchover is ready first, because it has already shut down.
 	if source := snapshot.Member(d, st.PreviousPrimary); st.CatchUp != nil && (!st.StandbyRequired || !traits.QuickAttach && source != nil && usable(*source)) {

@@ -39,7 +39,7 @@ func QuorumText(d *v1alpha1.Dataset) string {
 func NoteLossless(d *v1alpha1.Dataset) {
 	st := &d.Status
 	if d.EffectiveProtection() == v1alpha1.ZeroLoss && st.PreviousPrimary != st.Primary && st.CatchUp == nil &&
-		st.UnsettledAfter == 0 && snapshot.InSyncSet(d, st.Primary) {
+		st.UnsettledAfter == 0 && st.PromotingRestore() == nil && snapshot.InSyncSet(d, st.Primary) {
 		st.LosslessEpochs = append(st.LosslessEpochs[max(0, len(st.LosslessEpochs)+1-snapshot.LosslessEpochsKept):], st.Epoch)
 	}
 }

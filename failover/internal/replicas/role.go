@@ -12,6 +12,9 @@ func AdvanceEpoch(d *v1alpha1.Dataset, target string) {
 	d.Status.PreviousPrimary, d.Status.Primary = d.Status.Primary, target
 	d.Status.Epoch++
 	d.Status.ReturnedRun, d.Status.ReturnedUID = "", ""
+	if d.Status.HasReplacedData(target) { // The promotion undoes the replacement, so no replica may be re-cloned on its approval.
+		d.Status.DataReplacement = nil
+	}
 }
 
 // FinishRoleChange ends a dataset's role change. The new primary is alone in the sync set of its epoch

@@ -70,7 +70,7 @@ func (x *Step) Apply(o *Blocker) {
 
 // StartBlocker returns what keeps a run from starting after precedence has allowed it.
 func StartBlocker(c *Case, moving []*v1alpha1.Dataset) *Blocker {
-	return FirstBlocker(awaitReplacedRun(c), NothingToMove(c, moving), outageUnconfirmed(c, moving), FailbackBlocker(c, moving))
+	return FirstBlocker(awaitReplacedRun(c), NothingToMove(c, moving), unreplaceable(c), outageUnconfirmed(c, moving), FailbackBlocker(c, moving))
 }
 
 // AbortedBeforeStart ends a run that a user has aborted before its first change.
@@ -93,6 +93,9 @@ func NothingToMove(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 		message = fmt.Sprintf(
 			"there is nothing to restore, because application %s/%s has no initialized dataset that uses backups for recovery. Nothing was changed",
 			spec.Application.Namespace, spec.Application.Name)
+	case spec.RestoredDatabase != nil:
+		message = fmt.Sprintf("there is nothing to replace, because application %s/%s has no dataset %s with a stable primary. Nothing was changed",
+			spec.Application.Namespace, spec.Application.Name, spec.RestoredDatabase.Dataset)
 	case spec.InsteadOf != "":
 		message = fmt.Sprintf("--instead-of can only replace a failover that is waiting to promote a replica. "+
 			"Run %s is not such a failover of application %s/%s, so nothing was changed",

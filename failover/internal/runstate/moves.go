@@ -77,6 +77,9 @@ func MovingDatasets(c *Case) []*v1alpha1.Dataset {
 	if run.Spec.Backup != "" {
 		return restoredDatasets(c)
 	}
+	if run.Spec.RestoredDatabase != nil {
+		return datasetsWithRestored(c)
+	}
 	if run.Spec.InsteadOf != "" && !replacedRunEnded(c) {
 		return inheritedDatasets(c)
 	}
@@ -94,6 +97,9 @@ func ChooseTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, string) 
 	}
 	if c.Committed.Run.Spec.Backup != "" {
 		return restoreTarget(c, moving)
+	}
+	if c.Committed.Run.Spec.RestoredDatabase != nil {
+		return restoredDatabaseTarget(c, moving)
 	}
 	if to.Cluster != "" {
 		t, why := targets.Evaluate(c.Snapshot, c.Detection, c.Committed.App, moving, to.Cluster)

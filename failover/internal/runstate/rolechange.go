@@ -57,6 +57,7 @@ func (j *Journal) RevokeRole(d *v1alpha1.Dataset, target string) {
 		d.Status.SyncSet = []string{d.Status.Primary} // the storage can drop its standby at any moment until the old primary has stopped
 	}
 	replicas.AdvanceEpoch(d, target)
+	j.commitDataReplacement(d)
 	d.Status.Phase = v1alpha1.DatasetFencing
 	d.Status.Run, d.Status.RunUID = j.input.Committed.Run.Name, j.input.Committed.Run.UID
 	d.Status.FenceProof = v1alpha1.FenceNone

@@ -74,6 +74,8 @@ const (
 	VerbUnfencePeer Verb = "UNFENCE_PEER"
 	// VerbCheckSync is Done if the storage confirms that the replica has every acknowledged write, and Refused otherwise.
 	VerbCheckSync Verb = "CHECK_SYNC"
+	// VerbStageRestore carries Command.Staging to a replica's guard.
+	VerbStageRestore Verb = "STAGE_RESTORE"
 )
 
 // Command is an instruction for one agent. It is idempotent, and an effector that has seen a higher epoch
@@ -111,6 +113,16 @@ type Command struct {
 	Peer string `json:",omitempty"`
 	// Application makes a DRILL_START start the application.
 	Application *drillrequest.Application `json:",omitempty"`
+	// Staging is the request of a STAGE_RESTORE.
+	Staging *StagingRequest `json:",omitempty"`
+	// StagedRestore makes a PROMOTE promote the restored database that this run has staged, instead of the replica's data.
+	StagedRestore types.UID `json:",omitempty"`
+}
+
+// StagingRequest makes a guard copy a restored database to its volume. Without a Source, the guard deletes that copy.
+type StagingRequest struct {
+	Run    types.UID
+	Source *v1alpha1.RestoredDatabase
 }
 
 // Outcome of a command.

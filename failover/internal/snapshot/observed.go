@@ -128,6 +128,20 @@ type Copy struct {
 	Cluster string
 }
 
+// Staging describes the restored database that a guard keeps on its volume, beside the replica.
+type Staging struct {
+	// Run has requested the copy. It is empty if the guard has none.
+	Run                   types.UID
+	DoneBytes, TotalBytes int64
+	Complete              bool
+	// LastCommit is nil if it is unknown.
+	LastCommit *metav1.Time
+	// Failure is the error of the last attempt.
+	Failure string
+	// FreeBytes is a lower bound of the volume's free space.
+	FreeBytes int64
+}
+
 // Observed is the latest observation of one replica.
 type Observed struct {
 	Role          v1alpha1.Role
@@ -187,6 +201,8 @@ type Observed struct {
 	VolumeID     string
 	// FenceCIDRs are the ranges that this cluster's storage fence would block. They must cover the storage peer's NodeAddresses.
 	FenceCIDRs, NodeAddresses []string
+	// Staging is nil if the guard or the agent cannot replace the replica's data with a restored database.
+	Staging *Staging
 	// HeldEpoch is the last epoch in which the replica was the primary, if it has a guard.
 	HeldEpoch int64
 	// Age is the time since the agent made the observation, on the leader's clock.

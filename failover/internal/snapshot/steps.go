@@ -4,6 +4,9 @@ import "tripod.dev/tripod/hub/api/v1alpha1"
 
 const StepRestore = "restore"
 
+// StepStage copies a restored database to the target's volume.
+const StepStage = "stage"
+
 // StepProbe waits for the application's probe after a move.
 const StepProbe = "probe"
 

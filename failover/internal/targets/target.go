@@ -139,7 +139,10 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 		}
 		c.partial = c.partial || backups.WhyPartial(s, d, name, "") != ""
 		c.inSet, c.restores = c.inSet && snapshot.InSyncSet(d, name), c.restores || s.TraitsOf(d).FromBackup
-		if stated, ok := StatedLoss(s, d, d.Status.Primary, name); ok {
+		if undone := undoneRestore(d, name); undone != "" {
+			c.differs, c.Sync, c.inSet = undone, false, false
+			c.Loss, c.SoFar = snapshot.WorseLoss(c.Loss, snapshot.UnboundedLoss(undone)), snapshot.UnknownLoss
+		} else if stated, ok := StatedLoss(s, d, d.Status.Primary, name); ok {
 			c.stated = true
 			c.Sync, c.Loss, c.SoFar = false, snapshot.WorseLoss(c.Loss, stated), max(c.SoFar, stated.Seconds)
 		} else if !replicas.Lossless(s, det, d, name) || snapshot.PromotionUnresolved(d) {
@@ -156,6 +159,15 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 	c.Held, c.ignoresHold = replicas.WhyHeld(s, app, datasets, name), replicas.MayIgnoreHold(s, app, datasets, name)
 	c.NeedsApproval = needsApproval(app, c, to)
 	return c, ""
+}
+
+// undoneRestore describes a replica whose promotion would undo a data replacement, or is empty.
+func undoneRestore(d *v1alpha1.Dataset, cluster string) string {
+	if !d.Status.HasReplacedData(cluster) {
+		return ""
+	}
+	return fmt.Sprintf("the replica in cluster %s still has the data of dataset %s from before restore %s",
+		cluster, snapshot.Key(d), d.Status.DataReplacement.Restore)
 }
 
 // takesOverWithoutAPIServer is true if a cluster whose API server is down can end an outage. It can promote guarded

@@ -400,6 +400,42 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              dataReplacement:
+                description: DataReplacement is set once a point-in-time restore has
+                  replaced the Dataset's data.
+                properties:
+                  epoch:
+                    description: Epoch is the epoch whose primary began with the restored
+                      database.
+                    format: int64
+                    type: integer
+                  lastCommit:
+                    description: LastCommit is the time of the last restored commit,
+                      if that is known.
+                    format: date-time
+                    type: string
+                  pendingReplicas:
+                    description: |-
+                      PendingReplicas lists the clusters whose replicas still have the previous data. Each keeps that data on its
+                      volume, and is re-cloned without a further approval.
+                    items:
+                      type: string
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: set
+                  restore:
+                    description: Restore is the name of the restore.
+                    maxLength: 63
+                    type: string
+                  runUID:
+                    description: RunUID identifies the copy of the restored database
+                      on the new primary's volume.
+                    type: string
+                required:
+                - epoch
+                - restore
+                - runUID
+                type: object
               epoch:
                 description: Epoch increases with every change of primary, and never
                   decreases.

@@ -332,6 +332,33 @@ spec:
                   run. It is empty if the hub started the run automatically.
                 maxLength: 253
                 type: string
+              restoredDatabase:
+                description: |-
+                  RestoredDatabase names a point-in-time restore in the cluster of a standby. A Failover copies it to that standby's
+                  volume, waits for an approval, and promotes it instead of the standby. The fields from and to must both name that
+                  cluster, so that an older hub member that does not know this field moves nothing.
+                properties:
+                  dataset:
+                    description: Dataset is the Dataset whose archive was restored.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  name:
+                    description: Name is the name of the restore's ConfigMap and Service.
+                    maxLength: 63
+                    pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                    type: string
+                  uid:
+                    description: UID is that of the ConfigMap. It distinguishes the
+                      restore from a later one of the same name.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                required:
+                - dataset
+                - name
+                - uid
+                type: object
               returnOf:
                 description: |-
                   ReturnOf names the planned move that this switchover reverses, because the application did not serve after it. Such
@@ -426,6 +453,13 @@ spec:
                 && has(self.application) && !has(self.insteadOf) && has(self.to.cluster)
                 && has(self.from.cluster) && self.from.cluster == self.to.cluster
                 && !has(self.from.center) && !has(self.from.region)'
+            - message: 'restoredDatabase is only allowed for the Failover of one application,
+                with the restore''s cluster in both from and to: use tripodctl restore
+                replace'
+              rule: '!has(self.restoredDatabase) || self.action == ''Failover'' &&
+                has(self.application) && !has(self.insteadOf) && !has(self.backup)
+                && has(self.to.cluster) && has(self.from.cluster) && self.from.cluster
+                == self.to.cluster && !has(self.from.center) && !has(self.from.region)'
             - message: 'a Maintenance must name one center or one cluster in both
                 from and to, and no application: use tripodctl maintenance start'
               rule: 'self.action != ''Maintenance'' || !has(self.application) && !has(self.from.region)

@@ -338,7 +338,7 @@ func (s *DatasetStatus) Restoring() *RestoredBackup {
 
 // Deed is the run's action as it is shown to users.
 func (s *RecoveryRunSpec) Deed() string {
-	if s.Backup != "" {
+	if s.RestoreSource() != "" {
 		return "Restore"
 	}
 	return string(s.Action)
@@ -346,7 +346,7 @@ func (s *RecoveryRunSpec) Deed() string {
 
 // Leaves is the site from which a run moves primaries. It is empty for a restore, which stops them wherever they run.
 func (s *RecoveryRunSpec) Leaves() Place {
-	if s.Backup != "" {
+	if s.RestoreSource() != "" {
 		return Place{}
 	}
 	return s.From

@@ -184,6 +184,8 @@ type DatasetStatus struct {
 	// Restored is the backup that the last change of primary restored. It is only set for a Dataset that is recovered
 	// from backups.
 	Restored *RestoredBackup `json:"restored,omitempty"`
+	// DataReplacement is set once a point-in-time restore has replaced the Dataset's data.
+	DataReplacement *DataReplacement `json:"dataReplacement,omitempty"`
 	// CatchUp holds the replication positions of a switchover's source and target, from Closing until the target is the
 	// primary.
 	CatchUp *CatchUp `json:"catchUp,omitempty"`

@@ -216,6 +216,7 @@ func (p Place) Name() string { return cmp.Or(p.Cluster, p.Center, p.Region) }
 // +kubebuilder:validation:XValidation:rule="!has(self.pauseLimitSeconds) || self.action in ['Switchover', 'Failback', 'Maintenance', 'MoveSlots']",message="pauseLimitSeconds limits the write pause of a Switchover, Failback or MoveSlots: remove it for other actions"
 // +kubebuilder:validation:XValidation:rule="!has(self.insteadOf) || self.action == 'Failover' && has(self.application) && size(self.application.name) > 0",message="insteadOf is only allowed for the Failover of one application: set both, or remove insteadOf"
 // +kubebuilder:validation:XValidation:rule="!has(self.backup) || self.action in ['Failover', 'Drill'] && has(self.application) && !has(self.insteadOf) && has(self.to.cluster) && has(self.from.cluster) && self.from.cluster == self.to.cluster && !has(self.from.center) && !has(self.from.region)",message="backup is only allowed for the Failover or Drill of one application, with the restoring cluster in both from and to: use tripodctl restore"
+// +kubebuilder:validation:XValidation:rule="!has(self.restoredDatabase) || self.action == 'Failover' && has(self.application) && !has(self.insteadOf) && !has(self.backup) && has(self.to.cluster) && has(self.from.cluster) && self.from.cluster == self.to.cluster && !has(self.from.center) && !has(self.from.region)",message="restoredDatabase is only allowed for the Failover of one application, with the restore's cluster in both from and to: use tripodctl restore replace"
 // +kubebuilder:validation:XValidation:rule="self.action != 'Maintenance' || !has(self.application) && !has(self.from.region) && (has(self.from.center) ? !has(self.from.cluster) && !has(self.to.cluster) && has(self.to.center) && self.to.center == self.from.center : has(self.from.cluster) && has(self.to.cluster) && self.to.cluster == self.from.cluster)",message="a Maintenance must name one center or one cluster in both from and to, and no application: use tripodctl maintenance start"
 // +kubebuilder:validation:XValidation:rule="self.action == 'MoveSlots' ? has(self.slots) && has(self.application) && has(self.from.cluster) && has(self.to.cluster) && self.from.cluster == self.to.cluster : !has(self.slots)",message="slots is only allowed for the action MoveSlots, which also needs a cell as its application and the same cluster in from and to: use tripodctl cells move"
 // +kubebuilder:validation:XValidation:rule="self.action == 'Evacuate' ? !has(self.application) && has(self.from.region) && !has(self.from.center) && !has(self.from.cluster) && has(self.to.region) && self.to.region == self.from.region : !has(self.regionLoss)",message="an Evacuate must name one region in both from and to, and only it can have a regionLoss: use tripodctl region"
@@ -249,6 +250,10 @@ type RecoveryRunSpec struct {
 	// equal, so that an older hub member that does not know this field moves nothing.
 	// +kubebuilder:validation:MaxLength=63
 	Backup string `json:"backup,omitempty"`
+	// RestoredDatabase names a point-in-time restore in the cluster of a standby. A Failover copies it to that standby's
+	// volume, waits for an approval, and promotes it instead of the standby. The fields from and to must both name that
+	// cluster, so that an older hub member that does not know this field moves nothing.
+	RestoredDatabase *RestoredDatabase `json:"restoredDatabase,omitempty"`
 	// Slots lists the moves of the action MoveSlots. The application is the source cell of the first move. The fields from
 	// and to must name the same cluster, so that an older hub member that does not know this action moves nothing.
 	Slots *SlotMoves `json:"slots,omitempty"`

@@ -97,6 +97,9 @@ func (s *RecoveryRunSpec) Repeats(first *RecoveryRunSpec) bool {
 	if reflect.DeepEqual(s.Slots, first.Slots) {
 		again.Slots = first.Slots
 	}
+	if reflect.DeepEqual(s.RestoredDatabase, first.RestoredDatabase) {
+		again.RestoredDatabase = first.RestoredDatabase
+	}
 	if !s.ForPlan() && s.To != (Place{}) {
 		again.From = first.From
 	}
@@ -109,9 +112,9 @@ func (s *RecoveryRunSpec) PauseLimit() time.Duration {
 }
 
 // Displaces is true when s replaces a conflicting run that has changed nothing. Only a failover that a user requested
-// does so.
+// does so, unless it must first copy a restored database.
 func (s *RecoveryRunSpec) Displaces(first *RecoveryRunSpec) bool {
-	return s.Action == ActionFailover && s.Requester != "" && !s.Repeats(first)
+	return s.Action == ActionFailover && s.Requester != "" && s.RestoredDatabase == nil && !s.Repeats(first)
 }
 
 // RefusedFor explains why s is rejected while the conflicting run first is in progress, and what the user can do.

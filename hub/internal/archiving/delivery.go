@@ -106,7 +106,7 @@ func (r *replicaClient) deliver(ctx context.Context, config archive.Config, cont
 	podLabels := labels.Merge(set.Spec.Template.Labels, labels.Set{appsv1.StatefulSetPodNameLabel: r.podName(), appsv1.PodIndexLabel: "0"})
 	restricted := continuous != nil && len(netpolicy.Isolating(others, podLabels, networkingv1.PolicyTypeEgress)) > 0
 	var egress *networkingv1.NetworkPolicy
-	if restricted && len(continuous.EgressCIDRs) > 0 { // In any other pod, the policy would block the database's own connections.
+	if restricted { // In any other pod, the policy would block the database's own connections.
 		egress = r.egressPolicy(set, config.Stores, continuous.EgressCIDRs)
 	}
 	config.Description = archive.Description{ID: archive.ID{Namespace: set.Namespace, Dataset: r.dataset.Name, UID: string(r.dataset.UID)},
@@ -116,7 +116,7 @@ func (r *replicaClient) deliver(ctx context.Context, config archive.Config, cont
 		describeErr = r.describe(ctx, &config.Description, set, others, continuous.Sidecar)
 	}
 	return delivery{err: errors.Join(r.writeSecret(ctx, set, config), r.writeNetworkPolicy(ctx, own, egress), describeErr),
-		egressRestricted: restricted && egress == nil}
+		egressRestricted: restricted && len(continuous.EgressCIDRs) == 0}
 }
 
 // readStatefulSet fails for a namespace that its cluster has not opted in.
@@ -193,6 +193,7 @@ func (r *replicaClient) deleteSecret(ctx context.Context) error {
 	return err
 }
 
+// egressPolicy lets the archiver reach the stores in the given networks, and the guard copy a restore of its namespace.
 func (r *replicaClient) egressPolicy(set *appsv1.StatefulSet, stores []archive.Store, networks []string) *networkingv1.NetworkPolicy {
 	var rule networkingv1.NetworkPolicyEgressRule
 	for _, network := range networks {
@@ -205,10 +206,16 @@ func (r *replicaClient) egressPolicy(set *appsv1.StatefulSet, stores []archive.S
 			rule.Ports = append(rule.Ports, networkingv1.NetworkPolicyPort{Protocol: new(corev1.ProtocolTCP), Port: &port})
 		}
 	}
+	restores := &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: v1alpha1.LabelRestore, Operator: metav1.LabelSelectorOpExists}}}
+	rules := []networkingv1.NetworkPolicyEgressRule{{To: []networkingv1.NetworkPolicyPeer{{PodSelector: restores}},
+		Ports: []networkingv1.NetworkPolicyPort{{Protocol: new(corev1.ProtocolTCP), Port: new(intstr.FromInt32(v1alpha1.RestoreTransferPort))}}}}
+	if len(networks) > 0 { // Without a peer, the rule would allow every address.
+		rules = append(rules, rule)
+	}
 	// The guard resolves the agent's name, so the pod's other policies already allow DNS.
 	return &networkingv1.NetworkPolicy{ObjectMeta: r.objectMeta(set), Spec: networkingv1.NetworkPolicySpec{
 		PodSelector: metav1.LabelSelector{MatchLabels: map[string]string{appsv1.StatefulSetPodNameLabel: r.podName()}},
-		PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeEgress}, Egress: []networkingv1.NetworkPolicyEgressRule{rule}}}
+		PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeEgress}, Egress: rules}}
 }
 
 // writeNetworkPolicy turns live into wanted. Either may be nil.

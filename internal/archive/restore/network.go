@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/traffic/netpolicy"
 )
 
@@ -41,7 +42,8 @@ func (r Record) policy(suffix string, directions ...networkingv1.PolicyType) *ne
 		Spec: networkingv1.NetworkPolicySpec{PodSelector: metav1.LabelSelector{MatchLabels: r.selector()}, PolicyTypes: directions}}
 }
 
-// isolationPolicy allows no outgoing connection. A database admits the clients of the original, and any other pod admits none.
+// isolationPolicy allows no outgoing connection. A database admits the clients of the original, and its replica's guard
+// to the transfer port. Any other pod admits nobody.
 func (p *Plan) isolationPolicy(r Record) *networkingv1.NetworkPolicy {
 	policy := r.policy("", networkingv1.PolicyTypeIngress, networkingv1.PolicyTypeEgress)
 	if r.Purpose != PurposeDatabase {
@@ -54,6 +56,9 @@ func (p *Plan) isolationPolicy(r Record) *networkingv1.NetworkPolicy {
 	for _, rule := range rules {
 		policy.Spec.Ingress = append(policy.Spec.Ingress, networkingv1.NetworkPolicyIngressRule{From: rule.From, Ports: ports(corev1.ProtocolTCP, r.Port)})
 	}
+	replica := &metav1.LabelSelector{MatchLabels: map[string]string{appsv1.StatefulSetPodNameLabel: p.Original.template.Labels[appsv1.StatefulSetPodNameLabel]}}
+	policy.Spec.Ingress = append(policy.Spec.Ingress, networkingv1.NetworkPolicyIngressRule{From: []networkingv1.NetworkPolicyPeer{{PodSelector: replica}},
+		Ports: ports(corev1.ProtocolTCP, v1alpha1.RestoreTransferPort)})
 	return policy
 }
 

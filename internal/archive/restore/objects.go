@@ -22,7 +22,7 @@ import (
 
 const (
 	// LabelName has the restore's name on every object of a point-in-time restore.
-	LabelName = "tripod.dev/restore"
+	LabelName = v1alpha1.LabelRestore
 	// LabelOwner has the UID of a restore's ConfigMap on the objects that the restore has created.
 	LabelOwner = "tripod.dev/restore-uid"
 
@@ -172,7 +172,8 @@ func (p *Plan) objects(r Record) []client.Object {
 		return append(objects, pod)
 	}
 	return append(objects,
-		&corev1.Service{ObjectMeta: r.meta(""), Spec: corev1.ServiceSpec{Selector: r.selector(), Ports: []corev1.ServicePort{{Name: "database", Port: r.Port}}}},
+		&corev1.Service{ObjectMeta: r.meta(""), Spec: corev1.ServiceSpec{Selector: r.selector(),
+			Ports: []corev1.ServicePort{{Name: "database", Port: r.Port}, {Name: "transfer", Port: v1alpha1.RestoreTransferPort}}}},
 		&appsv1.StatefulSet{ObjectMeta: r.meta(""), Spec: appsv1.StatefulSetSpec{ServiceName: r.Name, Selector: &metav1.LabelSelector{MatchLabels: r.selector()},
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: pod.Labels}, Spec: pod.Spec}}})
 }

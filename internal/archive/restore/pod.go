@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
+	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/archive/restorejob"
 	"tripod.dev/tripod/internal/guardpod"
 )
@@ -23,7 +24,7 @@ const (
 	volumePath, credentialsPath, jobPath = "/var/lib/tripod-restore", "/etc/tripod-db", "/etc/tripod-restore"
 	guardPath                            = "/tripod/tripod-guard"
 	checkSuffix                          = "-check"
-	readinessPort                        = 7480
+	readinessPort                        = v1alpha1.RestoreTransferPort
 	// unprivilegedUID replaces root. A restore needs no fence, so it never runs as root.
 	unprivilegedUID = 65532
 	queryTimeout    = time.Hour
@@ -121,6 +122,7 @@ func (p *Plan) fetchContainer(r Record) corev1.Container {
 func (p *Plan) databaseContainer(r Record) corev1.Container {
 	c := p.restoreContainer(r, ContainerDatabase, p.Original.DatabaseImage, p.Original.database, []string{"serve", fmt.Sprint("--readiness=:", readinessPort)})
 	c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: "tmp", MountPath: "/tmp"}, corev1.VolumeMount{Name: "shm", MountPath: "/dev/shm"})
+	c.Env = append(c.Env, corev1.EnvVar{Name: restorejob.DatasetVariable, Value: r.Archive.Dataset})
 	c.Ports = []corev1.ContainerPort{{Name: "database", ContainerPort: r.Port}}
 	c.ReadinessProbe = &corev1.Probe{PeriodSeconds: 1,
 		ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(readinessPort)}}}
@@ -141,7 +143,7 @@ func (p *Plan) checkContainer(r Record) corev1.Container {
 	}
 	c.EnvFrom = []corev1.EnvFromSource{{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: r.Name + checkSuffix}}}}
 	c.Env = []corev1.EnvVar{{Name: "TRIPOD_RESTORE_HOST", Value: "127.0.0.1"}, {Name: "TRIPOD_RESTORE_PORT", Value: fmt.Sprint(r.Port)},
-		{Name: "TRIPOD_RESTORE_DATASET", Value: r.Archive.Dataset}, {Name: "TRIPOD_RESTORE_TARGET", Value: restorejob.FormatTime(r.Target.Time)}}
+		{Name: restorejob.DatasetVariable, Value: r.Archive.Dataset}, {Name: "TRIPOD_RESTORE_TARGET", Value: restorejob.FormatTime(r.Target.Time)}}
 	return c
 }
 

@@ -80,7 +80,8 @@ func TestRestoreAdmitsNoMoreClientsThanTheOriginal(t *testing.T) {
 	r := p.Record()
 	want := networkingv1.NetworkPolicyIngressRule{From: podsWith(map[string]string{"app": "api"}), Ports: ports(corev1.ProtocolTCP, 5433)}
 	policy := p.isolationPolicy(r).Spec
-	if diff := cmp.Diff([]networkingv1.NetworkPolicyIngressRule{want}, policy.Ingress); diff != "" || len(policy.Egress) > 0 || len(policy.PolicyTypes) != 2 {
+	replica := networkingv1.NetworkPolicyIngressRule{From: podsWith(map[string]string{"statefulset.kubernetes.io/pod-name": "db-0"}), Ports: ports(corev1.ProtocolTCP, 7480)}
+	if diff := cmp.Diff([]networkingv1.NetworkPolicyIngressRule{want, replica}, policy.Ingress); diff != "" || len(policy.Egress) > 0 || len(policy.PolicyTypes) != 2 {
 		t.Errorf("%s %+v", diff, policy)
 	}
 	allButDatabase := &networkingv1.NetworkPolicy{Spec: networkingv1.NetworkPolicySpec{
@@ -95,7 +96,7 @@ func TestRestoreAdmitsNoMoreClientsThanTheOriginal(t *testing.T) {
 		t.Errorf("a policy that allows all egress: %q, %v", warnings, err)
 	}
 	p.Original.policies = nil
-	if got := p.isolationPolicy(r).Spec.Ingress; len(got) != 1 || !cmp.Equal(got[0].From, podsWith(nil)) {
+	if got := p.isolationPolicy(r).Spec.Ingress; len(got) != 2 || !cmp.Equal(got[0].From, podsWith(nil)) {
 		t.Errorf("without policies, the restore admits %+v", got)
 	}
 	if got := p.downloadPolicy(r).Spec.Egress; len(got) != 1 || got[0].To[0].IPBlock.CIDR != "192.0.2.1/32" || got[0].Ports[0].Port.IntVal != 9000 {

@@ -14,6 +14,9 @@ import (
 // ExitVolumeNotEmpty is the exit code of `tripod-guard restore fetch` for a volume that has other data. Such a volume must not be deleted.
 const ExitVolumeNotEmpty = 4
 
+// DatasetVariable has the name of the restored Dataset in the containers of a restore's pod.
+const DatasetVariable = "TRIPOD_RESTORE_DATASET"
+
 // Job says which archive to read. It contains credentials.
 type Job struct {
 	Archive archive.ID    `json:"archive"`

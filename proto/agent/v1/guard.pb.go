@@ -671,7 +671,9 @@ type GuardStatus struct {
 	// peer_ca holds the PEM certificates with which the guard verifies other replicas. It is empty if the guard does not verify them.
 	PeerCa string `protobuf:"bytes,91,opt,name=peer_ca,json=peerCa,proto3" json:"peer_ca,omitempty"`
 	// archiver is absent from a guard whose binary cannot run as the archiver.
-	Archiver      *ArchiverReport `protobuf:"bytes,92,opt,name=archiver,proto3" json:"archiver,omitempty"`
+	Archiver *ArchiverReport `protobuf:"bytes,92,opt,name=archiver,proto3" json:"archiver,omitempty"`
+	// staging is absent from a guard that cannot replace its data with a restored database.
+	Staging       *RestoreStaging `protobuf:"bytes,93,opt,name=staging,proto3" json:"staging,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -996,6 +998,13 @@ func (x *GuardStatus) GetPeerCa() string {
 func (x *GuardStatus) GetArchiver() *ArchiverReport {
 	if x != nil {
 		return x.Archiver
+	}
+	return nil
+}
+
+func (x *GuardStatus) GetStaging() *RestoreStaging {
+	if x != nil {
+		return x.Staging
 	}
 	return nil
 }
@@ -1580,6 +1589,8 @@ type GuardCommand struct {
 	//	*GuardCommand_Close
 	//	*GuardCommand_SetOptions
 	//	*GuardCommand_ServeWal
+	//	*GuardCommand_InstallRestore
+	//	*GuardCommand_StageRestore
 	//	*GuardCommand_Verify
 	//	*GuardCommand_Cell
 	//	*GuardCommand_ConfirmPledge
@@ -1766,6 +1777,24 @@ func (x *GuardCommand) GetServeWal() *ServeWal {
 	return nil
 }
 
+func (x *GuardCommand) GetInstallRestore() string {
+	if x != nil {
+		if x, ok := x.Work.(*GuardCommand_InstallRestore); ok {
+			return x.InstallRestore
+		}
+	}
+	return ""
+}
+
+func (x *GuardCommand) GetStageRestore() *StageRestore {
+	if x != nil {
+		if x, ok := x.Work.(*GuardCommand_StageRestore); ok {
+			return x.StageRestore
+		}
+	}
+	return nil
+}
+
 func (x *GuardCommand) GetVerify() *VerifyRequest {
 	if x != nil {
 		if x, ok := x.Work.(*GuardCommand_Verify); ok {
@@ -1861,6 +1890,17 @@ type GuardCommand_ServeWal struct {
 	ServeWal *ServeWal `protobuf:"bytes,40,opt,name=serve_wal,json=serveWal,proto3,oneof"`
 }
 
+type GuardCommand_InstallRestore struct {
+	// install_restore is the ID of a staged database. The guard moves its stopped database to tripod/aside, and puts
+	// the staged one in its place. It requires the primary role. The ID becomes GuardStatus.copy_id.
+	InstallRestore string `protobuf:"bytes,41,opt,name=install_restore,json=installRestore,proto3,oneof"`
+}
+
+type GuardCommand_StageRestore struct {
+	// stage_restore never waits for other commands, and its result has no status.
+	StageRestore *StageRestore `protobuf:"bytes,42,opt,name=stage_restore,json=stageRestore,proto3,oneof"`
+}
+
 type GuardCommand_Verify struct {
 	// verify runs beside the other commands and never delays them.
 	Verify *VerifyRequest `protobuf:"bytes,30,opt,name=verify,proto3,oneof"`
@@ -1903,6 +1943,10 @@ func (*GuardCommand_Close) isGuardCommand_Work() {}
 func (*GuardCommand_SetOptions) isGuardCommand_Work() {}
 
 func (*GuardCommand_ServeWal) isGuardCommand_Work() {}
+
+func (*GuardCommand_InstallRestore) isGuardCommand_Work() {}
+
+func (*GuardCommand_StageRestore) isGuardCommand_Work() {}
 
 func (*GuardCommand_Verify) isGuardCommand_Work() {}
 
@@ -3121,7 +3165,7 @@ var File_agent_v1_guard_proto protoreflect.FileDescriptor
 
 const file_agent_v1_guard_proto_rawDesc = "" +
 	"\n" +
-	"\x14agent/v1/guard.proto\x12\x0ftripod.agent.v1\x1a\x16agent/v1/session.proto\x1a\x15agent/v1/verify.proto\"\xee\x01\n" +
+	"\x14agent/v1/guard.proto\x12\x0ftripod.agent.v1\x1a\x16agent/v1/session.proto\x1a\x16agent/v1/staging.proto\x1a\x15agent/v1/verify.proto\"\xee\x01\n" +
 	"\fGuardMessage\x123\n" +
 	"\x05hello\x18\x01 \x01(\v2\x1b.tripod.agent.v1.GuardHelloH\x00R\x05hello\x121\n" +
 	"\x03ask\x18\x02 \x01(\v2\x1d.tripod.agent.v1.ProofRequestH\x00R\x03ask\x126\n" +
@@ -3155,7 +3199,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12.\n" +
 	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\x12)\n" +
-	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\x99\r\n" +
+	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\xd4\r\n" +
 	"\vGuardStatus\x121\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x1d.tripod.agent.v1.DatabaseModeR\x04mode\x12\x16\n" +
 	"\x06formed\x18\x02 \x01(\bR\x06formed\x12\x12\n" +
@@ -3203,7 +3247,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x10confirms_pledges\x18P \x01(\bR\x0fconfirmsPledges\x12D\n" +
 	"\vcertificate\x18Z \x01(\v2\".tripod.agent.v1.ServerCertificateR\vcertificate\x12\x17\n" +
 	"\apeer_ca\x18[ \x01(\tR\x06peerCa\x12;\n" +
-	"\barchiver\x18\\ \x01(\v2\x1f.tripod.agent.v1.ArchiverReportR\barchiver\x1a:\n" +
+	"\barchiver\x18\\ \x01(\v2\x1f.tripod.agent.v1.ArchiverReportR\barchiver\x129\n" +
+	"\astaging\x18] \x01(\v2\x1f.tripod.agent.v1.RestoreStagingR\astaging\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8b\x01\n" +
@@ -3258,7 +3303,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\bsync_set\x18\x03 \x03(\tR\asyncSet\x12;\n" +
 	"\n" +
 	"protection\x18\x04 \x01(\x0e2\x1b.tripod.agent.v1.ProtectionR\n" +
-	"protection\"\xd3\b\n" +
+	"protection\"\xc4\t\n" +
 	"\fGuardCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
@@ -3277,7 +3322,9 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x05close\x18\x0f \x01(\v2\x1e.tripod.agent.v1.CloseDatabaseH\x00R\x05close\x12>\n" +
 	"\vset_options\x18\x10 \x01(\v2\x1b.tripod.agent.v1.SetOptionsH\x00R\n" +
 	"setOptions\x128\n" +
-	"\tserve_wal\x18( \x01(\v2\x19.tripod.agent.v1.ServeWalH\x00R\bserveWal\x128\n" +
+	"\tserve_wal\x18( \x01(\v2\x19.tripod.agent.v1.ServeWalH\x00R\bserveWal\x12)\n" +
+	"\x0finstall_restore\x18) \x01(\tH\x00R\x0einstallRestore\x12D\n" +
+	"\rstage_restore\x18* \x01(\v2\x1d.tripod.agent.v1.StageRestoreH\x00R\fstageRestore\x128\n" +
 	"\x06verify\x18\x1e \x01(\v2\x1e.tripod.agent.v1.VerifyRequestH\x00R\x06verify\x12\x14\n" +
 	"\x04cell\x18\x1f \x01(\fH\x00R\x04cell\x12G\n" +
 	"\x0econfirm_pledge\x18P \x01(\v2\x1e.tripod.agent.v1.ConfirmPledgeH\x00R\rconfirmPledge\x12M\n" +
@@ -3458,10 +3505,12 @@ var file_agent_v1_guard_proto_goTypes = []any{
 	(*CopyCheck)(nil),          // 43: tripod.agent.v1.CopyCheck
 	(*ServerCertificate)(nil),  // 44: tripod.agent.v1.ServerCertificate
 	(*ArchiverReport)(nil),     // 45: tripod.agent.v1.ArchiverReport
-	(Protection)(0),            // 46: tripod.agent.v1.Protection
-	(*VerifyRequest)(nil),      // 47: tripod.agent.v1.VerifyRequest
-	(Outcome)(0),               // 48: tripod.agent.v1.Outcome
-	(*VerifyResponse)(nil),     // 49: tripod.agent.v1.VerifyResponse
+	(*RestoreStaging)(nil),     // 46: tripod.agent.v1.RestoreStaging
+	(Protection)(0),            // 47: tripod.agent.v1.Protection
+	(*StageRestore)(nil),       // 48: tripod.agent.v1.StageRestore
+	(*VerifyRequest)(nil),      // 49: tripod.agent.v1.VerifyRequest
+	(Outcome)(0),               // 50: tripod.agent.v1.Outcome
+	(*VerifyResponse)(nil),     // 51: tripod.agent.v1.VerifyResponse
 }
 var file_agent_v1_guard_proto_depIdxs = []int32{
 	3,  // 0: tripod.agent.v1.GuardMessage.hello:type_name -> tripod.agent.v1.GuardHello
@@ -3486,45 +3535,47 @@ var file_agent_v1_guard_proto_depIdxs = []int32{
 	43, // 19: tripod.agent.v1.GuardStatus.checks:type_name -> tripod.agent.v1.CopyCheck
 	44, // 20: tripod.agent.v1.GuardStatus.certificate:type_name -> tripod.agent.v1.ServerCertificate
 	45, // 21: tripod.agent.v1.GuardStatus.archiver:type_name -> tripod.agent.v1.ArchiverReport
-	36, // 22: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
-	46, // 23: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
-	18, // 24: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
-	19, // 25: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
-	20, // 26: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
-	21, // 27: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
-	22, // 28: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
-	25, // 29: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
-	26, // 30: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
-	27, // 31: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
-	28, // 32: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
-	24, // 33: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
-	29, // 34: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
-	23, // 35: tripod.agent.v1.GuardCommand.serve_wal:type_name -> tripod.agent.v1.ServeWal
-	47, // 36: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
-	16, // 37: tripod.agent.v1.GuardCommand.confirm_pledge:type_name -> tripod.agent.v1.ConfirmPledge
-	17, // 38: tripod.agent.v1.GuardCommand.withhold_pledges:type_name -> tripod.agent.v1.WithholdPledges
-	32, // 39: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	32, // 40: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	37, // 41: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
-	32, // 42: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	30, // 43: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
-	30, // 44: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	30, // 45: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	38, // 46: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
-	31, // 47: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
-	39, // 48: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
-	40, // 49: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
-	48, // 50: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
-	7,  // 51: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
-	34, // 52: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
-	49, // 53: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
-	1,  // 54: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
-	2,  // 55: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
-	55, // [55:56] is the sub-list for method output_type
-	54, // [54:55] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	46, // 22: tripod.agent.v1.GuardStatus.staging:type_name -> tripod.agent.v1.RestoreStaging
+	36, // 23: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
+	47, // 24: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
+	18, // 25: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
+	19, // 26: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
+	20, // 27: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
+	21, // 28: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
+	22, // 29: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
+	25, // 30: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
+	26, // 31: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
+	27, // 32: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
+	28, // 33: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
+	24, // 34: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
+	29, // 35: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
+	23, // 36: tripod.agent.v1.GuardCommand.serve_wal:type_name -> tripod.agent.v1.ServeWal
+	48, // 37: tripod.agent.v1.GuardCommand.stage_restore:type_name -> tripod.agent.v1.StageRestore
+	49, // 38: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
+	16, // 39: tripod.agent.v1.GuardCommand.confirm_pledge:type_name -> tripod.agent.v1.ConfirmPledge
+	17, // 40: tripod.agent.v1.GuardCommand.withhold_pledges:type_name -> tripod.agent.v1.WithholdPledges
+	32, // 41: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	32, // 42: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	37, // 43: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
+	32, // 44: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	30, // 45: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
+	30, // 46: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	30, // 47: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	38, // 48: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
+	31, // 49: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
+	39, // 50: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
+	40, // 51: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
+	50, // 52: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
+	7,  // 53: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
+	34, // 54: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
+	51, // 55: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	1,  // 56: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
+	2,  // 57: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
+	57, // [57:58] is the sub-list for method output_type
+	56, // [56:57] is the sub-list for method input_type
+	56, // [56:56] is the sub-list for extension type_name
+	56, // [56:56] is the sub-list for extension extendee
+	0,  // [0:56] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_guard_proto_init() }
@@ -3533,6 +3584,7 @@ func file_agent_v1_guard_proto_init() {
 		return
 	}
 	file_agent_v1_session_proto_init()
+	file_agent_v1_staging_proto_init()
 	file_agent_v1_verify_proto_init()
 	file_agent_v1_guard_proto_msgTypes[0].OneofWrappers = []any{
 		(*GuardMessage_Hello)(nil),
@@ -3558,6 +3610,8 @@ func file_agent_v1_guard_proto_init() {
 		(*GuardCommand_Close)(nil),
 		(*GuardCommand_SetOptions)(nil),
 		(*GuardCommand_ServeWal)(nil),
+		(*GuardCommand_InstallRestore)(nil),
+		(*GuardCommand_StageRestore)(nil),
 		(*GuardCommand_Verify)(nil),
 		(*GuardCommand_Cell)(nil),
 		(*GuardCommand_ConfirmPledge)(nil),

@@ -181,6 +181,8 @@ const (
 	// CHECK_SYNC: done if the storage confirms that this replica has every acknowledged write, and
 	// refused otherwise. It changes nothing.
 	Verb_VERB_CHECK_SYNC Verb = 29
+	// STAGE_RESTORE: forward stage_restore to the guard. It does not change the running database.
+	Verb_VERB_STAGE_RESTORE Verb = 30
 )
 
 // Enum value maps for Verb.
@@ -207,29 +209,31 @@ var (
 		27: "VERB_FENCE_PEER",
 		28: "VERB_UNFENCE_PEER",
 		29: "VERB_CHECK_SYNC",
+		30: "VERB_STAGE_RESTORE",
 	}
 	Verb_value = map[string]int32{
-		"VERB_UNSPECIFIED":  0,
-		"VERB_FENCE":        1,
-		"VERB_PROMOTE":      2,
-		"VERB_FOLLOW":       3,
-		"VERB_SET_SYNC_SET": 4,
-		"VERB_PROBE":        5,
-		"VERB_DISCARD":      6,
-		"VERB_CLOSE":        7,
-		"VERB_CATCH_UP":     8,
-		"VERB_DRILL_START":  20,
-		"VERB_DRILL_STOP":   21,
-		"VERB_WITHHOLD":     9,
-		"VERB_RESTART":      10,
-		"VERB_VERIFY":       22,
-		"VERB_RECLONE":      23,
-		"VERB_DETACH":       24,
-		"VERB_FETCH":        25,
-		"VERB_CELL":         26,
-		"VERB_FENCE_PEER":   27,
-		"VERB_UNFENCE_PEER": 28,
-		"VERB_CHECK_SYNC":   29,
+		"VERB_UNSPECIFIED":   0,
+		"VERB_FENCE":         1,
+		"VERB_PROMOTE":       2,
+		"VERB_FOLLOW":        3,
+		"VERB_SET_SYNC_SET":  4,
+		"VERB_PROBE":         5,
+		"VERB_DISCARD":       6,
+		"VERB_CLOSE":         7,
+		"VERB_CATCH_UP":      8,
+		"VERB_DRILL_START":   20,
+		"VERB_DRILL_STOP":    21,
+		"VERB_WITHHOLD":      9,
+		"VERB_RESTART":       10,
+		"VERB_VERIFY":        22,
+		"VERB_RECLONE":       23,
+		"VERB_DETACH":        24,
+		"VERB_FETCH":         25,
+		"VERB_CELL":          26,
+		"VERB_FENCE_PEER":    27,
+		"VERB_UNFENCE_PEER":  28,
+		"VERB_CHECK_SYNC":    29,
+		"VERB_STAGE_RESTORE": 30,
 	}
 )
 
@@ -2357,7 +2361,9 @@ type DatasetObservation struct {
 	// certificate is GuardStatus.certificate.
 	Certificate *ServerCertificate `protobuf:"bytes,90,opt,name=certificate,proto3" json:"certificate,omitempty"`
 	// archiver is absent if the pod has no archiver and needs none, and from older agents.
-	Archiver      *ArchiverReport `protobuf:"bytes,91,opt,name=archiver,proto3" json:"archiver,omitempty"`
+	Archiver *ArchiverReport `protobuf:"bytes,91,opt,name=archiver,proto3" json:"archiver,omitempty"`
+	// staging is GuardStatus.staging.
+	Staging       *RestoreStaging `protobuf:"bytes,92,opt,name=staging,proto3" json:"staging,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2721,6 +2727,13 @@ func (x *DatasetObservation) GetArchiver() *ArchiverReport {
 	return nil
 }
 
+func (x *DatasetObservation) GetStaging() *RestoreStaging {
+	if x != nil {
+		return x.Staging
+	}
+	return nil
+}
+
 // CopyFault says why a database does not work.
 type CopyFault struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2890,8 +2903,12 @@ type Directive struct {
 	Peer string `protobuf:"bytes,17,opt,name=peer,proto3" json:"peer,omitempty"`
 	// application_drill asks a DRILL_START to start the application, as JSON (internal/drill/drillrequest).
 	ApplicationDrill []byte `protobuf:"bytes,18,opt,name=application_drill,json=applicationDrill,proto3" json:"application_drill,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// stage_restore is the request of STAGE_RESTORE.
+	StageRestore *StageRestore `protobuf:"bytes,19,opt,name=stage_restore,json=stageRestore,proto3" json:"stage_restore,omitempty"`
+	// staged_restore_id makes a PROMOTE first replace the replica's data with the staged database of this ID.
+	StagedRestoreId string `protobuf:"bytes,20,opt,name=staged_restore_id,json=stagedRestoreId,proto3" json:"staged_restore_id,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Directive) Reset() {
@@ -3048,6 +3065,20 @@ func (x *Directive) GetApplicationDrill() []byte {
 		return x.ApplicationDrill
 	}
 	return nil
+}
+
+func (x *Directive) GetStageRestore() *StageRestore {
+	if x != nil {
+		return x.StageRestore
+	}
+	return nil
+}
+
+func (x *Directive) GetStagedRestoreId() string {
+	if x != nil {
+		return x.StagedRestoreId
+	}
+	return ""
 }
 
 type DirectiveResult struct {
@@ -4779,7 +4810,7 @@ var File_agent_v1_session_proto protoreflect.FileDescriptor
 
 const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
-	"\x16agent/v1/session.proto\x12\x0ftripod.agent.v1\x1a\x18agent/v1/podupdate.proto\x1a\x15agent/v1/verify.proto\"\xd5\x03\n" +
+	"\x16agent/v1/session.proto\x12\x0ftripod.agent.v1\x1a\x18agent/v1/podupdate.proto\x1a\x16agent/v1/staging.proto\x1a\x15agent/v1/verify.proto\"\xd5\x03\n" +
 	"\fAgentMessage\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x16.tripod.agent.v1.HelloH\x00R\x05hello\x12:\n" +
 	"\theartbeat\x18\x02 \x01(\v2\x1a.tripod.agent.v1.HeartbeatH\x00R\theartbeat\x120\n" +
@@ -4947,7 +4978,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05early\x18\x02 \x01(\x03R\x05early\x12\x1b\n" +
 	"\tlast_unix\x18\x03 \x01(\x03R\blastUnix\x12\x18\n" +
 	"\alowered\x18\x04 \x03(\tR\alowered\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x8a\x0f\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xc5\x0f\n" +
 	"\x12DatasetObservation\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.tripod.agent.v1.RoleR\x04role\x12\x14\n" +
@@ -5002,7 +5033,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"fenceCidrs\x12%\n" +
 	"\x0enode_addresses\x18? \x03(\tR\rnodeAddresses\x12D\n" +
 	"\vcertificate\x18Z \x01(\v2\".tripod.agent.v1.ServerCertificateR\vcertificate\x12;\n" +
-	"\barchiver\x18[ \x01(\v2\x1f.tripod.agent.v1.ArchiverReportR\barchiver\x1a=\n" +
+	"\barchiver\x18[ \x01(\v2\x1f.tripod.agent.v1.ArchiverReportR\barchiver\x129\n" +
+	"\astaging\x18\\ \x01(\v2\x1f.tripod.agent.v1.RestoreStagingR\astaging\x1a=\n" +
 	"\x0fSendMillisEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a?\n" +
@@ -5021,7 +5053,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\tCopyCheck\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aproblem\x18\x02 \x01(\tR\aproblem\x12\x1a\n" +
-	"\badvisory\x18\x03 \x01(\bR\badvisory\"\xcb\x04\n" +
+	"\badvisory\x18\x03 \x01(\bR\badvisory\"\xbb\x05\n" +
 	"\tDirective\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\tR\x03run\x12\x12\n" +
@@ -5041,7 +5073,9 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\acopy_id\x18\x0f \x01(\tR\x06copyId\x12\x12\n" +
 	"\x04cell\x18\x10 \x01(\fR\x04cell\x12\x12\n" +
 	"\x04peer\x18\x11 \x01(\tR\x04peer\x12+\n" +
-	"\x11application_drill\x18\x12 \x01(\fR\x10applicationDrill\"\xd0\x03\n" +
+	"\x11application_drill\x18\x12 \x01(\fR\x10applicationDrill\x12B\n" +
+	"\rstage_restore\x18\x13 \x01(\v2\x1d.tripod.agent.v1.StageRestoreR\fstageRestore\x12*\n" +
+	"\x11staged_restore_id\x18\x14 \x01(\tR\x0fstagedRestoreId\"\xd0\x03\n" +
 	"\x0fDirectiveResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x122\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x18.tripod.agent.v1.OutcomeR\aoutcome\x12\x18\n" +
@@ -5208,7 +5242,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x16PROTECTION_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14PROTECTION_ZERO_LOSS\x10\x01\x12\x1f\n" +
 	"\x1bPROTECTION_MAX_AVAILABILITY\x10\x02\x12\x1b\n" +
-	"\x17PROTECTION_ASYNCHRONOUS\x10\x03*\x8f\x03\n" +
+	"\x17PROTECTION_ASYNCHRONOUS\x10\x03*\xa7\x03\n" +
 	"\x04Verb\x12\x14\n" +
 	"\x10VERB_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -5235,7 +5269,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\tVERB_CELL\x10\x1a\x12\x13\n" +
 	"\x0fVERB_FENCE_PEER\x10\x1b\x12\x15\n" +
 	"\x11VERB_UNFENCE_PEER\x10\x1c\x12\x13\n" +
-	"\x0fVERB_CHECK_SYNC\x10\x1d*v\n" +
+	"\x0fVERB_CHECK_SYNC\x10\x1d\x12\x16\n" +
+	"\x12VERB_STAGE_RESTORE\x10\x1e*v\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fOUTCOME_DONE\x10\x01\x12\x13\n" +
@@ -5314,10 +5349,12 @@ var file_agent_v1_session_proto_goTypes = []any{
 	nil,                        // 50: tripod.agent.v1.DatasetObservation.SendMillisEntry
 	nil,                        // 51: tripod.agent.v1.DatasetObservation.BehindMillisEntry
 	nil,                        // 52: tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
-	(*VerifyRequest)(nil),      // 53: tripod.agent.v1.VerifyRequest
-	(*VerifyResponse)(nil),     // 54: tripod.agent.v1.VerifyResponse
-	(*PodUpdate)(nil),          // 55: tripod.agent.v1.PodUpdate
-	(*PodUpdateStatus)(nil),    // 56: tripod.agent.v1.PodUpdateStatus
+	(*RestoreStaging)(nil),     // 53: tripod.agent.v1.RestoreStaging
+	(*VerifyRequest)(nil),      // 54: tripod.agent.v1.VerifyRequest
+	(*StageRestore)(nil),       // 55: tripod.agent.v1.StageRestore
+	(*VerifyResponse)(nil),     // 56: tripod.agent.v1.VerifyResponse
+	(*PodUpdate)(nil),          // 57: tripod.agent.v1.PodUpdate
+	(*PodUpdateStatus)(nil),    // 58: tripod.agent.v1.PodUpdateStatus
 }
 var file_agent_v1_session_proto_depIdxs = []int32{
 	9,  // 0: tripod.agent.v1.AgentMessage.hello:type_name -> tripod.agent.v1.Hello
@@ -5361,47 +5398,49 @@ var file_agent_v1_session_proto_depIdxs = []int32{
 	26, // 38: tripod.agent.v1.DatasetObservation.fault:type_name -> tripod.agent.v1.CopyFault
 	21, // 39: tripod.agent.v1.DatasetObservation.certificate:type_name -> tripod.agent.v1.ServerCertificate
 	19, // 40: tripod.agent.v1.DatasetObservation.archiver:type_name -> tripod.agent.v1.ArchiverReport
-	17, // 41: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
-	2,  // 42: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
-	18, // 43: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
-	53, // 44: tripod.agent.v1.Directive.verify:type_name -> tripod.agent.v1.VerifyRequest
-	3,  // 45: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
-	25, // 46: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
-	54, // 47: tripod.agent.v1.DirectiveResult.verify:type_name -> tripod.agent.v1.VerifyResponse
-	37, // 48: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
-	38, // 49: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
-	35, // 50: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
-	36, // 51: tripod.agent.v1.DesiredChanges.withdrawn:type_name -> tripod.agent.v1.ObjectKey
-	30, // 52: tripod.agent.v1.DesiredChanges.orders:type_name -> tripod.agent.v1.DesiredState
-	34, // 53: tripod.agent.v1.ObjectOutcomes.outcomes:type_name -> tripod.agent.v1.ObjectOutcome
-	36, // 54: tripod.agent.v1.ObjectOutcome.key:type_name -> tripod.agent.v1.ObjectKey
-	41, // 55: tripod.agent.v1.ObjectOutcome.object:type_name -> tripod.agent.v1.AppliedObject
-	40, // 56: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
-	36, // 57: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
-	36, // 58: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
-	52, // 59: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
-	55, // 60: tripod.agent.v1.DesiredObject.pod_update:type_name -> tripod.agent.v1.PodUpdate
-	36, // 61: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
-	41, // 62: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
-	40, // 63: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
-	36, // 64: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
-	36, // 65: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
-	56, // 66: tripod.agent.v1.AppliedObject.pod_update:type_name -> tripod.agent.v1.PodUpdateStatus
-	45, // 67: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
-	43, // 68: tripod.agent.v1.ClusterFacts.agent:type_name -> tripod.agent.v1.AgentFacts
-	44, // 69: tripod.agent.v1.AgentFacts.probes:type_name -> tripod.agent.v1.PeerProbe
-	45, // 70: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
-	48, // 71: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
-	36, // 72: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
-	4,  // 73: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
-	4,  // 74: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
-	5,  // 75: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
-	5,  // 76: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
-	75, // [75:77] is the sub-list for method output_type
-	73, // [73:75] is the sub-list for method input_type
-	73, // [73:73] is the sub-list for extension type_name
-	73, // [73:73] is the sub-list for extension extendee
-	0,  // [0:73] is the sub-list for field type_name
+	53, // 41: tripod.agent.v1.DatasetObservation.staging:type_name -> tripod.agent.v1.RestoreStaging
+	17, // 42: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
+	2,  // 43: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
+	18, // 44: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
+	54, // 45: tripod.agent.v1.Directive.verify:type_name -> tripod.agent.v1.VerifyRequest
+	55, // 46: tripod.agent.v1.Directive.stage_restore:type_name -> tripod.agent.v1.StageRestore
+	3,  // 47: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
+	25, // 48: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
+	56, // 49: tripod.agent.v1.DirectiveResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	37, // 50: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
+	38, // 51: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
+	35, // 52: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
+	36, // 53: tripod.agent.v1.DesiredChanges.withdrawn:type_name -> tripod.agent.v1.ObjectKey
+	30, // 54: tripod.agent.v1.DesiredChanges.orders:type_name -> tripod.agent.v1.DesiredState
+	34, // 55: tripod.agent.v1.ObjectOutcomes.outcomes:type_name -> tripod.agent.v1.ObjectOutcome
+	36, // 56: tripod.agent.v1.ObjectOutcome.key:type_name -> tripod.agent.v1.ObjectKey
+	41, // 57: tripod.agent.v1.ObjectOutcome.object:type_name -> tripod.agent.v1.AppliedObject
+	40, // 58: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
+	36, // 59: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
+	36, // 60: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
+	52, // 61: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	57, // 62: tripod.agent.v1.DesiredObject.pod_update:type_name -> tripod.agent.v1.PodUpdate
+	36, // 63: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
+	41, // 64: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
+	40, // 65: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
+	36, // 66: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
+	36, // 67: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
+	58, // 68: tripod.agent.v1.AppliedObject.pod_update:type_name -> tripod.agent.v1.PodUpdateStatus
+	45, // 69: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
+	43, // 70: tripod.agent.v1.ClusterFacts.agent:type_name -> tripod.agent.v1.AgentFacts
+	44, // 71: tripod.agent.v1.AgentFacts.probes:type_name -> tripod.agent.v1.PeerProbe
+	45, // 72: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
+	48, // 73: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
+	36, // 74: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
+	4,  // 75: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
+	4,  // 76: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
+	5,  // 77: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
+	5,  // 78: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
+	77, // [77:79] is the sub-list for method output_type
+	75, // [75:77] is the sub-list for method input_type
+	75, // [75:75] is the sub-list for extension type_name
+	75, // [75:75] is the sub-list for extension extendee
+	0,  // [0:75] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_session_proto_init() }
@@ -5410,6 +5449,7 @@ func file_agent_v1_session_proto_init() {
 		return
 	}
 	file_agent_v1_podupdate_proto_init()
+	file_agent_v1_staging_proto_init()
 	file_agent_v1_verify_proto_init()
 	file_agent_v1_session_proto_msgTypes[0].OneofWrappers = []any{
 		(*AgentMessage_Hello)(nil),

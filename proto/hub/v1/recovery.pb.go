@@ -1502,9 +1502,11 @@ type StartRunRequest struct {
 	// Moves applications without their mandatory plan. It requires a reason and the verb break-glass.
 	BreakGlass bool `protobuf:"varint,16,opt,name=break_glass,json=breakGlass,proto3" json:"break_glass,omitempty"`
 	// Selects the slots of the action MOVE_SLOTS.
-	MoveSlots     *MoveSlots `protobuf:"bytes,17,opt,name=move_slots,json=moveSlots,proto3" json:"move_slots,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	MoveSlots *MoveSlots `protobuf:"bytes,17,opt,name=move_slots,json=moveSlots,proto3" json:"move_slots,omitempty"`
+	// The point-in-time restore with which a RESTORE replaces a Dataset's data. It runs in the cluster that "to" names.
+	RestoredDatabase *RestoredDatabase `protobuf:"bytes,18,opt,name=restored_database,json=restoredDatabase,proto3" json:"restored_database,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *StartRunRequest) Reset() {
@@ -1656,6 +1658,77 @@ func (x *StartRunRequest) GetMoveSlots() *MoveSlots {
 	return nil
 }
 
+func (x *StartRunRequest) GetRestoredDatabase() *RestoredDatabase {
+	if x != nil {
+		return x.RestoredDatabase
+	}
+	return nil
+}
+
+// A point-in-time restore in the application's namespace.
+type RestoredDatabase struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The Dataset whose archive was restored.
+	Dataset string `protobuf:"bytes,1,opt,name=dataset,proto3" json:"dataset,omitempty"`
+	// The name of the restore's ConfigMap.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The UID of that ConfigMap.
+	Uid           string `protobuf:"bytes,3,opt,name=uid,proto3" json:"uid,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestoredDatabase) Reset() {
+	*x = RestoredDatabase{}
+	mi := &file_hub_v1_recovery_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestoredDatabase) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestoredDatabase) ProtoMessage() {}
+
+func (x *RestoredDatabase) ProtoReflect() protoreflect.Message {
+	mi := &file_hub_v1_recovery_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestoredDatabase.ProtoReflect.Descriptor instead.
+func (*RestoredDatabase) Descriptor() ([]byte, []int) {
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *RestoredDatabase) GetDataset() string {
+	if x != nil {
+		return x.Dataset
+	}
+	return ""
+}
+
+func (x *RestoredDatabase) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RestoredDatabase) GetUid() string {
+	if x != nil {
+		return x.Uid
+	}
+	return ""
+}
+
 // MoveSlots describes the desired owners of slots. The hub computes the moves from the current slot map. If no slot
 // has to move, StartRun fails with FAILED_PRECONDITION and the reason NOTHING_TO_DO.
 type MoveSlots struct {
@@ -1676,7 +1749,7 @@ type MoveSlots struct {
 
 func (x *MoveSlots) Reset() {
 	*x = MoveSlots{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[15]
+	mi := &file_hub_v1_recovery_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1688,7 +1761,7 @@ func (x *MoveSlots) String() string {
 func (*MoveSlots) ProtoMessage() {}
 
 func (x *MoveSlots) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[15]
+	mi := &file_hub_v1_recovery_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1701,7 +1774,7 @@ func (x *MoveSlots) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveSlots.ProtoReflect.Descriptor instead.
 func (*MoveSlots) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{15}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *MoveSlots) GetKeySpace() string {
@@ -1796,7 +1869,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[16]
+	mi := &file_hub_v1_recovery_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1808,7 +1881,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[16]
+	mi := &file_hub_v1_recovery_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1821,7 +1894,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{16}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListRunsRequest) GetPageSize() int32 {
@@ -1871,7 +1944,7 @@ type ListRunsResponse struct {
 
 func (x *ListRunsResponse) Reset() {
 	*x = ListRunsResponse{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[17]
+	mi := &file_hub_v1_recovery_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1883,7 +1956,7 @@ func (x *ListRunsResponse) String() string {
 func (*ListRunsResponse) ProtoMessage() {}
 
 func (x *ListRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[17]
+	mi := &file_hub_v1_recovery_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1896,7 +1969,7 @@ func (x *ListRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsResponse.ProtoReflect.Descriptor instead.
 func (*ListRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{17}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListRunsResponse) GetRuns() []*Run {
@@ -1925,7 +1998,7 @@ type GetRunRequest struct {
 
 func (x *GetRunRequest) Reset() {
 	*x = GetRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[18]
+	mi := &file_hub_v1_recovery_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1937,7 +2010,7 @@ func (x *GetRunRequest) String() string {
 func (*GetRunRequest) ProtoMessage() {}
 
 func (x *GetRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[18]
+	mi := &file_hub_v1_recovery_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1950,7 +2023,7 @@ func (x *GetRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRunRequest.ProtoReflect.Descriptor instead.
 func (*GetRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{18}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *GetRunRequest) GetName() string {
@@ -1981,7 +2054,7 @@ type WatchRunRequest struct {
 
 func (x *WatchRunRequest) Reset() {
 	*x = WatchRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[19]
+	mi := &file_hub_v1_recovery_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1993,7 +2066,7 @@ func (x *WatchRunRequest) String() string {
 func (*WatchRunRequest) ProtoMessage() {}
 
 func (x *WatchRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[19]
+	mi := &file_hub_v1_recovery_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2006,7 +2079,7 @@ func (x *WatchRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRunRequest.ProtoReflect.Descriptor instead.
 func (*WatchRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{19}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WatchRunRequest) GetName() string {
@@ -2042,7 +2115,7 @@ type WatchRunResponse struct {
 
 func (x *WatchRunResponse) Reset() {
 	*x = WatchRunResponse{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[20]
+	mi := &file_hub_v1_recovery_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2054,7 +2127,7 @@ func (x *WatchRunResponse) String() string {
 func (*WatchRunResponse) ProtoMessage() {}
 
 func (x *WatchRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[20]
+	mi := &file_hub_v1_recovery_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2067,7 +2140,7 @@ func (x *WatchRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRunResponse.ProtoReflect.Descriptor instead.
 func (*WatchRunResponse) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{20}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WatchRunResponse) GetRun() *Run {
@@ -2096,7 +2169,7 @@ type WaitRunRequest struct {
 
 func (x *WaitRunRequest) Reset() {
 	*x = WaitRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[21]
+	mi := &file_hub_v1_recovery_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2108,7 +2181,7 @@ func (x *WaitRunRequest) String() string {
 func (*WaitRunRequest) ProtoMessage() {}
 
 func (x *WaitRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[21]
+	mi := &file_hub_v1_recovery_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2121,7 +2194,7 @@ func (x *WaitRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitRunRequest.ProtoReflect.Descriptor instead.
 func (*WaitRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{21}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *WaitRunRequest) GetName() string {
@@ -2160,7 +2233,7 @@ type AnswerRunRequest struct {
 
 func (x *AnswerRunRequest) Reset() {
 	*x = AnswerRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[22]
+	mi := &file_hub_v1_recovery_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2172,7 +2245,7 @@ func (x *AnswerRunRequest) String() string {
 func (*AnswerRunRequest) ProtoMessage() {}
 
 func (x *AnswerRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[22]
+	mi := &file_hub_v1_recovery_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2185,7 +2258,7 @@ func (x *AnswerRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnswerRunRequest.ProtoReflect.Descriptor instead.
 func (*AnswerRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{22}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AnswerRunRequest) GetName() string {
@@ -2253,7 +2326,7 @@ type SteerRunRequest struct {
 
 func (x *SteerRunRequest) Reset() {
 	*x = SteerRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[23]
+	mi := &file_hub_v1_recovery_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2265,7 +2338,7 @@ func (x *SteerRunRequest) String() string {
 func (*SteerRunRequest) ProtoMessage() {}
 
 func (x *SteerRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[23]
+	mi := &file_hub_v1_recovery_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2278,7 +2351,7 @@ func (x *SteerRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SteerRunRequest.ProtoReflect.Descriptor instead.
 func (*SteerRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{23}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SteerRunRequest) GetName() string {
@@ -2326,7 +2399,7 @@ type Word struct {
 
 func (x *Word) Reset() {
 	*x = Word{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[24]
+	mi := &file_hub_v1_recovery_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2338,7 +2411,7 @@ func (x *Word) String() string {
 func (*Word) ProtoMessage() {}
 
 func (x *Word) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[24]
+	mi := &file_hub_v1_recovery_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2351,7 +2424,7 @@ func (x *Word) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Word.ProtoReflect.Descriptor instead.
 func (*Word) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{24}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Word) GetApproval() string {
@@ -2387,7 +2460,7 @@ type GetReportRequest struct {
 
 func (x *GetReportRequest) Reset() {
 	*x = GetReportRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[25]
+	mi := &file_hub_v1_recovery_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2399,7 +2472,7 @@ func (x *GetReportRequest) String() string {
 func (*GetReportRequest) ProtoMessage() {}
 
 func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[25]
+	mi := &file_hub_v1_recovery_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2412,7 +2485,7 @@ func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportRequest.ProtoReflect.Descriptor instead.
 func (*GetReportRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{25}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GetReportRequest) GetName() string {
@@ -2463,7 +2536,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[26]
+	mi := &file_hub_v1_recovery_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2475,7 +2548,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[26]
+	mi := &file_hub_v1_recovery_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2488,7 +2561,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{26}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Report) GetName() string {
@@ -2600,7 +2673,7 @@ type Health_Problem struct {
 
 func (x *Health_Problem) Reset() {
 	*x = Health_Problem{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[28]
+	mi := &file_hub_v1_recovery_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2612,7 +2685,7 @@ func (x *Health_Problem) String() string {
 func (*Health_Problem) ProtoMessage() {}
 
 func (x *Health_Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[28]
+	mi := &file_hub_v1_recovery_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2679,7 +2752,7 @@ type PreflightResponse_Check struct {
 
 func (x *PreflightResponse_Check) Reset() {
 	*x = PreflightResponse_Check{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[29]
+	mi := &file_hub_v1_recovery_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2691,7 +2764,7 @@ func (x *PreflightResponse_Check) String() string {
 func (*PreflightResponse_Check) ProtoMessage() {}
 
 func (x *PreflightResponse_Check) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[29]
+	mi := &file_hub_v1_recovery_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2754,7 +2827,7 @@ type PreflightResponse_Estimate struct {
 
 func (x *PreflightResponse_Estimate) Reset() {
 	*x = PreflightResponse_Estimate{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[30]
+	mi := &file_hub_v1_recovery_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2766,7 +2839,7 @@ func (x *PreflightResponse_Estimate) String() string {
 func (*PreflightResponse_Estimate) ProtoMessage() {}
 
 func (x *PreflightResponse_Estimate) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[30]
+	mi := &file_hub_v1_recovery_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2845,7 +2918,7 @@ type Run_Step struct {
 
 func (x *Run_Step) Reset() {
 	*x = Run_Step{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[31]
+	mi := &file_hub_v1_recovery_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2857,7 +2930,7 @@ func (x *Run_Step) String() string {
 func (*Run_Step) ProtoMessage() {}
 
 func (x *Run_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[31]
+	mi := &file_hub_v1_recovery_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2963,7 +3036,7 @@ type Run_Question struct {
 
 func (x *Run_Question) Reset() {
 	*x = Run_Question{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[32]
+	mi := &file_hub_v1_recovery_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2975,7 +3048,7 @@ func (x *Run_Question) String() string {
 func (*Run_Question) ProtoMessage() {}
 
 func (x *Run_Question) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[32]
+	mi := &file_hub_v1_recovery_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3048,7 +3121,7 @@ type Run_Way struct {
 
 func (x *Run_Way) Reset() {
 	*x = Run_Way{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[33]
+	mi := &file_hub_v1_recovery_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3060,7 +3133,7 @@ func (x *Run_Way) String() string {
 func (*Run_Way) ProtoMessage() {}
 
 func (x *Run_Way) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[33]
+	mi := &file_hub_v1_recovery_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3116,7 +3189,7 @@ type Run_Part struct {
 
 func (x *Run_Part) Reset() {
 	*x = Run_Part{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[34]
+	mi := &file_hub_v1_recovery_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3128,7 +3201,7 @@ func (x *Run_Part) String() string {
 func (*Run_Part) ProtoMessage() {}
 
 func (x *Run_Part) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[34]
+	mi := &file_hub_v1_recovery_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3193,7 +3266,7 @@ type Run_Maintenance struct {
 
 func (x *Run_Maintenance) Reset() {
 	*x = Run_Maintenance{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[35]
+	mi := &file_hub_v1_recovery_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3205,7 +3278,7 @@ func (x *Run_Maintenance) String() string {
 func (*Run_Maintenance) ProtoMessage() {}
 
 func (x *Run_Maintenance) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[35]
+	mi := &file_hub_v1_recovery_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3271,7 +3344,7 @@ type Run_SlotMove struct {
 
 func (x *Run_SlotMove) Reset() {
 	*x = Run_SlotMove{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[36]
+	mi := &file_hub_v1_recovery_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3283,7 +3356,7 @@ func (x *Run_SlotMove) String() string {
 func (*Run_SlotMove) ProtoMessage() {}
 
 func (x *Run_SlotMove) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[36]
+	mi := &file_hub_v1_recovery_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3383,7 +3456,7 @@ type Run_Maintenance_Finding struct {
 
 func (x *Run_Maintenance_Finding) Reset() {
 	*x = Run_Maintenance_Finding{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[37]
+	mi := &file_hub_v1_recovery_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3395,7 +3468,7 @@ func (x *Run_Maintenance_Finding) String() string {
 func (*Run_Maintenance_Finding) ProtoMessage() {}
 
 func (x *Run_Maintenance_Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[37]
+	mi := &file_hub_v1_recovery_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3641,7 +3714,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\aABORTED\x10\x04\":\n" +
 	"\x04Loss\x12\x18\n" +
 	"\aseconds\x18\x01 \x01(\x03R\aseconds\x12\x18\n" +
-	"\aunknown\x18\x02 \x01(\bR\aunknown\"\xd5\x04\n" +
+	"\aunknown\x18\x02 \x01(\bR\aunknown\"\xa3\x05\n" +
 	"\x0fStartRunRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x121\n" +
@@ -3667,7 +3740,12 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\vbreak_glass\x18\x10 \x01(\bR\n" +
 	"breakGlass\x127\n" +
 	"\n" +
-	"move_slots\x18\x11 \x01(\v2\x18.tripod.hub.v1.MoveSlotsR\tmoveSlots\"\xa7\x01\n" +
+	"move_slots\x18\x11 \x01(\v2\x18.tripod.hub.v1.MoveSlotsR\tmoveSlots\x12L\n" +
+	"\x11restored_database\x18\x12 \x01(\v2\x1f.tripod.hub.v1.RestoredDatabaseR\x10restoredDatabase\"R\n" +
+	"\x10RestoredDatabase\x12\x18\n" +
+	"\adataset\x18\x01 \x01(\tR\adataset\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
+	"\x03uid\x18\x03 \x01(\tR\x03uid\"\xa7\x01\n" +
 	"\tMoveSlots\x12\x1b\n" +
 	"\tkey_space\x18\x01 \x01(\tR\bkeySpace\x12\x16\n" +
 	"\x05slots\x18\x02 \x01(\tH\x00R\x05slots\x12\x1f\n" +
@@ -3772,7 +3850,7 @@ func file_hub_v1_recovery_proto_rawDescGZIP() []byte {
 }
 
 var file_hub_v1_recovery_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_hub_v1_recovery_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_hub_v1_recovery_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_hub_v1_recovery_proto_goTypes = []any{
 	(Run_Action)(0),                    // 0: tripod.hub.v1.Run.Action
 	(Run_State)(0),                     // 1: tripod.hub.v1.Run.State
@@ -3791,133 +3869,135 @@ var file_hub_v1_recovery_proto_goTypes = []any{
 	(*Run)(nil),                        // 14: tripod.hub.v1.Run
 	(*Loss)(nil),                       // 15: tripod.hub.v1.Loss
 	(*StartRunRequest)(nil),            // 16: tripod.hub.v1.StartRunRequest
-	(*MoveSlots)(nil),                  // 17: tripod.hub.v1.MoveSlots
-	(*ListRunsRequest)(nil),            // 18: tripod.hub.v1.ListRunsRequest
-	(*ListRunsResponse)(nil),           // 19: tripod.hub.v1.ListRunsResponse
-	(*GetRunRequest)(nil),              // 20: tripod.hub.v1.GetRunRequest
-	(*WatchRunRequest)(nil),            // 21: tripod.hub.v1.WatchRunRequest
-	(*WatchRunResponse)(nil),           // 22: tripod.hub.v1.WatchRunResponse
-	(*WaitRunRequest)(nil),             // 23: tripod.hub.v1.WaitRunRequest
-	(*AnswerRunRequest)(nil),           // 24: tripod.hub.v1.AnswerRunRequest
-	(*SteerRunRequest)(nil),            // 25: tripod.hub.v1.SteerRunRequest
-	(*Word)(nil),                       // 26: tripod.hub.v1.Word
-	(*GetReportRequest)(nil),           // 27: tripod.hub.v1.GetReportRequest
-	(*Report)(nil),                     // 28: tripod.hub.v1.Report
-	nil,                                // 29: tripod.hub.v1.Application.LabelsEntry
-	(*Health_Problem)(nil),             // 30: tripod.hub.v1.Health.Problem
-	(*PreflightResponse_Check)(nil),    // 31: tripod.hub.v1.PreflightResponse.Check
-	(*PreflightResponse_Estimate)(nil), // 32: tripod.hub.v1.PreflightResponse.Estimate
-	(*Run_Step)(nil),                   // 33: tripod.hub.v1.Run.Step
-	(*Run_Question)(nil),               // 34: tripod.hub.v1.Run.Question
-	(*Run_Way)(nil),                    // 35: tripod.hub.v1.Run.Way
-	(*Run_Part)(nil),                   // 36: tripod.hub.v1.Run.Part
-	(*Run_Maintenance)(nil),            // 37: tripod.hub.v1.Run.Maintenance
-	(*Run_SlotMove)(nil),               // 38: tripod.hub.v1.Run.SlotMove
-	(*Run_Maintenance_Finding)(nil),    // 39: tripod.hub.v1.Run.Maintenance.Finding
-	(*Condition)(nil),                  // 40: tripod.hub.v1.Condition
-	(*structpb.Struct)(nil),            // 41: google.protobuf.Struct
-	(*timestamppb.Timestamp)(nil),      // 42: google.protobuf.Timestamp
-	(View)(0),                          // 43: tripod.hub.v1.View
-	(*durationpb.Duration)(nil),        // 44: google.protobuf.Duration
+	(*RestoredDatabase)(nil),           // 17: tripod.hub.v1.RestoredDatabase
+	(*MoveSlots)(nil),                  // 18: tripod.hub.v1.MoveSlots
+	(*ListRunsRequest)(nil),            // 19: tripod.hub.v1.ListRunsRequest
+	(*ListRunsResponse)(nil),           // 20: tripod.hub.v1.ListRunsResponse
+	(*GetRunRequest)(nil),              // 21: tripod.hub.v1.GetRunRequest
+	(*WatchRunRequest)(nil),            // 22: tripod.hub.v1.WatchRunRequest
+	(*WatchRunResponse)(nil),           // 23: tripod.hub.v1.WatchRunResponse
+	(*WaitRunRequest)(nil),             // 24: tripod.hub.v1.WaitRunRequest
+	(*AnswerRunRequest)(nil),           // 25: tripod.hub.v1.AnswerRunRequest
+	(*SteerRunRequest)(nil),            // 26: tripod.hub.v1.SteerRunRequest
+	(*Word)(nil),                       // 27: tripod.hub.v1.Word
+	(*GetReportRequest)(nil),           // 28: tripod.hub.v1.GetReportRequest
+	(*Report)(nil),                     // 29: tripod.hub.v1.Report
+	nil,                                // 30: tripod.hub.v1.Application.LabelsEntry
+	(*Health_Problem)(nil),             // 31: tripod.hub.v1.Health.Problem
+	(*PreflightResponse_Check)(nil),    // 32: tripod.hub.v1.PreflightResponse.Check
+	(*PreflightResponse_Estimate)(nil), // 33: tripod.hub.v1.PreflightResponse.Estimate
+	(*Run_Step)(nil),                   // 34: tripod.hub.v1.Run.Step
+	(*Run_Question)(nil),               // 35: tripod.hub.v1.Run.Question
+	(*Run_Way)(nil),                    // 36: tripod.hub.v1.Run.Way
+	(*Run_Part)(nil),                   // 37: tripod.hub.v1.Run.Part
+	(*Run_Maintenance)(nil),            // 38: tripod.hub.v1.Run.Maintenance
+	(*Run_SlotMove)(nil),               // 39: tripod.hub.v1.Run.SlotMove
+	(*Run_Maintenance_Finding)(nil),    // 40: tripod.hub.v1.Run.Maintenance.Finding
+	(*Condition)(nil),                  // 41: tripod.hub.v1.Condition
+	(*structpb.Struct)(nil),            // 42: google.protobuf.Struct
+	(*timestamppb.Timestamp)(nil),      // 43: google.protobuf.Timestamp
+	(View)(0),                          // 44: tripod.hub.v1.View
+	(*durationpb.Duration)(nil),        // 45: google.protobuf.Duration
 }
 var file_hub_v1_recovery_proto_depIdxs = []int32{
-	29, // 0: tripod.hub.v1.Application.labels:type_name -> tripod.hub.v1.Application.LabelsEntry
-	40, // 1: tripod.hub.v1.Application.conditions:type_name -> tripod.hub.v1.Condition
+	30, // 0: tripod.hub.v1.Application.labels:type_name -> tripod.hub.v1.Application.LabelsEntry
+	41, // 1: tripod.hub.v1.Application.conditions:type_name -> tripod.hub.v1.Condition
 	4,  // 2: tripod.hub.v1.Application.datasets:type_name -> tripod.hub.v1.Dataset
-	41, // 3: tripod.hub.v1.Application.object:type_name -> google.protobuf.Struct
+	42, // 3: tripod.hub.v1.Application.object:type_name -> google.protobuf.Struct
 	3,  // 4: tripod.hub.v1.Application.health:type_name -> tripod.hub.v1.Health
-	42, // 5: tripod.hub.v1.Health.change_time:type_name -> google.protobuf.Timestamp
-	30, // 6: tripod.hub.v1.Health.problems:type_name -> tripod.hub.v1.Health.Problem
-	43, // 7: tripod.hub.v1.ListApplicationsRequest.view:type_name -> tripod.hub.v1.View
+	43, // 5: tripod.hub.v1.Health.change_time:type_name -> google.protobuf.Timestamp
+	31, // 6: tripod.hub.v1.Health.problems:type_name -> tripod.hub.v1.Health.Problem
+	44, // 7: tripod.hub.v1.ListApplicationsRequest.view:type_name -> tripod.hub.v1.View
 	2,  // 8: tripod.hub.v1.ListApplicationsResponse.applications:type_name -> tripod.hub.v1.Application
-	43, // 9: tripod.hub.v1.GetApplicationRequest.view:type_name -> tripod.hub.v1.View
-	40, // 10: tripod.hub.v1.Plan.conditions:type_name -> tripod.hub.v1.Condition
-	41, // 11: tripod.hub.v1.Plan.object:type_name -> google.protobuf.Struct
-	43, // 12: tripod.hub.v1.ListPlansRequest.view:type_name -> tripod.hub.v1.View
+	44, // 9: tripod.hub.v1.GetApplicationRequest.view:type_name -> tripod.hub.v1.View
+	41, // 10: tripod.hub.v1.Plan.conditions:type_name -> tripod.hub.v1.Condition
+	42, // 11: tripod.hub.v1.Plan.object:type_name -> google.protobuf.Struct
+	44, // 12: tripod.hub.v1.ListPlansRequest.view:type_name -> tripod.hub.v1.View
 	8,  // 13: tripod.hub.v1.ListPlansResponse.plans:type_name -> tripod.hub.v1.Plan
-	43, // 14: tripod.hub.v1.GetPlanRequest.view:type_name -> tripod.hub.v1.View
-	40, // 15: tripod.hub.v1.PreflightResponse.ready:type_name -> tripod.hub.v1.Condition
-	31, // 16: tripod.hub.v1.PreflightResponse.checks:type_name -> tripod.hub.v1.PreflightResponse.Check
-	32, // 17: tripod.hub.v1.PreflightResponse.estimates:type_name -> tripod.hub.v1.PreflightResponse.Estimate
-	31, // 18: tripod.hub.v1.PreflightResponse.key_space_checks:type_name -> tripod.hub.v1.PreflightResponse.Check
+	44, // 14: tripod.hub.v1.GetPlanRequest.view:type_name -> tripod.hub.v1.View
+	41, // 15: tripod.hub.v1.PreflightResponse.ready:type_name -> tripod.hub.v1.Condition
+	32, // 16: tripod.hub.v1.PreflightResponse.checks:type_name -> tripod.hub.v1.PreflightResponse.Check
+	33, // 17: tripod.hub.v1.PreflightResponse.estimates:type_name -> tripod.hub.v1.PreflightResponse.Estimate
+	32, // 18: tripod.hub.v1.PreflightResponse.key_space_checks:type_name -> tripod.hub.v1.PreflightResponse.Check
 	0,  // 19: tripod.hub.v1.Run.action:type_name -> tripod.hub.v1.Run.Action
 	1,  // 20: tripod.hub.v1.Run.state:type_name -> tripod.hub.v1.Run.State
-	33, // 21: tripod.hub.v1.Run.steps:type_name -> tripod.hub.v1.Run.Step
-	34, // 22: tripod.hub.v1.Run.questions:type_name -> tripod.hub.v1.Run.Question
-	35, // 23: tripod.hub.v1.Run.ways:type_name -> tripod.hub.v1.Run.Way
-	36, // 24: tripod.hub.v1.Run.parts:type_name -> tripod.hub.v1.Run.Part
-	42, // 25: tripod.hub.v1.Run.create_time:type_name -> google.protobuf.Timestamp
-	42, // 26: tripod.hub.v1.Run.end_time:type_name -> google.protobuf.Timestamp
-	41, // 27: tripod.hub.v1.Run.object:type_name -> google.protobuf.Struct
-	37, // 28: tripod.hub.v1.Run.maintenance:type_name -> tripod.hub.v1.Run.Maintenance
-	44, // 29: tripod.hub.v1.Run.rto:type_name -> google.protobuf.Duration
-	44, // 30: tripod.hub.v1.Run.estimated_rto:type_name -> google.protobuf.Duration
-	38, // 31: tripod.hub.v1.Run.slot_moves:type_name -> tripod.hub.v1.Run.SlotMove
-	44, // 32: tripod.hub.v1.Run.application_rto:type_name -> google.protobuf.Duration
+	34, // 21: tripod.hub.v1.Run.steps:type_name -> tripod.hub.v1.Run.Step
+	35, // 22: tripod.hub.v1.Run.questions:type_name -> tripod.hub.v1.Run.Question
+	36, // 23: tripod.hub.v1.Run.ways:type_name -> tripod.hub.v1.Run.Way
+	37, // 24: tripod.hub.v1.Run.parts:type_name -> tripod.hub.v1.Run.Part
+	43, // 25: tripod.hub.v1.Run.create_time:type_name -> google.protobuf.Timestamp
+	43, // 26: tripod.hub.v1.Run.end_time:type_name -> google.protobuf.Timestamp
+	42, // 27: tripod.hub.v1.Run.object:type_name -> google.protobuf.Struct
+	38, // 28: tripod.hub.v1.Run.maintenance:type_name -> tripod.hub.v1.Run.Maintenance
+	45, // 29: tripod.hub.v1.Run.rto:type_name -> google.protobuf.Duration
+	45, // 30: tripod.hub.v1.Run.estimated_rto:type_name -> google.protobuf.Duration
+	39, // 31: tripod.hub.v1.Run.slot_moves:type_name -> tripod.hub.v1.Run.SlotMove
+	45, // 32: tripod.hub.v1.Run.application_rto:type_name -> google.protobuf.Duration
 	0,  // 33: tripod.hub.v1.StartRunRequest.action:type_name -> tripod.hub.v1.Run.Action
-	44, // 34: tripod.hub.v1.StartRunRequest.pause_limit:type_name -> google.protobuf.Duration
-	17, // 35: tripod.hub.v1.StartRunRequest.move_slots:type_name -> tripod.hub.v1.MoveSlots
-	43, // 36: tripod.hub.v1.ListRunsRequest.view:type_name -> tripod.hub.v1.View
-	14, // 37: tripod.hub.v1.ListRunsResponse.runs:type_name -> tripod.hub.v1.Run
-	43, // 38: tripod.hub.v1.GetRunRequest.view:type_name -> tripod.hub.v1.View
-	43, // 39: tripod.hub.v1.WatchRunRequest.view:type_name -> tripod.hub.v1.View
-	14, // 40: tripod.hub.v1.WatchRunResponse.run:type_name -> tripod.hub.v1.Run
-	33, // 41: tripod.hub.v1.WatchRunResponse.changed_steps:type_name -> tripod.hub.v1.Run.Step
-	44, // 42: tripod.hub.v1.WaitRunRequest.timeout:type_name -> google.protobuf.Duration
-	15, // 43: tripod.hub.v1.AnswerRunRequest.accept_loss:type_name -> tripod.hub.v1.Loss
-	14, // 44: tripod.hub.v1.Word.run:type_name -> tripod.hub.v1.Run
-	14, // 45: tripod.hub.v1.Report.run:type_name -> tripod.hub.v1.Run
-	44, // 46: tripod.hub.v1.Report.rto:type_name -> google.protobuf.Duration
-	44, // 47: tripod.hub.v1.Report.rpo_bound:type_name -> google.protobuf.Duration
-	44, // 48: tripod.hub.v1.Report.application_rto:type_name -> google.protobuf.Duration
-	0,  // 49: tripod.hub.v1.PreflightResponse.Estimate.action:type_name -> tripod.hub.v1.Run.Action
-	44, // 50: tripod.hub.v1.PreflightResponse.Estimate.median:type_name -> google.protobuf.Duration
-	44, // 51: tripod.hub.v1.PreflightResponse.Estimate.longest:type_name -> google.protobuf.Duration
-	42, // 52: tripod.hub.v1.Run.Step.start_time:type_name -> google.protobuf.Timestamp
-	42, // 53: tripod.hub.v1.Run.Step.end_time:type_name -> google.protobuf.Timestamp
-	15, // 54: tripod.hub.v1.Run.Question.loss:type_name -> tripod.hub.v1.Loss
-	39, // 55: tripod.hub.v1.Run.Maintenance.blockers:type_name -> tripod.hub.v1.Run.Maintenance.Finding
-	39, // 56: tripod.hub.v1.Run.Maintenance.warnings:type_name -> tripod.hub.v1.Run.Maintenance.Finding
-	44, // 57: tripod.hub.v1.Run.SlotMove.pause:type_name -> google.protobuf.Duration
-	5,  // 58: tripod.hub.v1.Recovery.ListApplications:input_type -> tripod.hub.v1.ListApplicationsRequest
-	7,  // 59: tripod.hub.v1.Recovery.GetApplication:input_type -> tripod.hub.v1.GetApplicationRequest
-	9,  // 60: tripod.hub.v1.Recovery.ListPlans:input_type -> tripod.hub.v1.ListPlansRequest
-	11, // 61: tripod.hub.v1.Recovery.GetPlan:input_type -> tripod.hub.v1.GetPlanRequest
-	12, // 62: tripod.hub.v1.Recovery.Preflight:input_type -> tripod.hub.v1.PreflightRequest
-	16, // 63: tripod.hub.v1.Recovery.StartRun:input_type -> tripod.hub.v1.StartRunRequest
-	18, // 64: tripod.hub.v1.Recovery.ListRuns:input_type -> tripod.hub.v1.ListRunsRequest
-	20, // 65: tripod.hub.v1.Recovery.GetRun:input_type -> tripod.hub.v1.GetRunRequest
-	21, // 66: tripod.hub.v1.Recovery.WatchRun:input_type -> tripod.hub.v1.WatchRunRequest
-	23, // 67: tripod.hub.v1.Recovery.WaitRun:input_type -> tripod.hub.v1.WaitRunRequest
-	24, // 68: tripod.hub.v1.Recovery.ApproveRun:input_type -> tripod.hub.v1.AnswerRunRequest
-	24, // 69: tripod.hub.v1.Recovery.RejectRun:input_type -> tripod.hub.v1.AnswerRunRequest
-	25, // 70: tripod.hub.v1.Recovery.PauseRun:input_type -> tripod.hub.v1.SteerRunRequest
-	25, // 71: tripod.hub.v1.Recovery.ResumeRun:input_type -> tripod.hub.v1.SteerRunRequest
-	25, // 72: tripod.hub.v1.Recovery.RetryRun:input_type -> tripod.hub.v1.SteerRunRequest
-	25, // 73: tripod.hub.v1.Recovery.AbortRun:input_type -> tripod.hub.v1.SteerRunRequest
-	27, // 74: tripod.hub.v1.Recovery.GetReport:input_type -> tripod.hub.v1.GetReportRequest
-	6,  // 75: tripod.hub.v1.Recovery.ListApplications:output_type -> tripod.hub.v1.ListApplicationsResponse
-	2,  // 76: tripod.hub.v1.Recovery.GetApplication:output_type -> tripod.hub.v1.Application
-	10, // 77: tripod.hub.v1.Recovery.ListPlans:output_type -> tripod.hub.v1.ListPlansResponse
-	8,  // 78: tripod.hub.v1.Recovery.GetPlan:output_type -> tripod.hub.v1.Plan
-	13, // 79: tripod.hub.v1.Recovery.Preflight:output_type -> tripod.hub.v1.PreflightResponse
-	14, // 80: tripod.hub.v1.Recovery.StartRun:output_type -> tripod.hub.v1.Run
-	19, // 81: tripod.hub.v1.Recovery.ListRuns:output_type -> tripod.hub.v1.ListRunsResponse
-	14, // 82: tripod.hub.v1.Recovery.GetRun:output_type -> tripod.hub.v1.Run
-	22, // 83: tripod.hub.v1.Recovery.WatchRun:output_type -> tripod.hub.v1.WatchRunResponse
-	14, // 84: tripod.hub.v1.Recovery.WaitRun:output_type -> tripod.hub.v1.Run
-	26, // 85: tripod.hub.v1.Recovery.ApproveRun:output_type -> tripod.hub.v1.Word
-	26, // 86: tripod.hub.v1.Recovery.RejectRun:output_type -> tripod.hub.v1.Word
-	26, // 87: tripod.hub.v1.Recovery.PauseRun:output_type -> tripod.hub.v1.Word
-	26, // 88: tripod.hub.v1.Recovery.ResumeRun:output_type -> tripod.hub.v1.Word
-	26, // 89: tripod.hub.v1.Recovery.RetryRun:output_type -> tripod.hub.v1.Word
-	26, // 90: tripod.hub.v1.Recovery.AbortRun:output_type -> tripod.hub.v1.Word
-	28, // 91: tripod.hub.v1.Recovery.GetReport:output_type -> tripod.hub.v1.Report
-	75, // [75:92] is the sub-list for method output_type
-	58, // [58:75] is the sub-list for method input_type
-	58, // [58:58] is the sub-list for extension type_name
-	58, // [58:58] is the sub-list for extension extendee
-	0,  // [0:58] is the sub-list for field type_name
+	45, // 34: tripod.hub.v1.StartRunRequest.pause_limit:type_name -> google.protobuf.Duration
+	18, // 35: tripod.hub.v1.StartRunRequest.move_slots:type_name -> tripod.hub.v1.MoveSlots
+	17, // 36: tripod.hub.v1.StartRunRequest.restored_database:type_name -> tripod.hub.v1.RestoredDatabase
+	44, // 37: tripod.hub.v1.ListRunsRequest.view:type_name -> tripod.hub.v1.View
+	14, // 38: tripod.hub.v1.ListRunsResponse.runs:type_name -> tripod.hub.v1.Run
+	44, // 39: tripod.hub.v1.GetRunRequest.view:type_name -> tripod.hub.v1.View
+	44, // 40: tripod.hub.v1.WatchRunRequest.view:type_name -> tripod.hub.v1.View
+	14, // 41: tripod.hub.v1.WatchRunResponse.run:type_name -> tripod.hub.v1.Run
+	34, // 42: tripod.hub.v1.WatchRunResponse.changed_steps:type_name -> tripod.hub.v1.Run.Step
+	45, // 43: tripod.hub.v1.WaitRunRequest.timeout:type_name -> google.protobuf.Duration
+	15, // 44: tripod.hub.v1.AnswerRunRequest.accept_loss:type_name -> tripod.hub.v1.Loss
+	14, // 45: tripod.hub.v1.Word.run:type_name -> tripod.hub.v1.Run
+	14, // 46: tripod.hub.v1.Report.run:type_name -> tripod.hub.v1.Run
+	45, // 47: tripod.hub.v1.Report.rto:type_name -> google.protobuf.Duration
+	45, // 48: tripod.hub.v1.Report.rpo_bound:type_name -> google.protobuf.Duration
+	45, // 49: tripod.hub.v1.Report.application_rto:type_name -> google.protobuf.Duration
+	0,  // 50: tripod.hub.v1.PreflightResponse.Estimate.action:type_name -> tripod.hub.v1.Run.Action
+	45, // 51: tripod.hub.v1.PreflightResponse.Estimate.median:type_name -> google.protobuf.Duration
+	45, // 52: tripod.hub.v1.PreflightResponse.Estimate.longest:type_name -> google.protobuf.Duration
+	43, // 53: tripod.hub.v1.Run.Step.start_time:type_name -> google.protobuf.Timestamp
+	43, // 54: tripod.hub.v1.Run.Step.end_time:type_name -> google.protobuf.Timestamp
+	15, // 55: tripod.hub.v1.Run.Question.loss:type_name -> tripod.hub.v1.Loss
+	40, // 56: tripod.hub.v1.Run.Maintenance.blockers:type_name -> tripod.hub.v1.Run.Maintenance.Finding
+	40, // 57: tripod.hub.v1.Run.Maintenance.warnings:type_name -> tripod.hub.v1.Run.Maintenance.Finding
+	45, // 58: tripod.hub.v1.Run.SlotMove.pause:type_name -> google.protobuf.Duration
+	5,  // 59: tripod.hub.v1.Recovery.ListApplications:input_type -> tripod.hub.v1.ListApplicationsRequest
+	7,  // 60: tripod.hub.v1.Recovery.GetApplication:input_type -> tripod.hub.v1.GetApplicationRequest
+	9,  // 61: tripod.hub.v1.Recovery.ListPlans:input_type -> tripod.hub.v1.ListPlansRequest
+	11, // 62: tripod.hub.v1.Recovery.GetPlan:input_type -> tripod.hub.v1.GetPlanRequest
+	12, // 63: tripod.hub.v1.Recovery.Preflight:input_type -> tripod.hub.v1.PreflightRequest
+	16, // 64: tripod.hub.v1.Recovery.StartRun:input_type -> tripod.hub.v1.StartRunRequest
+	19, // 65: tripod.hub.v1.Recovery.ListRuns:input_type -> tripod.hub.v1.ListRunsRequest
+	21, // 66: tripod.hub.v1.Recovery.GetRun:input_type -> tripod.hub.v1.GetRunRequest
+	22, // 67: tripod.hub.v1.Recovery.WatchRun:input_type -> tripod.hub.v1.WatchRunRequest
+	24, // 68: tripod.hub.v1.Recovery.WaitRun:input_type -> tripod.hub.v1.WaitRunRequest
+	25, // 69: tripod.hub.v1.Recovery.ApproveRun:input_type -> tripod.hub.v1.AnswerRunRequest
+	25, // 70: tripod.hub.v1.Recovery.RejectRun:input_type -> tripod.hub.v1.AnswerRunRequest
+	26, // 71: tripod.hub.v1.Recovery.PauseRun:input_type -> tripod.hub.v1.SteerRunRequest
+	26, // 72: tripod.hub.v1.Recovery.ResumeRun:input_type -> tripod.hub.v1.SteerRunRequest
+	26, // 73: tripod.hub.v1.Recovery.RetryRun:input_type -> tripod.hub.v1.SteerRunRequest
+	26, // 74: tripod.hub.v1.Recovery.AbortRun:input_type -> tripod.hub.v1.SteerRunRequest
+	28, // 75: tripod.hub.v1.Recovery.GetReport:input_type -> tripod.hub.v1.GetReportRequest
+	6,  // 76: tripod.hub.v1.Recovery.ListApplications:output_type -> tripod.hub.v1.ListApplicationsResponse
+	2,  // 77: tripod.hub.v1.Recovery.GetApplication:output_type -> tripod.hub.v1.Application
+	10, // 78: tripod.hub.v1.Recovery.ListPlans:output_type -> tripod.hub.v1.ListPlansResponse
+	8,  // 79: tripod.hub.v1.Recovery.GetPlan:output_type -> tripod.hub.v1.Plan
+	13, // 80: tripod.hub.v1.Recovery.Preflight:output_type -> tripod.hub.v1.PreflightResponse
+	14, // 81: tripod.hub.v1.Recovery.StartRun:output_type -> tripod.hub.v1.Run
+	20, // 82: tripod.hub.v1.Recovery.ListRuns:output_type -> tripod.hub.v1.ListRunsResponse
+	14, // 83: tripod.hub.v1.Recovery.GetRun:output_type -> tripod.hub.v1.Run
+	23, // 84: tripod.hub.v1.Recovery.WatchRun:output_type -> tripod.hub.v1.WatchRunResponse
+	14, // 85: tripod.hub.v1.Recovery.WaitRun:output_type -> tripod.hub.v1.Run
+	27, // 86: tripod.hub.v1.Recovery.ApproveRun:output_type -> tripod.hub.v1.Word
+	27, // 87: tripod.hub.v1.Recovery.RejectRun:output_type -> tripod.hub.v1.Word
+	27, // 88: tripod.hub.v1.Recovery.PauseRun:output_type -> tripod.hub.v1.Word
+	27, // 89: tripod.hub.v1.Recovery.ResumeRun:output_type -> tripod.hub.v1.Word
+	27, // 90: tripod.hub.v1.Recovery.RetryRun:output_type -> tripod.hub.v1.Word
+	27, // 91: tripod.hub.v1.Recovery.AbortRun:output_type -> tripod.hub.v1.Word
+	29, // 92: tripod.hub.v1.Recovery.GetReport:output_type -> tripod.hub.v1.Report
+	76, // [76:93] is the sub-list for method output_type
+	59, // [59:76] is the sub-list for method input_type
+	59, // [59:59] is the sub-list for extension type_name
+	59, // [59:59] is the sub-list for extension extendee
+	0,  // [0:59] is the sub-list for field type_name
 }
 
 func init() { file_hub_v1_recovery_proto_init() }
@@ -3926,7 +4006,7 @@ func file_hub_v1_recovery_proto_init() {
 		return
 	}
 	file_hub_v1_fleet_proto_init()
-	file_hub_v1_recovery_proto_msgTypes[15].OneofWrappers = []any{
+	file_hub_v1_recovery_proto_msgTypes[16].OneofWrappers = []any{
 		(*MoveSlots_Slots)(nil),
 		(*MoveSlots_DrainCell)(nil),
 		(*MoveSlots_Rebalance)(nil),
@@ -3937,7 +4017,7 @@ func file_hub_v1_recovery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hub_v1_recovery_proto_rawDesc), len(file_hub_v1_recovery_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   38,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

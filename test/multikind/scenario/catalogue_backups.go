@@ -42,7 +42,7 @@ func backups() []Scenario {
 		{ID: "S203", Disaster: "The cluster that checks a backup has an unbound volume with production data",
 			Passes: "The check gets a new volume and leaves nothing behind. The existing volume is unchanged, and the policy names it.",
 			variants: []variant{
-				{"The application's manifest is applied continuously during a rollback", "The first restore succeeds, and no empty claim is created."},
+				{"Flux reconciles the application during a rollback", "The first restore succeeds, and no empty claim is created."},
 			},
 			Proofs: []Proof{sometimes("TestS203RestoresHarmNoExistingVolume")}},
 	}
@@ -68,5 +68,14 @@ func archives() []Scenario {
 				{"The hub is down, and every object of a store is overwritten and deleted", "The store's Secret and the key restore the last write."},
 			},
 			Proofs: []Proof{sometimes("TestS211ADroppedTableComesBack"), sometimes("TestS211ADroppedTableComesBackOnMariaDB")}},
+		{ID: "S213", Disaster: "A migration deletes rows, and the whole database must go back",
+			Passes: "After an approval, the restored database is the primary, and clients write again. Every replica keeps its previous data, " +
+				"and the archive keeps the replaced history.",
+			variants: []variant{
+				{"The run is aborted after the copy", "Production is unchanged, and the copy is deleted."},
+				{"The hub's leader dies while the run waits for its approval", "The next leader completes the run."},
+			},
+			Proofs: []Proof{sometimes("TestS213ARestoreReplacesProduction"), sometimes("TestS213ARestoreReplacesProductionOnMariaDB"),
+				sometimes("TestS213ARestoreReplacesProductionOnMySQL")}},
 	}
 }

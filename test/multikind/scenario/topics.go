@@ -23,7 +23,7 @@ var topics = []struct{ title, feature, scenarios string }{
 	{"Approvals, plans and automation", "runs", "S22 S26 S27 S30 S31 S32 S33 S34 S35 S42 S43 S44 TestATeamMovesItsOwnApplication"},
 	{"Faulty pods and nodes", "isolation", "S130 S131 S132 S133 S134 S135 S136"},
 	{"Volumes and standby applications", "volumes", "S50 S51 S52 S53 S54 S55 S124 S125 S126 S127 S128"},
-	{"Backups", "backups", "S56 S57 S58 S59 S120 S121 S203 S210 S211"},
+	{"Backups", "backups", "S56 S57 S58 S59 S120 S121 S203 S210 S211 S213"},
 	{"Adopting, upgrading and removing Tripod", "install", "S47 S48 S49 S63 S64 S65 S148 S149 S193 S204 S205"},
 	{"Hardened clusters", "install", "S208 S209"},
 	{"Other projects' applications", "applications", "S192 S196"},
@@ -43,13 +43,14 @@ var topics = []struct{ title, feature, scenarios string }{
 var programs = []struct{ target, scenarios string }{
 	{"blackbox-exporter", "S177"},
 	{"cloudnative-pg", "S146 S147 S150"},
+	{"flux", "S203"},
 	{"gitea", "S196"},
 	{"go-tpc", "S191"},
 	{"mcs-conformance", "S103"},
 	{"miniflux", "S195 S196 S200"},
 	{"otlp-receiver", "S69"},
-	{"policy-controller", "S200 S208 S209 S211"},
-	{"s3-server", "S210 S211 S212"},
+	{"policy-controller", "S200 S208 S209 S211 S213"},
+	{"s3-server", "S210 S211 S212 S213"},
 	{"velero", "S56 S57 S58 S59 S62 S120 S121 S203"},
 }
 

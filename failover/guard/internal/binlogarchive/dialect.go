@@ -35,6 +35,9 @@ type Dialect struct {
 	Applied func(context.Context, *server.Client) (func(GTID) bool, error)
 	// Replay starts the replication SQL thread, and no receiver, at an offset of the relay log of that name.
 	Replay func(ctx context.Context, db *server.Client, file string, offset int64) error
+	// BeginHistory starts the restored server with a binlog and these further arguments, replaces its GTIDs by one new
+	// transaction, and shuts it down.
+	BeginHistory func(ctx context.Context, p *mysqlfamily.Place, arguments []string) error
 	// AtomicReplay is true if a crash cannot separate a replayed change from the record of its GTID.
 	AtomicReplay bool
 }
@@ -129,3 +132,6 @@ func has(set gtidset.Set, id GTID) bool { return set.Has(id.Source, id.Number) }
 
 // clone returns a set that is not nil.
 func clone(set gtidset.Set) gtidset.Set { return set.Union(nil) }
+
+// unrelated is true for two histories without a common transaction. One of them is then that of a restored database.
+func unrelated(a, b gtidset.Set) bool { return len(a) > 0 && len(b) > 0 && a.Subtract(b).Contains(a) }

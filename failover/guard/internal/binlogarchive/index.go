@@ -159,7 +159,7 @@ func (x *index) predecessor(ctx context.Context, candidates []segment, of segmen
 		if s.term == of.term && s.through.After(first.From) || s.idle && s.parent == of.parent {
 			continue
 		}
-		if h, err := x.header(ctx, s); err != nil || s.term == of.term || first.start.Contains(h.end) {
+		if h, err := x.header(ctx, s); err != nil || s.term == of.term || first.start.Contains(h.end) || unrelated(first.start, h.end) {
 			return i, err
 		}
 	}

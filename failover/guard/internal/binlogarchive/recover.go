@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"tripod.dev/tripod/failover/guard"
@@ -25,8 +24,6 @@ import (
 const (
 	// adminOptions is an option file, relative to the volume, with which a person in the container logs in to the restored database.
 	adminOptions = "run/admin.cnf"
-	// shutdownTimeout is shorter than the default grace period of a pod.
-	shutdownTimeout = 25 * time.Second
 )
 
 // recovery is one call of Recover.
@@ -36,26 +33,39 @@ type recovery struct {
 	plan    plan
 }
 
-// Recover lets the server's replication SQL thread apply the relay log. It continues a replay that was stopped in order.
-func (d *Driver) Recover(ctx context.Context, at guard.Place, report func(archive.Progress), ready func(lastCommit time.Time)) error {
+func (d *Driver) newRecovery(at guard.Place) (*recovery, error) {
 	fetched, err := readPlan(at.Volume.Path())
 	if err != nil {
-		return fmt.Errorf("the volume holds no completely downloaded backup: %w", err)
+		return nil, fmt.Errorf("the volume holds no completely downloaded backup: %w", err)
 	}
 	if at.Apart, at.Listens = true, true; at.Programs == "" {
 		at.Programs = d.place.Programs
 	}
 	place, err := mysqlfamily.NewRestorePlace(at, d.dialect.Product)
+	return &recovery{Place: place, dialect: d.dialect, plan: fetched}, err
+}
+
+// Recover lets the server's replication SQL thread apply the relay log. It continues a replay that was stopped in order.
+func (d *Driver) Recover(ctx context.Context, at guard.Place, report func(archive.Progress), ready func(lastCommit time.Time)) error {
+	r, err := d.newRecovery(at)
 	if err != nil {
 		return err
 	}
-	r := &recovery{Place: place, dialect: d.dialect, plan: fetched}
 	if !r.plan.Replayed {
 		if err := r.replay(ctx, report); err != nil {
 			return fmt.Errorf("cannot replay the binlog up to the target: %w", err)
 		}
 	}
 	return r.serve(ctx, ready)
+}
+
+// BeginHistory resets the GTIDs. The restored database has no binlog, so they do not describe what its clients have changed.
+func (d *Driver) BeginHistory(ctx context.Context, at guard.Place) error {
+	r, err := d.newRecovery(at)
+	if err != nil {
+		return err
+	}
+	return d.dialect.BeginHistory(ctx, r.Place, append(slices.Clone(r.plan.Arguments), "--skip-networking"))
 }
 
 // launch starts a server that runs no events, and writes no binlog.
@@ -91,7 +101,7 @@ func (r *recovery) replay(ctx context.Context, report func(archive.Progress)) er
 	if err != nil && ctx.Err() == nil {
 		return err
 	}
-	if err := shutDown(ctx, d); err != nil {
+	if err := d.Terminate(ctx); err != nil {
 		return err
 	}
 	r.plan.Replayed, r.plan.Failure = err == nil, ""
@@ -237,21 +247,5 @@ func (r *recovery) serve(ctx context.Context, ready func(time.Time)) error {
 		return errors.Join(fmt.Errorf("%s has exited; see the pod's log for the cause", r.Product), d.Child.Err())
 	case <-ctx.Done():
 	}
-	return shutDown(ctx, d)
-}
-
-// shutDown waits for a clean exit. After ctx has ended, it waits only for shutdownTimeout.
-func shutDown(ctx context.Context, d *mysqlfamily.Daemon) error {
-	d.Close() // An open session delays MySQL's shutdown.
-	d.Child.Signal(syscall.SIGTERM)
-	select {
-	case <-d.Child.Done():
-	case <-ctx.Done():
-	}
-	select {
-	case <-d.Child.Done():
-		return d.Child.Err()
-	case <-time.After(shutdownTimeout):
-		return fmt.Errorf("the database has not shut down within %s", shutdownTimeout)
-	}
+	return d.Terminate(ctx)
 }

@@ -121,6 +121,8 @@ func (s *shipper) findParent(ctx context.Context) error {
 		switch {
 		case !s.now.history.Contains(h.end) && candidate.term == s.now.term:
 			return fmt.Errorf("%w: the primary's GTID history was reset", errGap)
+		case unrelated(s.now.history, h.end):
+			return fmt.Errorf("%w: the database was replaced", errGap)
 		case !s.now.history.Contains(h.end):
 		case !candidate.idle:
 			s.parent, s.archived, s.through = candidate.name, h.end, candidate.through

@@ -38,6 +38,11 @@ func (p *Place) InstallSchema(ctx context.Context, db *server.Client, identified
 	if err := errors.Join(db.All(ctx, slices.Concat(schema, grants)...), p.storeFiles(ctx, db)); err != nil {
 		return err
 	}
+	return p.LogFirstTransaction(ctx)
+}
+
+// LogFirstTransaction begins the GTID history of a database that has none.
+func (p *Place) LogFirstTransaction(ctx context.Context) error {
 	logged := server.Open(p.Logged())
 	defer logged.Close()
 	return logged.All(ctx, server.Mark)

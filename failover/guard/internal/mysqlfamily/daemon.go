@@ -3,6 +3,7 @@ package mysqlfamily
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -21,7 +22,11 @@ type Daemon struct {
 	Child *process.Process
 }
 
-const initFile = "init.sql"
+const (
+	initFile = "init.sql"
+	// shutdownTimeout is shorter than the default grace period of a pod.
+	shutdownTimeout = 25 * time.Second
+)
 
 // initFileArguments writes the init file, if there are statements for it.
 func (p *Place) initFileArguments(statements []string) ([]string, error) {
@@ -75,6 +80,22 @@ func (d *Daemon) Kill() {
 	d.Child.Signal(syscall.SIGKILL)
 	<-d.Child.Done()
 	d.Close()
+}
+
+// Terminate waits for a clean exit. After ctx has ended, it waits only for shutdownTimeout.
+func (d *Daemon) Terminate(ctx context.Context) error {
+	d.Close() // An open session delays MySQL's shutdown.
+	d.Child.Signal(syscall.SIGTERM)
+	select {
+	case <-d.Child.Done():
+	case <-ctx.Done():
+	}
+	select {
+	case <-d.Child.Done():
+		return d.Child.Err()
+	case <-time.After(shutdownTimeout):
+		return fmt.Errorf("the database has not shut down within %s", shutdownTimeout)
+	}
 }
 
 // Go runs work until the database ends, or until stop is called; stop waits for it.

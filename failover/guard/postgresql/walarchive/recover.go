@@ -29,3 +29,7 @@ func (d *driver) Recover(ctx context.Context, at guard.Place, report func(archiv
 		Ready: func() { ready(p.LastCommit) },
 	})
 }
+
+func (d *driver) BeginHistory(ctx context.Context, at guard.Place) error {
+	return postgresql.BeginHistory(ctx, at)
+}

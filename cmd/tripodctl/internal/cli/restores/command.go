@@ -69,7 +69,7 @@ func Extend(c *cobra.Command, conn *hubconn.Connection) *cobra.Command {
 		return restoreBackup(cmd, args)
 	}
 	c.AddCommand(newTransactionsCommand(conn), newListCommand(conn), newWaitCommand(conn), newDeleteCommand(conn), newChecksCommand(conn),
-		newArchivesCommand(), newManifestsCommand())
+		newReplaceCommand(conn), newArchivesCommand(), newManifestsCommand())
 	return c
 }
 

@@ -32,11 +32,15 @@ type located struct {
 
 func newLocator(c *cobra.Command, conn *hubconn.Connection) *locator {
 	l := &locator{conn: conn}
-	c.Flags().StringVar(&l.cluster, "cluster", "", "look only in this cluster (default: the clusters of the namespace's Datasets)")
+	l.addClusterFlag(c)
 	c.Flags().BoolVar(&l.direct, "direct", false, "look in the cluster of --context, without the hub")
-	completion.Flag(c.Flags(), "cluster", completion.Cluster)
 	c.MarkFlagsMutuallyExclusive("cluster", "direct")
 	return l
+}
+
+func (l *locator) addClusterFlag(c *cobra.Command) {
+	c.Flags().StringVar(&l.cluster, "cluster", "", "look only in this cluster (default: the clusters of the namespace's Datasets)")
+	completion.Flag(c.Flags(), "cluster", completion.Cluster)
 }
 
 func (l *locator) clusters(cmd *cobra.Command, namespace string) (clusters []restore.Cluster, _ error) {

@@ -21,7 +21,7 @@ func PrintRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 		fmt.Fprintf(w, "%s: MoveSlots in KeySpace %s (moves rows between shards)\n", run.Name, subject(run))
 	default:
 		fmt.Fprintf(w, "%s: %s of %s from %s to %s\n", run.Name, run.Spec.Deed(), subject(run),
-			cmp.Or(run.Spec.Backup, run.Spec.From.Name(), "anywhere"), cmp.Or(run.Destination().Name(), "the best target"))
+			cmp.Or(run.Spec.RestoreSource(), run.Spec.From.Name(), "anywhere"), cmp.Or(run.Destination().Name(), "the best target"))
 	}
 	printRequest(w, &run.Spec)
 	fmt.Fprintf(w, "phase     %s\n", withReason(cmp.Or(string(s.Phase), "Pending"), s.Reason))

@@ -35,10 +35,29 @@ with the label tripod.dev/set-aside.
 	c.Flags().StringVar(&o.spec.Backup, "from", "", "a verified backup, as listed by tripodctl backups")
 	c.Flags().StringVar(&o.spec.To, "to", "", "the cluster that restores it")
 	completion.Flag(c.Flags(), "to", completion.Cluster)
+	o.restoreFlags(c)
+	return c
+}
+
+// NewReplaceCommand completes a command that requests the replacement of a Dataset's data. describe fills in the request for
+// the command's argument, and returns the application as NAMESPACE/NAME.
+func NewReplaceCommand(c *cobra.Command, conn *hubconn.Connection, describe func(*cobra.Command, string, *hubv1.StartRunRequest) (string, error)) *cobra.Command {
+	o := &request{spec: &hubv1.StartRunRequest{Action: hubv1.Run_RESTORE}}
+	c.RunE = conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
+		application, err := describe(cmd, args[0], o.spec)
+		if err != nil {
+			return err
+		}
+		return o.run(cmd, api, []string{application})
+	})
+	o.restoreFlags(c)
+	return c
+}
+
+func (o *request) restoreFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.plan, "plan", "", "the RecoveryPlan with the hooks and approvals")
 	completion.Flag(c.Flags(), "plan", completion.Plan)
 	c.Flags().BoolVar(&o.detach, "detach", false, "do not follow the run")
 	c.Flags().BoolVar(&o.spec.ValidateOnly, "dry-run", false, "validate the request's names and your permissions, and start nothing")
 	o.waitFlags(c)
-	return c
 }

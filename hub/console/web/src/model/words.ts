@@ -396,6 +396,6 @@ export function runTitle(run: RecoveryRun): string {
   const subject = spec.application
     ? `${spec.application.namespace}/${spec.application.name}`
     : placeName(spec.from) || spec.plan || placeName(spec.to);
-  const action = actionName(spec.backup ? "Restore" : spec.action);
+  const action = actionName((spec.backup ?? spec.restoredDatabase) ? "Restore" : spec.action);
   return t(`${action} of ${subject}`, `${subject} ${action}`);
 }

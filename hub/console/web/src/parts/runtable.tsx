@@ -12,7 +12,7 @@ import { State } from "./state";
 export function wayOf(run: RecoveryRun): string {
   const cells = (side: "from" | "to") => some([...new Set(run.spec.slots?.moves.map((move) => move[side]))]);
   if (run.spec.slots) return `${cells("from")} → ${cells("to")}`;
-  const [from, target] = [run.spec.backup ?? placeName(run.spec.from), targetOf(run)];
+  const [from, target] = [run.spec.backup ?? run.spec.restoredDatabase?.name ?? placeName(run.spec.from), targetOf(run)];
   if (drains(run)) return from;
   if (run.spec.action === "Drill") return target ? t(`on ${target}`, `在 ${target}`) : from && t(`standbys of ${from}`, `${from} 的备库`);
   return from || target ? `${from || "…"} → ${target || t("best replicas", "最佳副本")}` : "";
