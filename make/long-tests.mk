@@ -7,7 +7,12 @@ WITH_MYSQL = TRIPOD_MYSQL=$${TRIPOD_MYSQL:-$$($(AS_ROOT) test/mysql/programs.sh 
 CORPUS ?= test/arrive/testdata
 corpus = "$(abspath $(or $(FOLDER),$(CORPUS)/$(1)))"
 
-SCENARIO_PROGRAMS = blackbox-exporter cloudnative-pg gitea go-tpc mcs-conformance miniflux otlp-receiver policy-controller velero
+SCENARIO_PROGRAMS = blackbox-exporter cloudnative-pg flux gitea go-tpc mcs-conformance miniflux otlp-receiver policy-controller velero
+
+.PHONY: flux
+flux:
+	cd test/arrive/flux && $(GO) build -o ../../../bin/ tool && \
+		install -m 644 "$$($(GO) list -m -f '{{.Dir}}' github.com/fluxcd/kustomize-controller)"/config/crd/bases/*_kustomizations.yaml ../../../bin/kustomizations.yaml
 
 .PHONY: gitea
 gitea:
@@ -65,11 +70,9 @@ test-autoscaling: build ## Test divided autoscalers and a FleetQuota through an 
 	$(HOST_TEST) ./test/arrive -run TestAutoscaling -count 1 -v -autoscaling
 
 .PHONY: test-charts
-test-charts: build clients ## Compare direct and placed installations of rendered charts, with the health checks of kubectl, Helm, Flux and Argo CD; FOLDER=my/releases
+test-charts: build clients flux ## Compare direct and placed installations of rendered charts, with the health checks of kubectl, Helm, Flux and Argo CD; FOLDER=my/releases
 	cd test/arrive/kstatus && $(GO) build -o ../../../bin/ .
 	cd test/arrive/argocd && $(GO) build -o ../../../bin/argocd-health .
-	cd test/arrive/flux && $(GO) build -o ../../../bin/ tool && \
-		install -m 644 "$$($(GO) list -m -f '{{.Dir}}' github.com/fluxcd/kustomize-controller)"/config/crd/bases/*_kustomizations.yaml ../../../bin/kustomizations.yaml
 	$(HOST_TEST) ./test/arrive -count 1 -timeout 0 -v -run 'TestArrive|TestReleases' -gitops -releases $(call corpus,releases)
 	TRIPOD_EXHAUSTIVE=1 $(HOST_TEST) ./test/arrive -count 1 -v -run TestPipelines -gitops
 

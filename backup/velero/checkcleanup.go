@@ -44,6 +44,9 @@ func (c Cluster) EndCheck(ctx context.Context, name string) error {
 	if err := c.List(ctx, &claims, client.InNamespace(name)); err != nil {
 		return fmt.Errorf("cannot list the PersistentVolumeClaims of a test restore: %w", err)
 	}
+	if err := c.RetainClaimNamedVolumes(ctx, claims.Items); err != nil {
+		return err
+	}
 	for _, claim := range claims.Items {
 		if err := releaseClaim(ctx, c, &namespace, &claim); client.IgnoreNotFound(err) != nil {
 			return err
@@ -72,8 +75,8 @@ func releaseClaim(ctx context.Context, c Cluster, namespace *corev1.Namespace, c
 			return err
 		}
 		policy := corev1.PersistentVolumeReclaimRetain
-		if isNew := !volume.CreationTimestamp.Before(&namespace.CreationTimestamp); inventory.IsScratchClass(class) ||
-			isNew && class != nil && len(inventory.FixedPathParameters(class)) == 0 {
+		isNew := !volume.CreationTimestamp.Before(&namespace.CreationTimestamp) && class != nil && len(inventory.FixedPathParameters(class)) == 0
+		if (isNew || inventory.IsScratchClass(class)) && !inventory.IsNamedAfterClaim(&volume) {
 			policy = corev1.PersistentVolumeReclaimDelete
 		}
 		if err := setReclaimPolicy(ctx, c, &volume, policy); err != nil {
@@ -103,7 +106,7 @@ func (c Cluster) ReclaimCheckVolumes(ctx context.Context) (err error) {
 			continue
 		}
 		class, failure := classOf(ctx, c, &volume)
-		if inventory.IsScratchClass(class) {
+		if inventory.IsScratchClass(class) && !inventory.IsNamedAfterClaim(&volume) {
 			failure = setReclaimPolicy(ctx, c, &volume, corev1.PersistentVolumeReclaimDelete)
 		}
 		err = errors.Join(err, failure)
@@ -131,7 +134,7 @@ func setReclaimPolicy(ctx context.Context, c Cluster, volume *corev1.PersistentV
 	patch := client.MergeFromWithOptions(volume.DeepCopy(), client.MergeFromWithOptimisticLock{})
 	volume.Spec.PersistentVolumeReclaimPolicy = policy
 	if err := c.Patch(ctx, volume, patch); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("cannot set the reclaim policy %s on PersistentVolume %s of a test restore: %w", policy, volume.Name, err)
+		return fmt.Errorf("cannot set the reclaim policy %s on PersistentVolume %s: %w", policy, volume.Name, err)
 	}
 	return nil
 }

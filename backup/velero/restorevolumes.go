@@ -13,6 +13,7 @@ import (
 	velerov2 "github.com/vmware-tanzu/velero/pkg/apis/velero/v2alpha1"
 	corev1 "k8s.io/api/core/v1"
 	psa "k8s.io/pod-security-admission/api"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/backup"
@@ -60,6 +61,9 @@ func restoreVolumes(ctx context.Context, c Cluster, o Order) (v volumeRestore, e
 
 // followVolumes counts the filled volumes, because Velero reports Completed after it has skipped a claim that exists.
 func followVolumes(ctx context.Context, c Cluster, o Order, r *velerov1.Restore) (_ backup.Report, claimed bool, err error) {
+	if report, err := reviewBindings(ctx, c, o, r); report != nil || err != nil {
+		return ptr.Deref(report, backup.Report{}), false, err
+	}
 	st, hasLoaders := r.Status, slices.Contains(r.Spec.IncludedResources, "pods")
 	if createsObjects(r) {
 		var loaders []corev1.Pod

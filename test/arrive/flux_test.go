@@ -1,19 +1,9 @@
 package arrive
 
 import (
-	"archive/tar"
-	"bytes"
-	"compress/gzip"
-	"crypto/sha256"
-	"errors"
-	"fmt"
-	"net/http"
-	"net/http/httptest"
-	"strings"
 	"testing"
-	"testing/fstest"
 
-	"tripod.dev/tripod/test/multikind/kubeapi"
+	"tripod.dev/tripod/test/flux"
 )
 
 const kustomization = `
@@ -59,10 +49,7 @@ func (f *fleet) fluxWaits(t *testing.T) {
 }
 
 func (f *fleet) installFluxKinds(t *testing.T) {
-	definitions := read(t, program(t, "kustomizations.yaml"))
-	for _, kind := range []string{"GitRepository", "OCIRepository", "Bucket", "ExternalArtifact"} {
-		definitions += definition("source.toolkit.fluxcd.io", kind, strings.Replace(strings.ToLower(kind)+"s", "ys", "ies", 1))
-	}
+	definitions := flux.Definitions(t)
 	f.south.applies(t, "", definitions)
 	f.south.does(t, "kubectl wait --for=condition=Established -f "+file(t, definitions))
 }
@@ -70,21 +57,9 @@ func (f *fleet) installFluxKinds(t *testing.T) {
 func (f *fleet) runFlux(t *testing.T, home string) {
 	f.south.hasNamespace(t, home)
 	f.south.does(t, "kubectl create secret generic hub --from-file=value="+f.hub.kubeconfig+" -n "+home)
-	kubeapi.Run(t, "env", "KUBECONFIG="+f.south.kubeconfig, "RUNTIME_NAMESPACE="+home, program(t, "kustomize-controller"),
-		"--watch-all-namespaces=false", "--metrics-addr=0", "--health-addr=0")
+	flux.Run(t, f.south.kubeconfig, home)
 }
 
-// publish stands in for Flux's source-controller: it serves a revision of a repository as an archive.
 func (s *server) publish(t *testing.T, namespace, revision, manifests string) {
-	var archive bytes.Buffer
-	zipped := gzip.NewWriter(&archive)
-	files := tar.NewWriter(zipped)
-	must(t, errors.Join(files.AddFS(fstest.MapFS{"shop.yaml": {Data: []byte(manifests), Mode: 0o600}}), files.Close(), zipped.Close()))
-	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(archive.Bytes()) }))
-	t.Cleanup(source.Close)
-	s.applies(t, namespace, fmt.Sprintf(`
-apiVersion: source.toolkit.fluxcd.io/v1
-kind: GitRepository
-metadata: {name: shop}
-status: {artifact: {revision: %s, url: %q, digest: "sha256:%x"}}`, revision, source.URL, sha256.Sum256(archive.Bytes())))
+	s.applies(t, namespace, flux.Repository(t, "shop", revision, manifests))
 }

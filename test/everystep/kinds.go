@@ -27,7 +27,7 @@ var served = map[string]string{
 	"networking.k8s.io/v1": "*IngressClass Ingress NetworkPolicy",
 	"node.k8s.io/v1":       "*RuntimeClass",
 	"scheduling.k8s.io/v1": "*PriorityClass",
-	"storage.k8s.io/v1":    "*StorageClass *VolumeAttachment",
+	"storage.k8s.io/v1":    "*CSIDriver *StorageClass *VolumeAttachment",
 	"tripod.dev/v1alpha1":  "*Cluster Application BackupPolicy Dataset Placement",
 	"velero.io/v1":         "Backup BackupRepository BackupStorageLocation DownloadRequest PodVolumeBackup PodVolumeRestore Restore",
 	"velero.io/v2alpha1":   "DataDownload DataUpload",

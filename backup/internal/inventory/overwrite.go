@@ -102,11 +102,20 @@ func ScratchClass(class *storagev1.StorageClass) *storagev1.StorageClass {
 // overwriteProblem says why a new claim of the class in the namespace could get storage that already holds data, or returns "".
 func overwriteProblem(class *storagev1.StorageClass, volumes []corev1.PersistentVolume, namespace string) string {
 	const allow = "kubectl annotate %s %s " + AnnotationAllowOverwrite + "=true"
-	fixed := strings.Join(FixedPathParameters(class), ", ")
-	reuses := fmt.Sprintf("StorageClass %s can give a new claim an existing directory (parameter %s)", class.Name, fixed)
-	if fixed != "" && !allowsOverwrite(class) {
-		return fmt.Sprintf("%s, which a restore would overwrite. Re-create the class without that parameter, or allow it: "+allow,
-			reuses, "storageclass", class.Name)
+	var fixed, remedy string
+	if parameters := FixedPathParameters(class); len(parameters) > 0 {
+		fixed, remedy = "parameter "+strings.Join(parameters, ", "), "Re-create the class without that parameter"
+	} else if v := claimNamedVolume(class, volumes); v != nil {
+		fixed = "see the location of PersistentVolume " + v.Name
+		remedy = "Configure the provisioner to put the PersistentVolume's name into each path, and re-create the class"
+	}
+	reuses := fmt.Sprintf("StorageClass %s can give a new claim an existing directory (%s)", class.Name, fixed)
+	switch {
+	case fixed == "":
+	case isScratchCopy(class.Name):
+		return fmt.Sprintf("%s. Configure the provisioner to put the PersistentVolume's name into each path, and delete this copy of the class", reuses)
+	case !allowsOverwrite(class):
+		return fmt.Sprintf("%s, which a restore would overwrite. %s, or allow it: "+allow, reuses, remedy, "storageclass", class.Name)
 	}
 	for i := range volumes {
 		v := &volumes[i]
@@ -115,7 +124,7 @@ func overwriteProblem(class *storagev1.StorageClass, volumes []corev1.Persistent
 		switch {
 		case allowsOverwrite(v):
 		case fixed != "" && inClass && inNamespace:
-			return fmt.Sprintf("%s, so a restore would overwrite PersistentVolume %s. Re-create the class without that parameter", reuses, v.Name)
+			return fmt.Sprintf("%s, so a restore would overwrite PersistentVolume %s. %s", reuses, v.Name, remedy)
 		case inClass && allowsOverwrite(class):
 		case inClass && ref == nil, inNamespace && ref.UID == "": // Kubernetes ignores the class of a volume that is reserved for a claim
 			return fmt.Sprintf("a restored claim could bind the existing PersistentVolume %s and overwrite it. "+

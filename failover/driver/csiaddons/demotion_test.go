@@ -60,6 +60,25 @@ func TestASwitchoverDemotesOnlyDetachedVolumes(t *testing.T) {
 	}
 }
 
+func TestASwitchoverIsRefusedIfNothingShowsTheUnmount(t *testing.T) {
+	everystep.Once(t, func(t *testing.T, p *everystep.Play) {
+		w := newPair(t, p).formed()
+		w.mount("nodes/node")
+		w.Do(func() {
+			w.a.Delete("nodes/node")
+			w.a.Put("csidrivers/rbd", "spec: {attachRequired: false}")
+		})
+		err := w.once(w.a, driver.Driver.Demote, 1, w.a, time.Minute)
+		w.Do(func() {
+			if !errors.Is(err, driver.ErrRefused) || !w.a.primary() {
+				t.Errorf("the demotion has ended with %v", err)
+			}
+			w.a.Put("csidrivers/rbd", "metadata: {annotations: {tripod.dev/flushes-with-pod: 'true'}}")
+		})
+		w.moveByPlan()
+	})
+}
+
 func TestAnUnplannedDemotionWaitsForTheDetachButNotForALostNode(t *testing.T) {
 	for name, do := range map[string]verb{"Fence": driver.Driver.Fence, "Resync": following(false)} {
 		everystep.Once(t, func(t *testing.T, p *everystep.Play) {

@@ -132,6 +132,9 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 		} else if problem := fenceProblem(fence, err); problem != "" {
 			return refuse(c, "%s", problem)
 		}
+		if err := v.claims.RequireVisibleUnmount(ctx); err != nil {
+			return err
+		}
 		if err := closed("", false); err != nil {
 			return err
 		}

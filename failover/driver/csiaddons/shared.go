@@ -91,7 +91,12 @@ func (d *sharedDriver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Ob
 
 // Demote implements driver.Driver.
 func (d *sharedDriver) Demote(ctx context.Context, c driver.Call) (driver.Observation, error) {
-	return d.change(ctx, c, func(r *sharedReplica) error { return r.stop(ctx, c, r.state.close) })
+	return d.change(ctx, c, func(r *sharedReplica) error {
+		if err := r.volumes.claims.RequireVisibleUnmount(ctx); err != nil {
+			return err
+		}
+		return r.stop(ctx, c, r.state.close)
+	})
 }
 
 // Fence implements driver.Driver.

@@ -154,6 +154,9 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 // Demote waits until the pods have ended and the volumes are detached, before the hook takes its last position.
 func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation, error) {
 	return change(ctx, d, c, func(t target) (driver.Observation, error) {
+		if err := t.claims.RequireVisibleUnmount(ctx); err != nil {
+			return driver.Observation{}, err
+		}
 		if err := t.claims.Stop(ctx); err != nil {
 			return driver.Observation{}, err
 		}

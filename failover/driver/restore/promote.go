@@ -145,6 +145,9 @@ func (p *promotion) clear(ctx context.Context) (string, error) {
 	if err := p.cluster.List(ctx, &claims, client.InNamespace(p.call.Dataset.Namespace)); err != nil {
 		return "", fmt.Errorf("cannot list the PersistentVolumeClaims: %w", err)
 	}
+	if err := p.cluster.RetainClaimNamedVolumes(ctx, claims.Items); err != nil {
+		return "", err
+	}
 	for _, claim := range claims.Items {
 		if excluded(claim) && len(claim.OwnerReferences) == 0 {
 			continue

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -108,11 +109,15 @@ func decodeAll(t *testing.T, manifest []byte) (objects []*unstructured.Unstructu
 }
 
 // startCluster also returns a driver that has only the agent's basic permissions and those of the feature backups.
-func startCluster(t *testing.T) (realCluster, driver.Driver) {
+func startCluster(t *testing.T, moreControllers ...string) (realCluster, driver.Driver) {
 	config := kubeapi.Start(t)
-	_, err := envtest.InstallCRDs(config, envtest.CRDInstallOptions{CRDs: velerocrds.CRDs})
+	var definitions envtest.CRDInstallOptions
+	for _, crd := range velerocrds.CRDs {
+		definitions.CRDs = append(definitions.CRDs, crd.DeepCopy()) // The installation changes them.
+	}
+	_, err := envtest.InstallCRDs(config, definitions)
 	want(t, err, nil, "")
-	kubeapi.RunControllers(t, config, "deployment,replicaset,statefulset,resourcequota,pvc-protection,garbagecollector")
+	kubeapi.RunControllers(t, config, strings.Join(append(moreControllers, "deployment,replicaset,statefulset,resourcequota,pvc-protection,garbagecollector"), ","))
 	kinds, err := velero.Connect(config)
 	want(t, err, nil, "")
 	api, err := client.New(config, client.Options{Scheme: kinds.Scheme()})
@@ -121,7 +126,7 @@ func startCluster(t *testing.T) (realCluster, driver.Driver) {
 	want(t, err, nil, "")
 	for _, o := range decodeAll(t, slices.Concat(manifest, []byte("\n---\n"+backupObjects))) {
 		if slices.Contains([]string{"Namespace", "Backup"}, o.GetKind()) || o.GetName() == admissionPolicy || o.GetName() == inlineVolumePolicy ||
-			o.GetName() == "tripod-agent" && o.GroupVersionKind().Group == "rbac.authorization.k8s.io" {
+			strings.HasPrefix(o.GetName(), newVolumePolicy) || o.GetName() == "tripod-agent" && o.GroupVersionKind().Group == "rbac.authorization.k8s.io" {
 			want(t, api.Create(t.Context(), o), nil, "")
 		}
 	}

@@ -1,6 +1,7 @@
 apiVersion: storage.k8s.io/v1
 kind: CSIDriver
-metadata: {name: btrfs.lab.tripod.dev}
+# The driver mounts each volume directly into its pod.
+metadata: {name: btrfs.lab.tripod.dev, annotations: {tripod.dev/flushes-with-pod: "true"}}
 spec: {attachRequired: false, fsGroupPolicy: File}
 ---
 apiVersion: storage.k8s.io/v1

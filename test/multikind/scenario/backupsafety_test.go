@@ -2,13 +2,13 @@ package scenario
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/wait"
-
+	"tripod.dev/tripod/test/flux"
 	"tripod.dev/tripod/test/multikind/lab"
 )
 
@@ -25,11 +25,17 @@ spec:
   local: {path: /var/lib/s203/NAMESPACE}
   nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}}
 `
+	papersKustomization = `
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata: {name: papers}
+spec: {interval: 1s, retryInterval: 1s, prune: false, sourceRef: {kind: GitRepository, name: papers}}
+`
 	replicationFinalizer = `[{"op": "add", "path": "/metadata/finalizers/-", "value": "replication.storage.openshift.io/pvc-protection"}]`
 )
 
 // S203: the checking cluster has an unbound volume of the application's class. The application's claim has the finalizer of
-// csi-addons, and its pod has Velero's annotation for file-system backups. During the rollback, its manifest is applied continuously.
+// csi-addons, and its pod has Velero's annotation for file-system backups. Flux reconciles the application during the rollback.
 func TestS203RestoresHarmNoExistingVolume(t *testing.T) {
 	f := fleet(t)
 	p, approver := deployPapers(t, f), f.people(t, "bob")[0]
@@ -48,13 +54,8 @@ func TestS203RestoresHarmNoExistingVolume(t *testing.T) {
 	p.awaitProblems(t, good, remoteCenter, p.Namespace+"-live")
 
 	p.write(t, papersHome, "mistake")
-	var reconciler sync.WaitGroup
-	ctx, stop := context.WithCancel(t.Context())
-	defer func() { stop(); reconciler.Wait() }()
+	p.reconcileWithFlux(t, papersHome)
 	run := f.order(t, "restore", p.Name(), "--from", good.Name, "--to", papersHome)
-	reconciler.Go(func() {
-		wait.UntilWithContext(ctx, func(ctx context.Context) { _ = p.apply(ctx, lab.DirectContext(papersHome), papersInCluster) }, 300*time.Millisecond)
-	})
 	f.accept(t, run, approver)
 	f.restored(t, run, good)
 	p.hold(t, papersHome, "first")
@@ -64,4 +65,26 @@ func TestS203RestoresHarmNoExistingVolume(t *testing.T) {
 
 	f.inCenter(t, remoteCenter, "grep -qx production "+directory+"/lines")
 	says(t, must(t)(p.In(t.Context(), remoteCenter, "get", volume)), "Available", "Retain")
+}
+
+// reconcileWithFlux returns when Flux has applied the application's manifest. It then does so every second.
+func (p Papers) reconcileWithFlux(t *testing.T, center string) {
+	home, direct := "flux-"+p.Namespace, lab.DirectContext(center)
+	kubectl := func(input string, arguments ...string) string {
+		return must(t)(p.Kubectl(t.Context(), strings.NewReader(input), append([]string{"--context", direct, "-n", home}, arguments...)...))
+	}
+	kubectl(flux.Definitions(t), "apply", "--server-side", "-f", "-")
+	kubectl(flux.Definitions(t), "wait", "--for=condition=Established", "-f", "-")
+	kubectl("", "create", "namespace", home)
+	// The cleanup runs after the controller has stopped, so nothing else removes its finalizer.
+	t.Cleanup(func() {
+		ctx := context.WithoutCancel(t.Context())
+		_, _ = p.Kubectl(ctx, nil, "--context", direct, "-n", home, "patch", "kustomization/papers", "--type=merge", "--patch", `{"metadata": {"finalizers": null}}`)
+		_, _ = p.Kubectl(ctx, nil, "--context", direct, "delete", "namespace", home, "--wait=false")
+	})
+	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
+	noError(t, os.WriteFile(kubeconfig, []byte(kubectl("", "config", "view", "--minify", "--flatten")), 0o600))
+	flux.Run(t, kubeconfig, home)
+	kubectl(flux.Repository(t, "papers", "first", strings.ReplaceAll(papersInCluster, "NAMESPACE", p.Namespace))+"\n---"+papersKustomization, "apply", "-f", "-")
+	kubectl("", "wait", "--for=condition=Ready", "--timeout=2m", "kustomization/papers")
 }

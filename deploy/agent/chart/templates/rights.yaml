@@ -239,6 +239,71 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata: {name: tripod-agent-inline-volumes, labels: {app.kubernetes.io/name: tripod-agent}}
 spec: {policyName: tripod-agent-inline-volumes, validationActions: [Deny]}
+---
+# A restore's claim must not bind a volume that has become unbound since the restore began, or one that a provisioner has named
+# after the claim. The policy never rejects a new PersistentVolume, because its provisioner would then delete the storage.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: tripod-agent-new-volumes, labels: {app.kubernetes.io/name: tripod-agent}}
+spec:
+  failurePolicy: Fail
+  paramKind: {apiVersion: v1, kind: Namespace}
+  matchConstraints:
+    resourceRules:
+    - {apiGroups: [""], apiVersions: [v1], resources: [persistentvolumes, persistentvolumes/status], operations: [UPDATE]}
+  matchConditions:
+  - name: claimed-without-consent
+    expression: >-
+      object.spec.?claimRef.?uid.orValue('') != '' && has(object.spec.claimRef.name) && has(object.spec.claimRef.namespace) &&
+      object.metadata.?annotations[?'tripod.dev/allow-overwrite'].orValue('') != 'true'
+  variables:
+  - name: claim
+    expression: object.spec.claimRef
+  - name: scratch
+    expression: object.spec.?storageClassName.orValue('').startsWith('tripod-scratch-')
+  - name: location
+    expression: >-
+      object.spec.?csi.?volumeHandle.or(object.spec.?nfs.?path).or(object.spec.?hostPath.?path).or(object.spec.?local.?path).orValue('')
+  - name: phase
+    expression: object.?status.?phase.orValue('')
+  validations:
+  # Velero's data mover fills a volume through a claim that is named after the Restore, and then reserves it for the restored claim.
+  - expression: >-
+      !(params == null ? variables.claim.name.matches('-[0-9]+-[0-9a-f]{8}-[a-z0-9]{5}$') : variables.claim.namespace == params.metadata.name) ||
+      oldObject.spec.?claimRef.?uid.orValue('') != '' ||
+      has(oldObject.spec.claimRef) && 'velero.io/dynamic-pv-restore' in object.metadata.?labels.orValue({})
+    reason: Forbidden
+    message: >-
+      A restore would overwrite this existing volume. Reserve it for another namespace with spec.claimRef, or give it the annotation
+      tripod.dev/allow-overwrite=true
+  - expression: >-
+      !(params == null ? variables.scratch || variables.claim.namespace.startsWith('tripod-check-') : variables.claim.namespace == params.metadata.name) ||
+      oldObject.?status.?phase.orValue('') in ['Bound', 'Released', 'Failed'] ||
+      !(variables.phase == 'Bound' || variables.phase == 'Released' && object.spec.persistentVolumeReclaimPolicy != 'Retain') ||
+      !object.metadata.name.endsWith(variables.claim.uid) ||
+      variables.location.matches('[0-9a-f]{8}([-_]?[0-9a-f]{4}){4}[0-9a-f]{8}|tripod-check-[0-9a-f]{16}') ||
+      variables.scratch && variables.location.contains(variables.claim.namespace) ||
+      !variables.location.matches('(^|[^a-z0-9])' + variables.claim.name.replace('.', '[.]') + '($|[^a-z0-9])')
+    reason: Forbidden
+    message: >-
+      A restore could overwrite or delete other data, because this volume's location is named after its claim. Configure the provisioner to
+      put the PersistentVolume's name into each path
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: tripod-agent-new-volumes, labels: {app.kubernetes.io/name: tripod-agent}}
+spec: {policyName: tripod-agent-new-volumes, validationActions: [Deny]}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: tripod-agent-new-volumes-of-namespaces, labels: {app.kubernetes.io/name: tripod-agent}}
+spec:
+  policyName: tripod-agent-new-volumes
+  validationActions: [Deny]
+  paramRef:
+    parameterNotFoundAction: Allow
+    selector:
+      matchExpressions: [{key: tripod.dev/restoring, operator: Exists}]
 {{- else if eq $feature "standby"}}
 # The copies of standby applications, which the hub writes through the tunnel, in
 # namespaces that are lent to it or that it makes.
