@@ -67,10 +67,12 @@ func forBothProducts(t *testing.T, test func(t *testing.T, newFleet func(*testin
 	test(t, newMariaDBs)
 }
 
-func TestMariaDBRestoresMatchTheJournal(t *testing.T) {
-	forBothProducts(t, testRestoresMatchTheJournal)
+func TestMariaDBRestoresMatchTheJournal(t *testing.T) { forBothProducts(t, testFewRestores) }
+func TestMySQLRestoresMatchTheJournal(t *testing.T)   { forBothProducts(t, testFewRestores) }
+
+func testFewRestores(t *testing.T, newFleet func(*testing.T, ...string) *mariadbs) {
+	testRestoresMatchTheJournal(t, newFleet, 3, 7)
 }
-func TestMySQLRestoresMatchTheJournal(t *testing.T) { forBothProducts(t, testRestoresMatchTheJournal) }
 
 // journal records when clients sent each transfer, and when it was acknowledged.
 type journal struct {
@@ -119,8 +121,9 @@ func (j *journal) check(t *testing.T, target time.Time, restored, final []int) {
 	}
 }
 
-func testRestoresMatchTheJournal(t *testing.T, newFleet func(*testing.T, ...string) *mariadbs) {
-	const seed, failovers, restoresPerFailover = 72, 3, 2
+// testRestoresMatchTheJournal restores the archive's end, and random times at which clients were writing.
+func testRestoresMatchTheJournal(t *testing.T, newFleet func(*testing.T, ...string) *mariadbs, failovers, restores int) {
+	const seed = 72
 	random := rand.New(rand.NewPCG(seed, 0))
 	a := newBinlogArchive(newFleet(t, "north-1", "north-2").form(), "north")
 	j := &journal{sent: map[int]time.Time{}, acknowledged: map[int]time.Time{}}
@@ -148,7 +151,7 @@ func testRestoresMatchTheJournal(t *testing.T, newFleet func(*testing.T, ...stri
 			a.backUp(0)
 		}
 		pause() // The archiver lags by these transfers.
-		for range restoresPerFailover {
+		for len(targets) < (restores-1)*(round+1)/failovers {
 			targets = append(targets, started.Add(time.Duration(random.Int64N(int64(time.Since(started))))))
 		}
 		a.powerOff(old)

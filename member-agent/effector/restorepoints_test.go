@@ -99,7 +99,11 @@ func (cells archivedCells) creditsWithoutDebit(t *testing.T, point archive.Point
 
 func TestCellsRestoreToConsistentPoints(t *testing.T) {
 	exhaustive.Only(t)
-	const restores = 20
+	testCellRestores(t, 20)
+}
+
+// testCellRestores returns the longest time for which a restore point has paused commits.
+func testCellRestores(t *testing.T, restores int) (longest time.Duration) {
 	names := []string{"a", "b", "c"}
 	cells := newArchivedCells(t, names...)
 	load, stopLoad := context.WithCancel(t.Context())
@@ -113,7 +117,6 @@ func TestCellsRestoreToConsistentPoints(t *testing.T) {
 	}
 	recorder := restorepoint.Recorder{Send: cells.send, CheckMap: func(context.Context) error { return nil }}
 	var times []time.Time
-	var longest time.Duration
 	var discarded []string
 	wait(t, 5*time.Minute, "enough restore points", func() bool {
 		planned.Time = time.Now().Truncate(time.Millisecond)
@@ -161,4 +164,5 @@ func TestCellsRestoreToConsistentPoints(t *testing.T) {
 	if credits, _ := cells.creditsWithoutDebit(t, point); credits == 0 {
 		t.Error("the check found no credit without a debit")
 	}
+	return longest
 }

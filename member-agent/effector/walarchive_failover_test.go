@@ -27,13 +27,17 @@ var (
 func TestWALArchiveEqualsTheJournalAcrossFailoversWithALaggingArchiver(t *testing.T) {
 	exhaustive.Only(t)
 	t.Parallel()
+	testWALRestoresMatchTheJournal(t, *walArchiveFailovers, *walArchiveFailovers*5/2)
+}
+
+func testWALRestoresMatchTheJournal(t *testing.T, failovers, restores int) {
 	random := rand.New(rand.NewPCG(*walArchiveSeed, 0))
 	a := newWALArchive(newFleet(t, "north-1", "north-2"), s3store.Start(t, "north", false))
 	a.formPair()
 	primary, standby := "north-1", "north-2"
 	a.ship(standby)
 	a.backUp(primary)
-	for round := range *walArchiveFailovers {
+	for round := range failovers {
 		for range 2 + random.IntN(4) {
 			switch step := random.IntN(10); {
 			case step < 3:
@@ -68,7 +72,7 @@ func TestWALArchiveEqualsTheJournalAcrossFailoversWithALaggingArchiver(t *testin
 	interval := a.onlyInterval()
 	a.restoresJournal(a.stores[0], interval.From)
 	a.restoresJournal(a.stores[0], interval.To)
-	for i := range *walArchiveFailovers*5/2 - 2 {
+	for i := range restores - 2 {
 		target := a.journal[random.IntN(len(a.journal))].acknowledged
 		if i%3 == 0 {
 			target = interval.From.Add(time.Duration(random.Int64N(int64(interval.To.Sub(interval.From)))))

@@ -14,8 +14,12 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// partSize is the memory that an upload needs. S3 allows 10,000 parts, so an object can have 156 GiB.
-const partSize = 16 << 20
+const (
+	// partSize is the memory that an upload needs. S3 allows 10,000 parts, so an object can have 156 GiB.
+	partSize = 16 << 20
+	// Objects below smallSize are uploaded in one request.
+	smallSize = 2 << 20
+)
 
 // ErrUndecryptable means that an object is damaged, was overwritten, or has another key.
 var ErrUndecryptable = errors.New("the object is damaged, or was encrypted with another key")
@@ -32,7 +36,7 @@ func (b Bucket) Put(ctx context.Context, name string, content io.Reader) error {
 	}
 	// Most objects are small, and need neither a part's buffer nor a multipart upload.
 	var start bytes.Buffer
-	size, err := io.CopyN(&start, encrypted, partSize)
+	size, err := io.CopyN(&start, encrypted, smallSize)
 	body := io.Reader(bytes.NewReader(start.Bytes()))
 	if err == nil {
 		body, size = io.MultiReader(body, encrypted), -1
