@@ -121,14 +121,12 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 	}
 	c := e.call(role, d.GetIncarnation())
 	c.Revision, c.Peer = revision, d.GetPeer()
-	if d.GetVerb() == agentv1.Verb_VERB_FENCE {
-		// A fence does not wait for the operation lock. The guard interrupts its own work too.
+	switch d.GetVerb() {
+	case agentv1.Verb_VERB_FENCE: // A fence does not wait for the operation lock. The guard interrupts its own work too.
 		s.preempt()
 		w := e.newStopCheck(ctx, s, drv, role)
 		o, err := drv.Fence(ctx, c)
 		return w.stopped(ctx, o, describeFence(drv.Identity()), err)
-	}
-	switch d.GetVerb() {
 	case agentv1.Verb_VERB_PROMOTE, agentv1.Verb_VERB_DETACH:
 		s.preempt()
 		if err := e.cfg.Pledges.Yield(ctx, d.GetIncarnation(), d.GetDataset(), d.GetEpoch()); err != nil {

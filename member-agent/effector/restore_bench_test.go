@@ -19,7 +19,7 @@ var restoreBenchMegabytes = flag.Int("restore-bench", 0, "size in `MB` of the da
 // defaultMaxLag is the default of a BackupPolicy's maxLagSeconds.
 const defaultMaxLag = 30 * time.Second
 
-// TestBenchRestore prints the rows of `make bench-restore`. Its subtests are named <group>-<database>.
+// TestBenchRestore prints the rows of `make bench-restore`. Its subtests are named <group>-<database>. Those that mostly wait run in parallel.
 func TestBenchRestore(t *testing.T) {
 	if *restoreBenchMegabytes == 0 {
 		t.Skip("`make bench-restore` runs it")
@@ -27,6 +27,7 @@ func TestBenchRestore(t *testing.T) {
 	const failovers, restores, cellRestores = 20, 50, 20
 	journal := map[string]int{"failovers": failovers, "restores": restores}
 	t.Run("journal-postgresql", func(t *testing.T) {
+		t.Parallel()
 		defer printAudit(t, "restore/journal/postgresql", journal)
 		testWALRestoresMatchTheJournal(t, failovers, restores)
 	})
@@ -34,10 +35,14 @@ func TestBenchRestore(t *testing.T) {
 	t.Run("size-postgresql", benchPostgreSQLSize)
 	for driver, newFleet := range map[string]func(*testing.T, ...string) *mariadbs{"mariadb": newMariaDBs, "mysql": newMySQLs} {
 		t.Run("journal-"+driver, func(t *testing.T) {
+			t.Parallel()
 			defer printAudit(t, "restore/journal/"+driver, journal)
 			testRestoresMatchTheJournal(t, newFleet, failovers, restores)
 		})
-		t.Run("lag-"+driver, func(t *testing.T) { benchBinlogLag(newFleet(t, "north-1", "north-2").form()) })
+		t.Run("lag-"+driver, func(t *testing.T) {
+			t.Parallel()
+			benchBinlogLag(newFleet(t, "north-1", "north-2").form())
+		})
 		t.Run("size-"+driver, func(t *testing.T) { benchBinlogSize(t, driver, newFleet) })
 	}
 	t.Run("cells-postgresql", func(t *testing.T) {
@@ -76,6 +81,7 @@ type lagBench struct {
 const healthyStore = 1
 
 func benchWALLag(t *testing.T) {
+	t.Parallel()
 	a := newWALArchive(newFleet(t, "north-1", "north-2"), s3store.Start(t, "north", false), s3store.Start(t, "south", false))
 	a.formPair()
 	a.config.MaxLag = defaultMaxLag

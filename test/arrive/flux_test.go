@@ -3,7 +3,7 @@ package arrive
 import (
 	"testing"
 
-	"tripod.dev/tripod/test/flux"
+	"tripod.dev/tripod/test/multikind/flux"
 )
 
 const kustomization = `

@@ -58,7 +58,7 @@ var benchmarks = []benchmark{
 		build: "toolbox module", sets: "tests", command: goTest("member-agent/effector", "^TestBenchVerify$", "-verify-bench=1024"), where: inToolbox},
 	{name: "restore", summary: "Continuous archiving and point-in-time restores, beside plain PostgreSQL with pgBackRest",
 		build: "toolbox module s3-server", sets: "tests", where: inToolbox, mysql: true,
-		command: goTest("member-agent/effector", "^TestBenchRestore$", "-mysql-programs", mysqlDirectory, "-restore-bench=5120").withSubtests()},
+		command: goTest("member-agent/effector", "^TestBenchRestore$", "-mysql-programs", mysqlDirectory, "-restore-bench=5120", "-parallel=4").withSubtests()},
 	{name: "mirror", summary: "The etcd mirror's first copy, lag, memory, faults and switchover",
 		build: "build", command: goTest("failover/driver/internal/etcd", "^TestBenchMirror$", "-etcd.bench").withSubtests()},
 	{name: "mirror-lab", summary: "The etcd mirror's switchover in the lab (S24)",

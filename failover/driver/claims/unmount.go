@@ -33,7 +33,8 @@ func (s Set) RequireVisibleUnmount(ctx context.Context) error {
 		} else if err != nil {
 			return fmt.Errorf("cannot read CSIDriver %s: %w", v.Spec.CSI.Driver, err)
 		}
-		if attached, found, _ := unstructured.NestedBool(csi.Object, "spec", "attachRequired"); found && !attached && csi.GetAnnotations()[annotationFlushed] != "true" {
+		attached, found, _ := unstructured.NestedBool(csi.Object, "spec", "attachRequired")
+		if found && !attached && csi.GetAnnotations()[annotationFlushed] != "true" {
 			return fmt.Errorf("a switchover could lose cached writes, because CSIDriver %s has attachRequired: false, and nothing shows when a node has "+
 				"unmounted PersistentVolume %s. Set attachRequired: true. If the driver does not stage volumes, or is a network file system, "+
 				"run: kubectl annotate csidriver %[1]s %[3]s=true: %[4]w", csi.GetName(), v.Name, annotationFlushed, driver.ErrRefused)

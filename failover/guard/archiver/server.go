@@ -2,6 +2,7 @@ package archiver
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -66,7 +67,9 @@ func (s *RestoreServer) serve(ctx context.Context, ready func(time.Time), guards
 		return nil, err
 	case recipient := <-guards:
 		stop()
-		<-ended // BeginHistory fails if it needs a clean shutdown.
+		if err := <-ended; err != nil && !errors.Is(err, context.Canceled) { // BeginHistory fails if it needs a clean shutdown.
+			slog.Warn("the restored database has not stopped cleanly", "error", err)
+		}
 		s.Place.Processes.KillAll()
 		return recipient, nil
 	}

@@ -126,10 +126,7 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 		if why := cmp.Or(replicas.CollationMismatch(s, d, name), replicas.WhyGuardRefuses(s, d, name)); why != "" {
 			return c, why
 		}
-		if why := cmp.Or(replicas.WhyIncomplete(s, d, name), replicas.WhyNoStorageAccess(s, d, name)); why != "" {
-			return c, why
-		}
-		if why := replicas.WhyNotFollowing(s, det, d, name); why != "" {
+		if why := cmp.Or(replicas.WhyIncomplete(s, d, name), replicas.WhyNoStorageAccess(s, d, name), replicas.WhyNotFollowing(s, det, d, name)); why != "" {
 			return c, why
 		}
 		from, known := s.Fleet.Cluster(d.Status.Primary)

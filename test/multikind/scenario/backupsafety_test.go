@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"tripod.dev/tripod/test/flux"
+	"tripod.dev/tripod/test/multikind/flux"
 	"tripod.dev/tripod/test/multikind/lab"
 )
 

@@ -65,7 +65,9 @@ func archives() []Scenario {
 			Passes: "The manual's commands find the transaction, restore the database beside the original, and copy the table back.",
 			variants: []variant{
 				{"The hub's leader dies during a scheduled restore check", "The checks of both stores pass with valid signatures, and leave nothing behind."},
-				{"The hub is down, and every object of a store is overwritten and deleted", "The store's Secret and the key restore the last write."},
+				{"A release's migration deletes rows", "`--before-release` restores them."},
+				{"The hub is down, the database and the agent are deleted from every cluster, and every object of a store is overwritten and deleted",
+					"The store's Secret and the key restore the last write."},
 			},
 			Proofs: []Proof{sometimes("TestS211ADroppedTableComesBack"), sometimes("TestS211ADroppedTableComesBackOnMariaDB")}},
 		{ID: "S213", Disaster: "A migration deletes rows, and the whole database must go back",

@@ -21,6 +21,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/manual"
 	"tripod.dev/tripod/test/multikind/fault"
+	"tripod.dev/tripod/test/multikind/internal/webapp"
 	"tripod.dev/tripod/test/multikind/lab"
 )
 
@@ -31,20 +32,43 @@ var restoreName = regexp.MustCompile(`restore-ledger-db-[0-9a-f]{8}`)
 
 // S211: docs/restore.md.
 func TestS211ADroppedTableComesBack(t *testing.T) {
-	f := fleet(t)
-	f.addDefaultStorage(t)
-	f.asLedgerClient(t, "DROP TABLE IF EXISTS payee, currency; CREATE TABLE payee (id serial PRIMARY KEY); CREATE TABLE currency ()")
-	key := f.archiveLedger(t, northernCenters[0])
-	f.asLedgerClient(t, "INSERT INTO payee SELECT FROM generate_series(1, 1000)")
-	f.asLedgerClient(t, "DROP TABLE payee")
-	f.scheduleRestoreChecks(t)
-	t.Run("table", f.copyTableBack)
-	written := time.Now()
-	t.Run("checks", f.awaitRestoreChecks)
-	f.awaitArchives(t, 2*time.Minute, "the southern store has the last write", func(p *v1alpha1.BackupPolicy) bool {
-		return slices.ContainsFunc(p.Status.Archive("ledger-db", storeSouth).Intervals, func(i v1alpha1.ArchiveInterval) bool { return i.To.After(written) })
+	f := fleetForReleases(t)
+	var key string
+	archived := t.Run("archive", func(t *testing.T) {
+		f.addDefaultStorage(t)
+		f.asLedgerClient(t, "DROP TABLE IF EXISTS payee, currency; CREATE TABLE payee (id serial PRIMARY KEY); CREATE TABLE currency ()")
+		key = f.archiveLedger(t, northernCenters[0])
+		f.asLedgerClient(t, "INSERT INTO payee SELECT FROM generate_series(1, 1000)")
+		f.asLedgerClient(t, "DROP TABLE payee")
+		f.scheduleRestoreChecks(t)
+		t.Run("table", f.copyTableBack)
+		written := time.Now()
+		t.Run("checks", f.awaitRestoreChecks)
+		t.Run("release", f.restoreBeforeMigration)
+		f.awaitArchives(t, 2*time.Minute, "the southern store has the last write", func(p *v1alpha1.BackupPolicy) bool {
+			return slices.ContainsFunc(p.Status.Archive("ledger-db", storeSouth).Intervals, func(i v1alpha1.ArchiveInterval) bool { return i.To.After(written) })
+		})
 	})
-	f.restoreFromFiles(t, key)
+	if archived {
+		t.Cleanup(func() { discardLab(t) })
+		f.restoreFromFiles(t, key)
+	}
+}
+
+// restoreBeforeMigration releases a version whose migration deletes rows.
+func (f releaseFleet) restoreBeforeMigration(t *testing.T) {
+	f.asLedgerClient(t, "DROP TABLE IF EXISTS fee; CREATE TABLE fee AS SELECT generate_series(1, 3)")
+	primary, standby, _ := f.pair(t)
+	web := f.deployInLedger(t, webapp.App{Clusters: []string{primary}, Replicas: 1})
+	order := releaseVersion(t, "v2", fmt.Sprintf(`applications: [{name: %s, migrations: [{name: schema,
+  job: {image: "tripod.dev/postgresql:15", command: [/usr/lib/postgresql/15/bin/psql, %q, -c, DELETE FROM fee]}}]}]`, web.Name, f.ledgerURL(primary)), web)
+	awaitOrderPhase(t, order, v1alpha1.ReleaseSucceeded, "")
+	name := restoreName.FindString(f.shell(t, 0, "tripodctl restore pay/ledger-db --to "+standby+" --before-release "+order.Name))
+	defer f.shell(t, 0, "tripodctl restore delete pay/"+name)
+	const count = "SELECT count(*) FROM fee"
+	if restored, current := must(t)(f.inRestore(t.Context(), standby, name, "psql", "-XAt", "-c", count, "ledger")), f.asLedgerClient(t, count); restored != "3" || current != "0" {
+		t.Errorf("the restore has %s rows, and production has %s", restored, current)
+	}
 }
 
 // S211 with MariaDB, whose restore downloads with the database's own image.
@@ -205,7 +229,7 @@ func (f *Fleet) destroyArchives(t *testing.T, center, prefix string) {
 	}
 }
 
-// restoreFromFiles stops the hub, destroys the southern archive, and restores its earlier object versions.
+// restoreFromFiles stops the hub, deletes the database and the agent from every cluster, destroys the southern archive, and restores its earlier object versions.
 func (f *Fleet) restoreFromFiles(t *testing.T, key string) {
 	directory := t.TempDir()
 	storeFile, keyFile, manifests := filepath.Join(directory, "south.yaml"), filepath.Join(directory, "archive.key"), filepath.Join(directory, "db.yaml")
@@ -216,17 +240,20 @@ func (f *Fleet) restoreFromFiles(t *testing.T, key string) {
 	for _, center := range f.others() {
 		f.inject(t, fault.Fault{Kind: fault.Kill, Process: "hub", Center: center})
 	}
-	defer func() { noError(t, f.Repair(t.Context())) }()
-	noError(t, f.outlive(t.Context(), time.Second)) // S3 has whole seconds.
+	for _, cluster := range f.others() {
+		f.kubectlIn(t, cluster, "", "delete", "namespaces", ledger.Namespace, "tripod-system", "--wait=false")
+	}
+	f.kubectlIn(t, remoteCenter, "", "wait", "--for=delete", "--timeout=3m", "namespaces/"+ledger.Namespace, "namespaces/tripod-system")
 	f.destroyArchives(t, remoteCenter, prefix)
 
 	rescue := lab.DirectContext(remoteCenter)
-	out := f.follows(t, "restore", "Restore without the hub", "south.yaml", storeFile, "ledger-db.yaml", manifests, "rescue", rescue,
+	out := f.follows(t, "restore", "Restore without the hub", "south.yaml", storeFile, "ledger-db.yaml", manifests, "rescue", rescue+" --storage-class btrfs",
 		"archive.key", keyFile+" --as-of "+asOf.UTC().Format(time.RFC3339))
 	name := restoreName.FindString(out)
 	defer f.shell(t, 0, "tripodctl restore delete pay/"+name+" --direct --context "+rescue)
-	if rows := must(t)(f.inRestore(t.Context(), remoteCenter, name, "psql", "-XAt", "-c", "SELECT count(*) FROM payee", "ledger")); rows != "1001" {
-		t.Errorf("the restored table has %s rows", rows)
+	const query = "INSERT INTO payee DEFAULT VALUES; SELECT count(*) FROM payee"
+	if rows := must(t)(f.inRestore(t.Context(), remoteCenter, name, "psql", "-XAtq", "-c", query, "ledger")); rows != "1002" {
+		t.Errorf("after a write, the restored table has %s rows", rows)
 	}
 	says(t, f.shell(t, 0, "grep '^kind:' "+manifests), "Dataset", "StatefulSet", "Secret")
 }

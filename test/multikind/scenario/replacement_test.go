@@ -38,6 +38,7 @@ func TestS213ARestoreReplacesProduction(t *testing.T) {
 	f.enforcePolicies(t, northernCenters...)
 	f.replaceProduction(t, sqlShell{"psql", []string{"-h", "/var/lib/tripod-db/run", "-U", "postgres"}, []string{"-XAtq", "-d", "ledger", "-c"}})
 	load := business(t, f)
+	noError(t, load.AwaitTransfers(t.Context(), 100, time.Minute))
 	audit(t, load)
 }
 

@@ -41,7 +41,8 @@ with the label tripod.dev/set-aside.
 
 // NewReplaceCommand completes a command that requests the replacement of a Dataset's data. describe fills in the request for
 // the command's argument, and returns the application as NAMESPACE/NAME.
-func NewReplaceCommand(c *cobra.Command, conn *hubconn.Connection, describe func(*cobra.Command, string, *hubv1.StartRunRequest) (string, error)) *cobra.Command {
+func NewReplaceCommand(c *cobra.Command, conn *hubconn.Connection,
+	describe func(*cobra.Command, string, *hubv1.StartRunRequest) (string, error)) *cobra.Command {
 	o := &request{spec: &hubv1.StartRunRequest{Action: hubv1.Run_RESTORE}}
 	c.RunE = conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 		application, err := describe(cmd, args[0], o.spec)
