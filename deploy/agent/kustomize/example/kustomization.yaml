@@ -26,7 +26,7 @@ patches:
     - {op: add, path: /spec/template/spec/tolerations/-, value: {key: dedicated, operator: Exists}}
     - {op: add, path: /spec/template/spec/containers/0/resources/limits/memory, value: 2Gi}
 # Leaves out the rights of a feature. Backups go with clusterroles: a restore can write anything.
-- target: {name: tripod-agent-(clusterroles|backups|inline-volumes)}
+- target: {name: tripod-agent-(clusterroles|backups|inline-volumes|new-volumes.*)}
   patch: '{$patch: delete, kind: any, metadata: {name: any}}'
 # The agent needs clusterroles to set up its webhook.
 - target: {kind: MutatingWebhookConfiguration}
