@@ -84,7 +84,7 @@ func TestTheManifestIsWhatKubernetesReads(t *testing.T) {
 		}
 	}
 	want := map[string]int{"Namespace": 1, "ServiceAccount": 1, "ClusterRole": 13, "ClusterRoleBinding": 13, "Role": 1,
-		"ValidatingAdmissionPolicy": 7, "ValidatingAdmissionPolicyBinding": 7, "MutatingWebhookConfiguration": 1,
+		"ValidatingAdmissionPolicy": 8, "ValidatingAdmissionPolicyBinding": 9, "MutatingWebhookConfiguration": 1,
 		"RoleBinding": 1, "Secret": 1, "ResourceQuota": 1, "Service": 5, "PodDisruptionBudget": 1, "Deployment": 1}
 	if diff := cmp.Diff(want, kinds); diff != "" {
 		t.Error(diff)
