@@ -61,6 +61,7 @@ func reviewBindings(ctx context.Context, c Cluster, o Order, r *velerov1.Restore
 
 // unboundClasses returns the class of each claim that waits for a volume into which Velero will write.
 func unboundClasses(ctx context.Context, c Cluster, o Order, r *velerov1.Restore) (classes []string, _ error) {
+	fileClaims := inventory.Of(r).FileClaims
 	for _, namespace := range []string{o.target(), r.Namespace} {
 		var claims corev1.PersistentVolumeClaimList
 		if err := c.List(ctx, &claims, client.InNamespace(namespace), client.MatchingLabels{velerov1.RestoreNameLabel: r.Name}); err != nil {
@@ -68,7 +69,7 @@ func unboundClasses(ctx context.Context, c Cluster, o Order, r *velerov1.Restore
 		}
 		for _, claim := range claims.Items {
 			// The data mover writes through claims of its own, in Velero's namespace.
-			if claim.Spec.VolumeName == "" && (namespace == r.Namespace || slices.Contains(inventory.Of(r).FileClaims, claim.Name)) {
+			if claim.Spec.VolumeName == "" && (namespace == r.Namespace || slices.Contains(fileClaims, claim.Name)) {
 				classes = append(classes, ptr.Deref(claim.Spec.StorageClassName, ""))
 			}
 		}
