@@ -117,6 +117,9 @@ func TestIsolationWithARealAPIServer(t *testing.T) {
 		&record.Record{ID: "last", Namespace: "pay", NamespaceUID: "uid", CreatedAt: time.Now(), Spec: request},
 		&record.Record{ID: "foreign", Namespace: "pay", NamespaceUID: "other", CreatedAt: time.Now(), Spec: request},
 		&record.Record{ID: "old", Namespace: "pay", NamespaceUID: "uid", Spec: request},
+		// An isolation that never took effect leaves the budget of one pod unused.
+		&record.Record{ID: "failed", Namespace: "pay", NamespaceUID: "uid", CreatedAt: time.Now(), DecidedAt: time.Now(), Group: "web",
+			Spec: v1alpha1.IsolationSpec{Kind: v1alpha1.IsolatePod, Name: "web-0"}, Status: v1alpha1.IsolationStatus{Phase: v1alpha1.IsolationEnded}},
 	} {
 		f.must(nil, record.Save(ctx, f.records, object))
 	}

@@ -84,7 +84,10 @@ func (i *isolator) podGroup(pods []*corev1.Pod, policies []podPolicy, now time.T
 		}
 	}
 	window := time.Duration(policy.Pods.WindowSeconds) * time.Second
-	used := i.countRecords(func(r *record.Record) bool { return r.Group == g.id && now.Sub(r.DecidedAt) < window })
+	used := i.countRecords(func(r *record.Record) bool {
+		tookEffect := r.OutOfService() || r.Status.IsolatedAt != nil
+		return r.Group == g.id && tookEffect && now.Sub(r.DecidedAt) < window
+	})
 	g.policy, g.remaining = policy.Policy, plan.Budget(len(pods), policy.Pods.AtMostPercent)-used
 	return g
 }
