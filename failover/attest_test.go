@@ -119,6 +119,43 @@ func TestNobodyIsSwornDeadWhoIsHeard(t *testing.T) {
 	}
 }
 
+func TestOnlyAHostThatDoesNotAnswerCanBeAttestedAlone(t *testing.T) {
+	for name, c := range map[string]struct {
+		state      v1alpha1.MemberState
+		poweredOff string
+		want       v1alpha1.FenceProof
+	}{
+		"the host is silent":           {v1alpha1.StateUnknown, "vm-1", v1alpha1.FenceAttested},
+		"the host answers":             {v1alpha1.StateRunning, "vm-1", v1alpha1.FenceNone},
+		"its cluster is still running": {v1alpha1.StateUnknown, "north-1", v1alpha1.FenceNone},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.db().Spec.Members[0].Host = "vm-1"
+			w.steady().s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}] = Observed{State: c.state, Guarded: v1alpha1.Unguarded}
+			answer := w.answer
+			w.answer = func(command Command) (Result, bool) {
+				if command.Cluster == "north-1" {
+					return Result{Outcome: Failed, Message: "no route to host"}, true
+				}
+				return answer(command)
+			}
+			w.order("north-2")
+			if w.goOn().Status.Phase == v1alpha1.RunAwaitingApproval {
+				w.approve("ben", w.run().Status.Loss.Seconds)
+			}
+			if rd := w.goOn().Status.Datasets[0]; rd.AwaitsHost != (c.state == v1alpha1.StateUnknown) || w.count(VerbPromote) != 0 {
+				t.Fatalf("the run has the message %q and the dataset %+v", w.run().Status.Message, rd)
+			}
+			w.attest("cleo", c.poweredOff)
+			w.attest("ben", c.poweredOff)
+			if run := w.goOn(); run.Status.Datasets[0].FenceProof != c.want {
+				t.Errorf("the run has the proof %q, want %q: %s", run.Status.Datasets[0].FenceProof, c.want, run.Status.Message)
+			}
+		})
+	}
+}
+
 // Who ordered a plan's run has ordered the runs that it makes, and swears in none.
 func TestWhoOrderedAPlanIsTheRequesterOfItsRuns(t *testing.T) {
 	w := newPlanWorld(t)

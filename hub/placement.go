@@ -30,8 +30,9 @@ func (m *Member) openPlacement(jobKey []byte) (err error) {
 	s.placements, err = placementcontroller.New(placementcontroller.Config{
 		RESTConfig: api, Catalog: s.catalog, Reports: s.reports, CanStage: m.canStage, ClusterConfig: m.clusters.RESTConfig, Log: m.logger,
 		WriteStatus: m.apiserver.Statuses().Update, OlderMembers: func() bool { return m.store.Level() < hubstore.LevelChain },
-		Analyzer: analysis.Analyzer{Hub: m.client, RESTConfig: m.clusters.RESTConfig, SealKey: jobKey},
-		Journal:  report.Journal{Hub: m.client, Member: m.config.Name, Signer: m.identity.EvidenceKey()},
+		CanRetain: func() bool { return m.store.Level() >= hubstore.LevelRetainedRevisions },
+		Analyzer:  analysis.Analyzer{Hub: m.client, RESTConfig: m.clusters.RESTConfig, SealKey: jobKey},
+		Journal:   report.Journal{Hub: m.client, Member: m.config.Name, Signer: m.identity.EvidenceKey()},
 	})
 	return err
 }

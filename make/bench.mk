@@ -57,7 +57,7 @@ bench-noise: ## False failovers and isolations during disturbances; DURATION=2h
 bench-peers: ## Six disasters beside Patroni, pgbench beside plain PostgreSQL, and MySQL beside Group Replication; ONLY='cut/' or ONLY=mysql/
 bench-placement: ## Objects through hub and agent beside direct writes; ONLY=burst BENCH="--unit 100"
 bench-region: ## The loss and the evacuation of a region at real distances
-bench-release: ## Release orders beside Deployments and Argo Rollouts; ONLY='overhead|bad-image|lossless|in-place' BENCH="--releases 20"
+bench-release: ## Release orders beside Deployments, Argo Rollouts and Ansible; ONLY='overhead|one-cluster|bad-image|lossless|in-place|chart|hosts' BENCH="--releases 20"
 bench-restore: ## Archiving and restores beside plain PostgreSQL with pgBackRest; needs micromamba and 40 GB of disk; ONLY='journal|lag|size|cells' or ONLY=mysql
 bench-state: ## A change of a standby application beside a direct write; ONLY=/10-objects/
 bench-store: ## The hub's store beside etcd; ONLY=put/3

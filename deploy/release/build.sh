@@ -64,7 +64,7 @@ packages() {
 
 manifests() {
 	local part
-	for part in agent hub; do
+	for part in agent hosts hub; do
 		cp -r deploy/$part/chart "$work/tripod-$part"
 		sed -i -E "/^#/d; s/^(version|appVersion): .*/\1: $version/" "$work/tripod-$part/Chart.yaml"
 		archive -C "$work" tripod-$part | compress >"$out/tripod-$part-$version.tgz"

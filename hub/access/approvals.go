@@ -17,6 +17,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/release/releaseorder"
+	"tripod.dev/tripod/internal/release/revision"
 	"tripod.dev/tripod/placement/render"
 )
 
@@ -120,6 +121,9 @@ func checkUnstagedTemplate(ctx context.Context, c *check, a admission.Attributes
 		after, err2 := inVersion(a.GetObject(), a.GetKind(), o)
 		if err := errors.Join(err1, err2); err != nil {
 			return err
+		}
+		if revision.SkipsReleases(before) { // Only an approved release or a break-glass can have exempted this Secret.
+			continue
 		}
 		if before == nil || render.Fingerprint(before) != render.Fingerprint(after) || !maps.Equal(before.GetLabels(), after.GetLabels()) {
 			c.requireBreakGlass(ctx, p.Namespace, fmt.Sprintf("writing %s %s, which Placement %s deploys without a release", a.GetKind().Kind, after.GetName(), p.Name))

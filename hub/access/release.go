@@ -198,6 +198,9 @@ func requireRelease(ctx context.Context, c *check, before, after *v1alpha1.Place
 		c.refuseAlways("the Placement has no revision %d. `tripodctl release history %s/%s` lists its revisions", target, after.Namespace, after.Name)
 		return err
 	}
+	if err := warnAboutRestoredSecrets(ctx, c, before, target, content); err != nil {
+		return err
+	}
 	if target == before.Status.Release.StableRevision { // a failed release returns to it without any request
 		return nil
 	}
@@ -205,6 +208,25 @@ func requireRelease(ctx context.Context, c *check, before, after *v1alpha1.Place
 	released.Spec.Overrides = content.Overrides
 	for _, template := range content.Templates {
 		err = errors.Join(err, checkStoredTemplate(ctx, c, released, template))
+	}
+	return err
+}
+
+// warnAboutRestoredSecrets warns if a return to an older revision gives Secrets their earlier values.
+func warnAboutRestoredSecrets(ctx context.Context, c *check, p *v1alpha1.Placement, target int64, older *revision.Content) error {
+	status, newest := p.Status.Release, target
+	for _, assigned := range status.Clusters {
+		newest = max(newest, assigned.Revision)
+	}
+	if newest == target {
+		return nil
+	}
+	current, err := requireRevision(ctx, c, p, newest)
+	if current == nil {
+		return err
+	}
+	if names := revision.RestoredSecrets(status, target, slices.Values(older.Templates), slices.Values(current.Templates)); len(names) > 0 {
+		c.warn(revision.SecretsWarning(names))
 	}
 	return err
 }

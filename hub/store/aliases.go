@@ -25,16 +25,17 @@ type (
 
 // Constants of the parts that callers of a Store need.
 const (
-	EtcdVersion         = settings.EtcdVersion
-	CommandVersion      = commandset.CommandVersion
-	LevelPledges        = commandset.LevelPledges
-	LevelChain          = commandset.LevelChain
-	LevelQuorum         = commandset.LevelQuorum
-	LevelReleases       = commandset.LevelReleases
-	LevelReleaseOrders  = commandset.LevelReleaseOrders
-	LevelApprovals      = commandset.LevelApprovals
-	LevelArchiving      = commandset.LevelArchiving
-	MembersOrganization = peering.MembersOrganization
+	EtcdVersion            = settings.EtcdVersion
+	CommandVersion         = commandset.CommandVersion
+	LevelPledges           = commandset.LevelPledges
+	LevelChain             = commandset.LevelChain
+	LevelQuorum            = commandset.LevelQuorum
+	LevelReleases          = commandset.LevelReleases
+	LevelReleaseOrders     = commandset.LevelReleaseOrders
+	LevelApprovals         = commandset.LevelApprovals
+	LevelArchiving         = commandset.LevelArchiving
+	LevelRetainedRevisions = commandset.LevelRetainedRevisions
+	MembersOrganization    = peering.MembersOrganization
 )
 
 // Errors of a Store; their owners say what each means.

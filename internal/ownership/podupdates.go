@@ -7,6 +7,8 @@ const (
 	LabelTemporary = "tripod.dev/temporary"
 	// LabelServing is true on a pod that may receive requests. During a pod update, the workload's Services select this label.
 	LabelServing = "tripod.dev/serving"
+	// LabelIdle is true on a ready pod that a pod update keeps out of the Services. Disruption budgets do not count such a pod.
+	LabelIdle = "tripod.dev/idle"
 	// LabelPrefixPool is followed by the name of a pool to which a pod belongs during a pod update.
 	LabelPrefixPool = "pool.tripod.dev/"
 	// DrainingCost is the pod deletion cost that marks a draining pod.

@@ -22,6 +22,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/controller/workloop"
 	"tripod.dev/tripod/member-agent/internal/release/podupdate"
+	"tripod.dev/tripod/member-agent/internal/release/portcheck"
 	"tripod.dev/tripod/member-agent/internal/release/split"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -89,6 +90,10 @@ type cluster interface {
 	watch(key *agentv1.ObjectKey, label string, changed watcher)
 	// expandClaim raises the storage request of a PersistentVolumeClaim to size, and never lowers it.
 	expandClaim(ctx context.Context, namespace, name string, size resource.Quantity) error
+	// shareReplicas gives a workload's replica count a second owner, so that an apply without the count keeps it.
+	shareReplicas(ctx context.Context, live *unstructured.Unstructured) error
+	// answering is portcheck.Answering.
+	answering(ctx context.Context, namespace string, ports []portcheck.Port) []portcheck.Port
 	// run serves the watches until ctx ends.
 	run(ctx context.Context)
 }
@@ -139,6 +144,8 @@ type Applier struct {
 	unseen map[identity]bool
 	// dependents maps a workload to the object that its pod update waits for.
 	dependents map[identity]identity
+	// baselines holds the last baseline of each staged workload.
+	baselines map[identity]portBaseline
 	// whole is true once a complete state has come; first is when any has.
 	whole bool
 	first time.Time
@@ -171,7 +178,7 @@ func New(config Config) (*Applier, error) {
 	a := &Applier{
 		config: config, cluster: config.cluster, watched: map[identity]string{}, listeners: map[*listener]bool{},
 		ledger: newLedger(config.Seen), outcomes: map[identity]outcome{},
-		queue: newQueue(), dependents: map[identity]identity{},
+		queue: newQueue(), dependents: map[identity]identity{}, baselines: map[identity]portBaseline{},
 	}
 	if a.cluster == nil {
 		real, err := newKube(config.RESTConfig)
@@ -226,6 +233,7 @@ func (a *Applier) orderedLocked(changed, released []identity, complete bool) {
 		delete(a.unseen, id)
 		delete(a.watched, id)
 		delete(a.dependents, id)
+		delete(a.baselines, id)
 	}
 	a.RecheckPodUpdates(corev1.NamespaceAll)
 	a.heardLocked(complete)

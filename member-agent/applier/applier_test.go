@@ -21,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/release/portcheck"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -99,6 +100,10 @@ func (m *memory) apply(_ context.Context, obj *unstructured.Unstructured, trial 
 }
 
 func (m *memory) expandClaim(context.Context, string, string, resource.Quantity) error { return nil }
+
+func (m *memory) shareReplicas(context.Context, *unstructured.Unstructured) error { return nil }
+
+func (m *memory) answering(context.Context, string, []portcheck.Port) []portcheck.Port { return nil }
 
 func (m *memory) claims(context.Context, *unstructured.Unstructured) ([]string, error) {
 	return nil, nil

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -14,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"tripod.dev/tripod/member-agent/internal/release/podupdate"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -25,7 +27,10 @@ const maxState = 16 << 10
 func (p *placing) examine(ctx context.Context, live *unstructured.Unstructured) (waits bool) {
 	r := p.result
 	r.State = stateOf(live)
-	if r.Healthy, r.Message = health(live); r.Healthy || awaitsController(live) {
+	if r.Healthy, r.Message = health(live); r.Healthy {
+		return p.checkPorts(ctx, live)
+	}
+	if awaitsController(live) {
 		return false
 	}
 	if live.GetKind() == "PersistentVolumeClaim" && p.waitsForItsPod(ctx, live) {
@@ -42,6 +47,7 @@ func (p *placing) examine(ctx context.Context, live *unstructured.Unstructured) 
 	if r.Stuck = cause != ""; r.Stuck && cause != r.Message {
 		r.Message += "; " + cause
 	}
+	p.deleteAbandonedPods(ctx, live, pods)
 	return waits
 }
 
@@ -83,6 +89,9 @@ func podSelector(live *unstructured.Unstructured) labels.Selector {
 func (p *placing) whyPodsWait(ctx context.Context, pods []corev1.Pod) string {
 	for _, pod := range pods {
 		for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+			if host, failure := podupdate.HostOf(&pod), installationFailure(c); host != "" && failure != "" {
+				return fmt.Sprintf("host %s, which pod %s represents, is not ready: %s", host, pod.Name, failure)
+			}
 			if w := c.State.Waiting; w != nil && w.Reason != "ContainerCreating" && w.Reason != "PodInitializing" {
 				return fmt.Sprintf("container %s of pod %s is waiting with %s: %s", c.Name, pod.Name, w.Reason, w.Message)
 			}
@@ -100,6 +109,14 @@ func (p *placing) whyPodsWait(ctx context.Context, pods []corev1.Pod) string {
 					pods[i].Name, key.Kind, key.Name)
 			}
 		}
+	}
+	return ""
+}
+
+// installationFailure returns the termination message of a container that has failed and is not ready again.
+func installationFailure(c corev1.ContainerStatus) string {
+	if exit := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated); exit != nil && !c.Ready {
+		return strings.TrimSpace(exit.Message)
 	}
 	return ""
 }

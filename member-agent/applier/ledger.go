@@ -57,6 +57,8 @@ type order struct {
 	tombstone string
 	// replaces is true when an object of an earlier template of this name is to be deleted first.
 	replaces bool
+	// prefersUpdate limits replaces to an object that cannot be updated.
+	prefersUpdate bool
 	// data is true of a burial that deletes data, too.
 	data bool
 	// namespace is the object's in the hub, without a UID if the hub has named none. judged is
@@ -66,6 +68,8 @@ type order struct {
 	labels    namespaceLabels
 	// podUpdate is set for a workload whose pods the agent updates.
 	podUpdate *agentv1.PodUpdate
+	// workload is set for a Deployment or StatefulSet of a staged Placement.
+	workload *agentv1.StagedWorkload
 }
 
 // ledger merges the streams of all hub members. It is pure: it decides what is
@@ -148,7 +152,7 @@ func orderOf(incarnation uint64, told delta.Order) order {
 		o.manifest, o.placement, o.version, o.replaces = t.GetManifest(), t.GetPlacement(), t.GetVersion(), t.GetReplaces()
 		o.namespace, o.judged = hubNamespace(o.key, t.GetNamespaceUid()), t.GetJudged()
 		o.content, o.labels = t.GetContent(), namespaceLabels{t.GetNamespaceLabels(), Seen{incarnation, t.GetNamespaceVersion()}}
-		o.podUpdate = t.GetPodUpdate()
+		o.podUpdate, o.workload, o.prefersUpdate = t.GetPodUpdate(), t.GetStagedWorkload(), t.GetPrefersUpdate()
 	case *agentv1.Burial:
 		o.tombstone, o.data = t.GetTombstone(), t.GetData()
 		o.namespace, o.judged = hubNamespace(o.key, t.GetNamespaceUid()), t.GetNamespaceUid() != ""
@@ -161,5 +165,5 @@ func orderOf(incarnation uint64, told delta.Order) order {
 func (o order) same(other order) bool {
 	return o.stamp == other.stamp && o.replaces == other.replaces && o.tombstone == other.tombstone && o.data == other.data &&
 		o.namespace == other.namespace && o.judged == other.judged && maps.Equal(o.labels.set, other.labels.set) &&
-		bytes.Equal(o.manifest, other.manifest) && proto.Equal(o.podUpdate, other.podUpdate)
+		bytes.Equal(o.manifest, other.manifest) && proto.Equal(o.podUpdate, other.podUpdate) && proto.Equal(o.workload, other.workload)
 }

@@ -15,6 +15,7 @@ import (
 	"tripod.dev/tripod/internal/ownership"
 	"tripod.dev/tripod/internal/sharedconfig"
 	"tripod.dev/tripod/member-agent/internal/release/podupdate"
+	"tripod.dev/tripod/member-agent/internal/release/portcheck"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -46,6 +47,9 @@ type placing struct {
 	// updatesPods is the result of usesPodUpdates. progress is set while a pod update writes the object.
 	updatesPods bool
 	progress    *podupdate.Result
+	// updating is true if a pod update was in progress at the start. ports are those on which new pods must answer.
+	updating bool
+	ports    []portcheck.Port
 }
 
 // place makes one object as wanted, if it is Tripod's or nobody's. It returns whether
@@ -120,6 +124,9 @@ func (p *placing) makeSo(ctx context.Context) (_ *unstructured.Unstructured, err
 		if ran, err := p.hasRun(ctx); ran || err != nil {
 			return nil, err
 		}
+		if err := p.prepareStaged(ctx, nil); err != nil {
+			return nil, err
+		}
 		mark(p.wanted, v1alpha1.ManagedByTripod, p.fleet)
 		p.wanted.SetResourceVersion(onlyCreate)
 	case ownership.Apply:
@@ -146,7 +153,7 @@ func (p *placing) writeUnread(ctx context.Context) *unstructured.Unstructured {
 	last, known := p.outcomes[p.id]
 	novel, untouched := !known && p.whole && !p.unseen[p.id], last.applied != nil && last.version == p.watched[p.id]
 	p.mu.Unlock()
-	if p.order.version == 0 || p.fleet == "" || runsOnce(p.wanted) || p.updatesPods || sharedconfig.IsPlacedCopy(p.wanted) {
+	if p.order.version == 0 || p.fleet == "" || runsOnce(p.wanted) || p.updatesPods || p.order.workload != nil || sharedconfig.IsPlacedCopy(p.wanted) {
 		return nil
 	}
 	guess := p.wanted.DeepCopy()
@@ -175,7 +182,7 @@ func (p *placing) update(ctx context.Context, live *unstructured.Unstructured, f
 	if err := p.refuseIfBefore(at); err != nil {
 		return nil, err
 	}
-	if p.order.replaces && at.version != 0 && templateUID(live) != templateUID(p.wanted) {
+	if p.order.replaces && at.version != 0 && templateUID(live) != templateUID(p.wanted) && !p.canUpdateInstead(ctx) {
 		if err := p.removeEarlier(ctx, live, facts); err != nil {
 			return nil, err
 		}
@@ -185,8 +192,9 @@ func (p *placing) update(ctx context.Context, live *unstructured.Unstructured, f
 	}
 	mark(p.wanted, facts.ManagedBy, cmp.Or(p.fleet, live.GetAnnotations()[v1alpha1.AnnotationFleet]))
 	var abandonedGate bool
-	var err error
+	err := p.prepareStaged(ctx, live)
 	switch {
+	case err != nil:
 	case p.updatesPods:
 		err = p.handOver(ctx, live)
 	case p.id.isService() && p.podUpdates != nil:
@@ -204,6 +212,15 @@ func (p *placing) refuseIfBefore(at stamp) error {
 			p.order.newest(), at.newest())
 	}
 	return nil
+}
+
+// canUpdateInstead reports whether a staged object whose template was re-created can stay, as after a reverted rename.
+func (p *placing) canUpdateInstead(ctx context.Context) bool {
+	if !p.order.prefersUpdate || p.updating {
+		return p.order.prefersUpdate
+	}
+	_, err := p.cluster.apply(ctx, p.wanted, true)
+	return !apierrors.IsInvalid(err)
 }
 
 // removeEarlier deletes the object of an earlier template of this name, as that template's tombstone

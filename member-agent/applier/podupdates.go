@@ -52,6 +52,7 @@ func (p *placing) usesPodUpdates(ctx context.Context) (bool, error) {
 	if manifest == nil {
 		return p.order.podUpdate != nil, err
 	}
+	p.updating = true
 	at := stampOf(manifest)
 	if p.order.version == 0 && at.version != 0 && p.order.seen == at.seen { // A whole state never has a pod update.
 		return true, fmt.Errorf("the agent is updating the pods of %s, and ignored a manifest from a hub member that does not send pod updates", p.id)
@@ -62,9 +63,9 @@ func (p *placing) usesPodUpdates(ctx context.Context) (bool, error) {
 // handOver sets progress if a pod update writes the workload.
 func (p *placing) handOver(ctx context.Context, live *unstructured.Unstructured) (err error) {
 	key, update := p.id.workloadKey(), p.order.podUpdate
-	request := &podupdate.Request{Manifest: p.wanted, Update: update, MissingDependency: p.missingDependency()}
+	request := &podupdate.Request{Manifest: p.wanted, Update: update, MissingDependency: p.missingDependency(), Ports: p.ports}
 	p.progress, err = p.podUpdates.Submit(ctx, key, request)
-	if err == nil && p.progress == nil && update != nil && (len(update.GetCandidate()) > 0 || !covers(live.Object, p.wanted.Object)) {
+	if err == nil && p.progress == nil && update != nil && (len(update.GetCandidate()) > 0 || update.GetRetire() || !covers(live.Object, p.wanted.Object)) {
 		p.progress, err = p.podUpdates.Start(ctx, key, request, live)
 	}
 	return err

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"strings"
 	"sync"
 
@@ -108,8 +109,19 @@ func (c *Catalog) ContentFor(s *v1alpha1.ReleaseStatus, number int64, id delta.I
 }
 
 // AssignedContent is ContentFor under a cluster's assignment. The candidate supplies the objects that pods may need and
-// that the base lacks.
+// that the base lacks. Retained revisions supply the objects that old pods still need.
 func (c *Catalog) AssignedContent(s *v1alpha1.ReleaseStatus, cluster string, id delta.ID) *Content {
+	if retained := c.RetainedBy(s, cluster, id); retained != nil {
+		return c.ContentFor(s, retained.Revision, id)
+	}
+	content := c.baseOrCandidate(s, cluster, id)
+	if content != nil && content.Templates[id] != nil && id.Group == "" && id.Kind == "Service" {
+		return cmp.Or(c.formerService(s, cluster, id, content.Templates[id]), content)
+	}
+	return content
+}
+
+func (c *Catalog) baseOrCandidate(s *v1alpha1.ReleaseStatus, cluster string, id delta.ID) *Content {
 	base, candidate := c.ContentFor(s, s.AssignedTo(cluster), id), s.CandidateIn(cluster)
 	if base != nil && base.Templates[id] == nil && candidate != nil && workload.IsDependencyKind(id.Group, id.Kind) {
 		return c.ContentFor(s, candidate.Revision, id)
@@ -145,7 +157,7 @@ func (c *Catalog) Omits(p *v1alpha1.Placement, entry v1alpha1.PlacedTemplate, cl
 }
 
 // Released returns what a staged entry is rendered from in a cluster: the Placement with the overrides of the
-// cluster's revision, and that revision's template with the current replica count. The template is nil if the
+// cluster's revision, and that revision's template with the current replica count or bounds. The template is nil if the
 // revision is not loaded or omits it.
 func (c *Catalog) Released(p *v1alpha1.Placement, entry v1alpha1.PlacedTemplate, cluster string) (*v1alpha1.Placement, *unstructured.Unstructured) {
 	content := c.AssignedContent(p.Status.Release, cluster, IDOf(entry.TemplateReference))
@@ -154,8 +166,11 @@ func (c *Catalog) Released(p *v1alpha1.Placement, entry v1alpha1.PlacedTemplate,
 	}
 	released, template := *p, content.Templates[IDOf(entry.TemplateReference)]
 	released.Spec.Overrides = content.Overrides
-	if template != nil && entry.Scaled {
+	if template == nil {
+		return &released, nil
+	}
+	if entry.Scaled {
 		template = render.WithReplicas(template, entry.Replicas, entry.ReplicasDefaulted)
 	}
-	return &released, template
+	return &released, workload.WithBounds(template, entry.Bounds)
 }

@@ -91,7 +91,7 @@ func (h *hub) abort(o *v1alpha1.ReleaseOrder, forbidden string) {
 	h.patch(o, `{"spec":{"control":{"state":"Aborted"}}}`)
 	h.within("the order has ended", func() (bool, any) {
 		h.withholds(forbidden)
-		h.report("n1")
+		h.report("n1", withPods)
 		status := h.placement("ledger").Status.Release
 		return status.Order == nil, status
 	})

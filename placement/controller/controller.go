@@ -42,6 +42,8 @@ type Config struct {
 	OlderMembers func() bool
 	// CanStage reports whether every member renders staged placements from their revisions. The default is true.
 	CanStage func() bool
+	// CanRetain reports whether every member keeps the objects of status.release.retained. The default is true.
+	CanRetain func() bool
 	// Analyzer and Journal serve ReleaseOrders, which are not processed unless both are set.
 	Analyzer releaseorder.Analyzer
 	Journal  releaseorder.Journal
@@ -71,6 +73,9 @@ func (c Config) Validate() error {
 func (c Config) withDefaults() Config {
 	if c.OlderMembers == nil {
 		c.OlderMembers = func() bool { return false }
+	}
+	if c.CanRetain == nil {
+		c.CanRetain = func() bool { return true }
 	}
 	if c.CanStage == nil {
 		c.CanStage = func() bool { return true }

@@ -122,13 +122,13 @@ func basisOf(p *v1alpha1.Placement, before *v1alpha1.ReleaseStatus, revision int
 	return basis
 }
 
-// sameAssignment includes the candidate and the pod update policy, because the hash of a desired object does not cover them.
+// sameAssignment includes the candidate, the pod update policy and the retained revisions, because the hash of a desired object does not cover them.
 func sameAssignment(a, b *v1alpha1.ReleaseStatus, cluster string) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
 	return a.AssignedTo(cluster) == b.AssignedTo(cluster) && reflect.DeepEqual(a.CandidateIn(cluster), b.CandidateIn(cluster)) &&
-		reflect.DeepEqual(a.Pods, b.Pods)
+		reflect.DeepEqual(a.Pods, b.Pods) && slices.Equal(a.Workloads, b.Workloads) && slices.Equal(a.RetainedIn(cluster), b.RetainedIn(cluster))
 }
 
 // reshared returns the templates whose replica count or bounds in some cluster change with the next decision.
@@ -160,8 +160,9 @@ func (n *namespace) updateEntry(b *placementState, p *v1alpha1.Placement, id del
 	had, _ := b.placed.get(id)
 	entry := had
 	entry.TemplateReference, entry.UID, entry.Replicas = placement.ReferenceOf(template), template.GetUID(), placement.DividedReplicas(b.p, template)
-	if entry.StagedVersion, entry.Scaled, entry.ReplicasDefaulted = 0, false, false; b.isStaged(id) {
-		entry.StagedVersion = n.stagedVersion(had, entry.TemplateReference, revision)
+	entry.StagedVersion, entry.Scaled, entry.ReplicasDefaulted, entry.Bounds = 0, false, false, v1alpha1.ReplicaBounds{}
+	if b.isStaged(id) {
+		entry.StagedVersion, entry.Bounds = n.stagedVersion(had, entry.TemplateReference, revision), b.currentBounds(id)
 		entry.Replicas, entry.Scaled, entry.ReplicasDefaulted = b.currentReplicas(id)
 		if had.StagedVersion != 0 { // a higher version alone does not change the rendered objects
 			had.StagedVersion = entry.StagedVersion

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/release/revision"
 	"tripod.dev/tripod/placement/catalog"
 	"tripod.dev/tripod/placement/mirror"
 	"tripod.dev/tripod/proto/agent/delta"
@@ -16,8 +17,13 @@ import (
 // isExempt is true for live templates that a rollback must not restore or remove: objects that namespaces share,
 // permissions, databases, and templates with an exempting annotation.
 func (n *namespace) isExempt(b *placementState, id delta.ID) bool {
-	if b.needsApproval(id) {
-		return false
+	if b.needsApproval(id) { // Only an approved release can have put the annotation into the stable revision.
+		status := b.p.Status.Release
+		if status == nil || !revision.SkipsReleases(b.staging.live[id]) {
+			return false
+		}
+		stable := n.catalog.ContentFor(status, status.StableRevision, id)
+		return stable != nil && revision.SkipsReleases(stable.Templates[id])
 	}
 	if id.Namespace == "" || id.Group == v1alpha1.GroupRights ||
 		slices.ContainsFunc(b.staging.datasets.Items, func(d v1alpha1.Dataset) bool { return operatedByDriver(&d, id) }) {
@@ -33,8 +39,8 @@ func (n *namespace) isExempt(b *placementState, id delta.ID) bool {
 	return b.staging.hasExemptingAnnotation(id, b.staging.live[id])
 }
 
-// hasExemptingAnnotation is true for deployment hooks such as migrations, and for what `tripodctl protect` has created.
-// No annotation exempts a workload that could replace the application's own, except the StatefulSet of a database.
+// hasExemptingAnnotation is true for deployment hooks such as migrations, for what `tripodctl protect` has created, and for
+// Secrets that skip releases. No annotation exempts a workload that could replace the application's own, except the StatefulSet of a database.
 func (s *staging) hasExemptingAnnotation(id delta.ID, template *unstructured.Unstructured) bool {
 	if template == nil {
 		return false
@@ -43,7 +49,7 @@ func (s *staging) hasExemptingAnnotation(id delta.ID, template *unstructured.Uns
 	if template.GetAnnotations()[v1alpha1.AnnotationCreatedBy] == "protect" {
 		return !isWorkload || id.Kind == "StatefulSet"
 	}
-	return catalog.IsHook(template) && !isWorkload && !s.requiresApprovals()
+	return revision.SkipsReleases(template) || catalog.IsHook(template) && !isWorkload && !s.requiresApprovals()
 }
 
 // updateExclusions implements invariant P12: while an object runs outside the placement's revisions, the stored
@@ -85,7 +91,7 @@ func (n *namespace) updateExclusions(b *placementState) sets.Set[delta.ID] {
 func (n *namespace) runsOutsideRevisions(b *placementState, id delta.ID) bool {
 	s := b.staging
 	if s.requiresApprovals() {
-		return b.runsUnstaged(id)
+		return b.runsUnstaged(id) || revision.SkipsReleases(s.live[id]) && s.draft.Templates[id] == nil && b.p.Status.Release != nil
 	}
 	entry, placed := b.placed.get(id)
 	staged := entry.StagedVersion != 0 && n.catalog.ContentFor(s.next, s.next.StableRevision, id) != nil
@@ -105,5 +111,14 @@ func (n *namespace) matchesDraft(b *placementState, number int64) bool {
 			return false
 		}
 	}
-	return sameContent(&s.draft, n.catalog.Content(n.name, s.next.Revision(number)))
+	content := n.catalog.Content(n.name, s.next.Revision(number))
+	if content == nil {
+		return false
+	}
+	staged := *content // A Secret whose exemption has taken effect has left the draft, which needs no further release.
+	staged.Fingerprints = maps.Clone(content.Fingerprints)
+	maps.DeleteFunc(staged.Fingerprints, func(id delta.ID, _ string) bool {
+		return s.draft.Templates[id] == nil && revision.SkipsReleases(content.Templates[id]) && (s.live[id] != nil || s.next.Excluded[catalog.ExclusionKey(id)] >= number)
+	})
+	return sameContent(&s.draft, &staged)
 }

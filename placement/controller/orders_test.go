@@ -50,6 +50,10 @@ func (a *stubAnalyzer) Migrate(context.Context, releaseorder.Task, v1alpha1.Rele
 	return v1alpha1.Measurement{Result: v1alpha1.MeasurementPassed}
 }
 
+func (a *stubAnalyzer) Cancel(context.Context, releaseorder.Task, v1alpha1.ReleaseMigration) v1alpha1.Measurement {
+	return v1alpha1.Measurement{Result: v1alpha1.MeasurementPassed}
+}
+
 func withPods(s *agentv1.AppliedStatus) {
 	for _, o := range s.Objects {
 		if o.Key.Kind == "Deployment" {

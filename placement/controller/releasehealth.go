@@ -36,15 +36,17 @@ func (n *namespace) observeRelease(b *placementState, step release.Step) {
 func (c *Controller) stagedHealth(p *v1alpha1.Placement, entries []v1alpha1.PlacedTemplate, cluster placement.Cluster,
 	refused map[delta.ID]string) staged.Health {
 	var failures, unreported []string
-	key, workloads := p.Namespace+"/"+p.Name, map[delta.ID]*agentv1.PodUpdateStatus{}
+	workloads := map[delta.ID]*agentv1.PodUpdateStatus{}
 	for _, entry := range entries {
 		if entry.StagedVersion == 0 || c.catalog.Omits(p, entry, cluster.Name) {
 			continue
 		}
-		id := catalog.IDOf(entry.TemplateReference)
-		o := c.reports.of(cluster.Name, id).GetObject()
-		if o.GetPlacement() != key || !isCurrent(o, key, &p.Status, p.Status.RevisionOf(entry, cluster.Name), 0) {
-			o = nil
+		id, o := catalog.IDOf(entry.TemplateReference), c.reports.current(p, entry, cluster.Name)
+		if retained := c.catalog.RetainedBy(p.Status.Release, cluster.Name, id); retained != nil {
+			if o != nil && !o.GetHealthy() && isDraining(retained, id, p.Status.Release) {
+				failures = append(failures, describeFailure(o))
+			}
+			continue
 		}
 		managed := o.GetPodUpdate() != nil || c.isManaged(p, cluster, id)
 		if managed {
@@ -63,7 +65,19 @@ func (c *Controller) stagedHealth(p *v1alpha1.Placement, entries []v1alpha1.Plac
 	}
 	slices.Sort(failures)
 	slices.Sort(unreported)
+	for _, retained := range p.Status.Release.RetainedIn(cluster.Name) {
+		unreported = append(unreported, fmt.Sprintf("The cluster is removing the objects that only revision %d contains", retained.Revision))
+	}
 	return staged.Health{Unhealthy: cmp.Or(append(failures, unreported...)...), Workloads: workloads}
+}
+
+// current returns a cluster's report about a staged object, or nil unless it describes the committed decision.
+func (r *Reports) current(p *v1alpha1.Placement, entry v1alpha1.PlacedTemplate, cluster string) *agentv1.AppliedObject {
+	key, o := p.Namespace+"/"+p.Name, r.of(cluster, catalog.IDOf(entry.TemplateReference)).GetObject()
+	if o.GetPlacement() != key || !isCurrent(o, key, &p.Status, p.Status.RevisionOf(entry, cluster), 0) {
+		return nil
+	}
+	return o
 }
 
 // isManaged reports whether the agent updates an object's pods. It assumes so while the revision is not loaded.
@@ -82,8 +96,6 @@ func (c *Controller) ignoresHealth(s *v1alpha1.ReleaseStatus, cluster string, id
 	if base := c.catalog.ContentFor(s, s.AssignedTo(cluster), id); base != nil && base.Templates[id] == nil {
 		return true
 	}
-	stable, target := c.catalog.ContentFor(s, s.StableRevision, id), c.catalog.ContentFor(s, s.TargetRevision, id)
-	unchanged := stable != nil && target != nil && stable.Fingerprints[id] == target.Fingerprints[id] &&
-		stable.OverridesDigest == target.OverridesDigest && stable.ConfigRevision(id) == target.ConfigRevision(id)
-	return unchanged && (s.TargetRevision < s.StableRevision || id.Group == "batch" && id.Kind == "Job")
+	unchanged := sameObject(c.catalog.ContentFor(s, s.StableRevision, id), c.catalog.ContentFor(s, s.TargetRevision, id), id)
+	return unchanged && (s.TargetRevision < s.StableRevision || len(s.PendingRollbacks) > 0 || id.Group == "batch" && id.Kind == "Job")
 }

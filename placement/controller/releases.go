@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/readiness/images"
@@ -61,10 +62,10 @@ func (n *namespace) stage(ctx context.Context, b *placementState) error {
 	// A revision with inherited templates is only their baseline, and the next one has the live templates.
 	recorded := b.blocker == nil && n.recordDraft(ctx, b) && len(s.inherited) == 0
 	if s.next != nil {
-		s.next.Pods = b.p.Spec.Release.Pods
+		s.next.Pods, s.next.Workloads = b.p.Spec.Release.Pods, b.p.Spec.Release.Workloads
 	}
 	if committed != nil && orderErr == nil {
-		n.stepRelease(b, recorded)
+		n.stepRelease(ctx, b, recorded)
 	}
 	if released := b.releasedCondition(recorded); released != s.released || !equality.Semantic.DeepEqual(committed, s.next) {
 		s.released, s.blocked, b.undecided = released, v1alpha1.BlockedNewChanges, true
@@ -92,31 +93,42 @@ func (n *namespace) revisionsInUse(b *placementState, status *v1alpha1.ReleaseSt
 }
 
 // stepRelease follows the placement's order. Without one, it starts a release or advances the current release.
-func (n *namespace) stepRelease(b *placementState, recorded bool) {
+func (n *namespace) stepRelease(ctx context.Context, b *placementState, recorded bool) {
 	s, step := b.staging, n.releaseStep(b, b.previous())
 	var frozenUntil time.Time
 	step.Frozen, frozenUntil = n.catalog.ActiveFreeze(n.name, step.Now)
+	committed := b.p.Status.Release
+	if committed.InProgress() && committed.Order == nil || len(committed.PendingRollbacks) > 0 {
+		n.observeRelease(b, step)
+	}
 	switch step.Follow(s.order, b.p); {
 	case release.NeedsOrder(s.next):
 		request, _ := revision.RequestOf(b.p)
 		s.next.ObservedRequest = cmp.Or(request.ID, s.next.ObservedRequest)
-	case !n.startRelease(b, step, recorded):
-		if step.InProgress() {
-			n.observeRelease(b, step)
-		}
-		if wait := step.Advance(&s.timers); wait > 0 {
-			n.queue.AddAfter(n.name, wait)
-		}
+	case !n.startRelease(ctx, b, step, recorded):
+		n.stepAfter(step.Advance(&s.timers))
 	}
 	if step.Phase == v1alpha1.ReleasePaused && !frozenUntil.IsZero() {
 		n.queue.AddAfter(n.name, frozenUntil.Sub(step.Now))
 	}
 	step.Assign()
+	n.stepAfter(step.VerifyRollback(committed, &s.timers))
+	if n.config.CanRetain() {
+		n.stepAfter(step.Retain(committed, retention{n.catalog, n.reports, b.p, s.next, b.placed}, &s.timers))
+	}
+	noteRestoredSecrets(n.catalog, b.p, s.next)
+}
+
+// stepAfter schedules another step, unless the delay is zero.
+func (n *namespace) stepAfter(delay time.Duration) {
+	if delay > 0 {
+		n.queue.AddAfter(n.name, delay)
+	}
 }
 
 // startRelease starts or refuses the release for a request or for a new revision, and reports whether it has done so.
 // A refusal waits until the current release has ended, because it must change no assignment.
-func (n *namespace) startRelease(b *placementState, step release.Step, recorded bool) bool {
+func (n *namespace) startRelease(ctx context.Context, b *placementState, step release.Step, recorded bool) bool {
 	request, due := n.dueRequest(b, recorded)
 	if !due {
 		isNew := step.LatestRevision != b.p.Status.Release.LatestRevision || step.Revision(step.LatestRevision).Phase == v1alpha1.ReleasePending
@@ -135,10 +147,10 @@ func (n *namespace) startRelease(b *placementState, step release.Step, recorded 
 		}
 		return false
 	}
-	switch err := cmp.Or(unapproved, n.checkRelease(b, step, number)); {
+	switch err := cmp.Or(unapproved, n.checkRelease(ctx, b, step, number)); {
 	case err == nil:
 		step.Start(number, request.SkipUnavailable)
-	case step.InProgress() || errors.Is(err, staged.ErrNotLoaded):
+	case step.InProgress() || errors.Is(err, staged.ErrNotLoaded) || errors.Is(err, errStaleCache):
 		step.ObservedRequest = b.p.Status.Release.ObservedRequest
 		return false
 	default:
@@ -148,15 +160,20 @@ func (n *namespace) startRelease(b *placementState, step release.Step, recorded 
 }
 
 // checkRelease returns why a revision cannot be released without an order, or nil.
-func (n *namespace) checkRelease(b *placementState, step release.Step, number int64) error {
+func (n *namespace) checkRelease(ctx context.Context, b *placementState, step release.Step, number int64) error {
 	if number < step.MinRevision {
 		return fmt.Errorf("it is incompatible with a migration that has already started. Release revision %d or a later one", step.MinRevision)
 	}
 	if err := cmp.Or(releaseorder.CheckNotRejected(b.withNextRelease(), number), b.checkWithoutOrder(number)); err != nil {
 		return err
 	}
-	if step.Pods == nil || number == step.StableRevision || step.InProgress() && number == step.TargetRevision {
+	if number == step.StableRevision || step.InProgress() && number == step.TargetRevision {
 		return nil
+	}
+	var routes v1alpha1.GlobalServiceList
+	if err := n.client.List(ctx, &routes, client.InNamespace(n.name)); err != nil {
+		n.failed = true
+		return errors.Join(errStaleCache, err)
 	}
 	for _, c := range step.Fleet {
 		cluster := n.catalog.Cluster(c.Name)
@@ -164,10 +181,13 @@ func (n *namespace) checkRelease(b *placementState, step release.Step, number in
 			continue
 		}
 		change, err := staged.LoadChange(n.catalog, b.withNextRelease(), n.cluster(c.Name), cmp.Or(step.AssignedTo(c.Name), step.StableRevision), number)
+		if err == nil && step.Pods != nil {
+			err = releaseorder.CheckAgent(cluster)
+		}
 		if err != nil {
 			return err
 		}
-		if err := cmp.Or(releaseorder.CheckAgent(cluster), change.Check(step.Pods.Method)); err != nil {
+		if err := change.Check(step.Policy, routes.Items); err != nil {
 			return err
 		}
 	}

@@ -89,7 +89,7 @@ func TestAReleaseOutlastsALeaderAndACenter(t *testing.T) {
 	h.writes.failing.Store(true)
 	stop = h.start()
 	h.released("revision 2 is not healthy in cluster n1") // its report is about revision 1
-	h.state("n1", "new api", "old")
+	h.state("n1", "new old api", "")                      // Old pods may still need the removed ConfigMap.
 	h.state("n2", "old api", "")
 	h.deploys("n1", "2 next")
 	h.deploys("n2", "2 i")

@@ -47,6 +47,8 @@ func (b *placementState) releasedCondition(recorded bool) metav1.Condition {
 		return condition(reasonReleased, "the Placement selects no objects that need a release")
 	case s == nil:
 		return condition(v1alpha1.ReasonCollectingChanges, "the hub is storing the Placement's first revision. Until then, changes reach all clusters at once")
+	case slices.ContainsFunc(s.PendingRollbacks, func(r v1alpha1.PendingRollback) bool { return r.Overdue }):
+		return condition(v1alpha1.ReasonRollbackIncomplete, "%s%s", s.Message, pendingRollback(s))
 	case !recorded && refused != nil:
 		return condition(v1alpha1.ReasonRevisionRefused, "the latest changes cannot be released, because %v", refused)
 	case !recorded:
@@ -70,18 +72,28 @@ func (b *placementState) releasedCondition(recorded bool) metav1.Condition {
 	case s.Revision(s.LatestRevision).Phase == v1alpha1.ReleasePending:
 		return condition(reasonAwaitingRelease, "revision %d is not released yet. To release it, run `tripodctl release start %s`", s.LatestRevision, b.key())
 	case s.Phase == v1alpha1.ReleaseFailed:
-		return condition(reasonReleaseFailed, "%s", s.Message)
+		return condition(reasonReleaseFailed, "%s%s", s.Message, pendingRollback(s))
+	case len(s.PendingRollbacks) > 0:
+		return condition(reasonReleaseRolledBack, "%s%s", s.Message, pendingRollback(s))
 	default:
 		return condition(reasonReleaseRolledBack, "the clusters were rolled back to revision %d, but the objects on the hub still match revision %d. "+
 			"Revert or fix those objects, because the next release will include them", s.StableRevision, s.LatestRevision)
 	}
 }
 
+// pendingRollback returns the sentences about the first cluster whose rollback is not verified, or an empty string.
+func pendingRollback(s *v1alpha1.ReleaseStatus) string {
+	if len(s.PendingRollbacks) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(". The rollback is not complete in cluster %s. %s", s.PendingRollbacks[0].Cluster, s.PendingRollbacks[0].Message)
+}
+
 // stalled reports whether the current templates will not be released unless a user intervenes.
 func (s *staging) stalled() bool {
 	reasons := []string{
 		reasonReleaseFailed, reasonReleaseHalted, reasonReleaseRolledBack, v1alpha1.ReasonRevisionRefused, v1alpha1.ReasonApprovalRejected,
-		revision.ReasonReleaseBlocked,
+		revision.ReasonReleaseBlocked, v1alpha1.ReasonRollbackIncomplete,
 	}
 	return slices.Contains(reasons, s.released.Reason)
 }
@@ -112,9 +124,10 @@ func (n *namespace) describeRelease(b *placementState, p *v1alpha1.Placement) {
 
 // releasedEventTypes lists the reasons of the condition Released that cause an Event, although no release changes its phase.
 var releasedEventTypes = map[string]string{
-	v1alpha1.ReasonRevisionRefused:  corev1.EventTypeWarning,
-	v1alpha1.ReasonApprovalRejected: corev1.EventTypeWarning,
-	v1alpha1.ReasonApprovalRequired: corev1.EventTypeNormal,
+	v1alpha1.ReasonRevisionRefused:    corev1.EventTypeWarning,
+	v1alpha1.ReasonApprovalRejected:   corev1.EventTypeWarning,
+	v1alpha1.ReasonApprovalRequired:   corev1.EventTypeNormal,
+	v1alpha1.ReasonRollbackIncomplete: corev1.EventTypeWarning,
 }
 
 // recordReleaseEvents writes an Event for each new revision, stage and phase.
@@ -132,6 +145,9 @@ func (t *term) recordReleaseEvents(before, p *v1alpha1.Placement) {
 		if t.recordEvent(p, corev1.EventTypeNormal, "RevisionCreated", fmt.Sprintf("the hub stored revision %d (%s)", r.Number, r.Changes)); r.Warning != "" {
 			t.recordEvent(p, corev1.EventTypeWarning, "PodsNotRestarted", fmt.Sprintf("in revision %d, %s", r.Number, r.Warning))
 		}
+	}
+	if len(now.RestoredSecrets) > 0 && !slices.Equal(had.RestoredSecrets, now.RestoredSecrets) {
+		t.recordEvent(p, corev1.EventTypeWarning, "SecretsRestored", revision.SecretsWarning(now.RestoredSecrets))
 	}
 	sameStages := slices.EqualFunc(had.Stages, now.Stages, func(a, b v1alpha1.ReleaseStage) bool { return a.Phase == b.Phase })
 	if sameStages && had.Phase == now.Phase && had.TargetRevision == now.TargetRevision {

@@ -23,13 +23,16 @@ import (
 	"tripod.dev/tripod/placement/catalog"
 	"tripod.dev/tripod/placement/internal/release"
 	"tripod.dev/tripod/placement/internal/release/staged"
+	"tripod.dev/tripod/placement/internal/release/workload"
 	"tripod.dev/tripod/placement/render"
 )
 
 var errOlderMembers = errors.New("some hub members run a version without staged releases. Upgrade them (`tripodctl hub members` shows their versions)")
 
-func sameContent(a, b *catalog.Content) bool {
-	return b != nil && maps.Equal(a.Fingerprints, b.Fingerprints) && a.OverridesDigest == b.OverridesDigest
+// sameContent reports whether a draft has no change that needs a release. stored may be nil.
+func sameContent(draft, stored *catalog.Content) bool {
+	return stored != nil && maps.Equal(draft.Fingerprints, stored.Fingerprints) && draft.OverridesDigest == stored.OverridesDigest &&
+		!dropsReplicas(draft, stored)
 }
 
 // debounced reports whether the draft has stayed unchanged for long enough. If not, it schedules another step.
@@ -154,9 +157,10 @@ func describeChanges(before, after *catalog.Content) (summary, warning string) {
 		switch old, next := before.Templates[id], after.Templates[id]; {
 		case old == nil:
 			changes = append(changes, "added "+id.Kind+"/"+id.Name)
+		case next == nil && revision.SkipsReleases(old):
 		case next == nil:
 			changes = append(changes, "removed "+id.Kind+"/"+id.Name)
-		case before.Fingerprints[id] != after.Fingerprints[id]:
+		case before.Fingerprints[id] != after.Fingerprints[id], workload.OmitsReplicas(next) && !workload.OmitsReplicas(old):
 			changes = append(changes, "changed "+id.Kind+"/"+id.Name)
 			oldPods, _, _ := unstructured.NestedFieldNoCopy(old.Object, "spec", "template")
 			nextPods, _, _ := unstructured.NestedFieldNoCopy(next.Object, "spec", "template")

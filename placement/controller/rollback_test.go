@@ -38,6 +38,19 @@ func (h *hub) delivers(text string) {
 	})
 }
 
+// buries reports that cluster n1 is healthy, until it is told to delete an object.
+func (h *hub) buries(name string) {
+	h.t.Helper()
+	h.within("n1 deletes "+name, func() (bool, any) {
+		burials := h.states.State("n1").Burials
+		found := slices.ContainsFunc(burials, func(b *agentv1.Burial) bool { return b.Key.Name == name })
+		if !found {
+			h.report("n1", func(s *agentv1.AppliedStatus) { s.Buried = nil })
+		}
+		return found, burials
+	})
+}
+
 func TestARollbackChangesOnlyWhatWasStaged(t *testing.T) {
 	exhaustive.Only(t)
 	h := newHub(t)
@@ -77,6 +90,7 @@ func TestARollbackChangesOnlyWhatWasStaged(t *testing.T) {
 	h.patch(inherited, `{"metadata":{"annotations":{"helm.sh/hook":"pre-install"}},"data":{"k":"unreleased"}}`)
 	h.deleteObject(settings("added"))
 	h.requestRelease(1)
+	h.buries("added")
 	if s := h.state("n1", "inherited api db-credentials", "added"); s.Burials[0].Data {
 		t.Error("the rollback deletes data")
 	}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -51,6 +52,8 @@ type staging struct {
 	released metav1.Condition
 	// blocked applies while released has the reason ReleaseBlocked.
 	blocked v1alpha1.BlockedReleases
+	// inUse holds the contents of next.RevisionsInUse, oldest first.
+	inUse []*catalog.Content
 	// staged are the selected templates that come from revisions.
 	staged sets.Set[delta.ID]
 	// replaced are the staged templates whose UID differs between the revisions in use.
@@ -128,7 +131,7 @@ func (n *namespace) selectReleased(b *placementState) error {
 	// A new placement takes over all objects in one decision, so that it inherits their replica shares.
 	placedOnly := b.blocker != nil || s.next == nil && len(s.inherited) > 0
 	for id, template := range s.live {
-		if _, placed := b.placed.get(id); !placed && (placedOnly || s.inherited.Has(id)) || b.needsApproval(id) {
+		if _, placed := b.placed.get(id); !placed && (placedOnly || s.inherited.Has(id)) || b.needsApproval(id) && !n.isExempt(b, id) {
 			continue
 		}
 		if s.draft.Templates[id] == nil || unstaged.Has(id) {
@@ -136,6 +139,10 @@ func (n *namespace) selectReleased(b *placementState) error {
 		}
 	}
 	numbers := s.next.RevisionsInUse()
+	s.inUse = nil
+	for _, number := range numbers {
+		s.inUse = append(s.inUse, n.catalog.Content(n.name, s.next.Revision(number)))
+	}
 	for _, content := range slices.Backward(inUse) {
 		for id, template := range content.Templates {
 			supplies := func(number int64) bool {
@@ -146,8 +153,25 @@ func (n *namespace) selectReleased(b *placementState) error {
 			}
 		}
 	}
+	n.selectRetained(b)
 	maps.Copy(b.unmirrored, sets.KeySet(s.live))
 	return nil
+}
+
+// selectRetained selects the objects that only retained revisions contain.
+func (n *namespace) selectRetained(b *placementState) {
+	status := b.staging.next
+	for i := 0; status != nil && i < len(status.Retained); i++ {
+		cluster := status.Retained[i].Cluster
+		for id := range b.placed.entries {
+			if b.selected[id] != nil || n.catalog.RetainedBy(status, cluster, id) == nil || n.handedOver(b, id) {
+				continue
+			}
+			if content := n.catalog.AssignedContent(status, cluster, id); content != nil {
+				b.selectStaged(id, content.Templates[id])
+			}
+		}
+	}
 }
 
 // hookHasRun is true for a hook's Job that a revision must not start again. A Job of the stable revision stays in the
@@ -170,9 +194,7 @@ func (b *placementState) selectStaged(id delta.ID, template *unstructured.Unstru
 		}
 		return
 	}
-	if replicas, scaled, defaulted := b.currentReplicas(id); scaled {
-		template = render.WithReplicas(template, replicas, defaulted)
-	}
+	template = b.withCurrentScale(id, template)
 	// It gets no entry in b.contents, because the decision's revision identifies its content.
 	b.selected[id] = template
 	b.staging.staged.Insert(id)
@@ -182,23 +204,19 @@ func (b *placementState) selectStaged(id delta.ID, template *unstructured.Unstru
 	}
 }
 
-// currentReplicas returns the replica count of the live template, or the last count of a removed one.
-func (b *placementState) currentReplicas(id delta.ID) (replicas int32, scaled, defaulted bool) {
-	if live := b.staging.live[id]; live != nil {
-		return render.Replicas(live)
-	}
-	entry, _ := b.placed.get(id)
-	return entry.Replicas, entry.Scaled, entry.ReplicasDefaulted
-}
-
 // mustKeepData is true for a staged object, unless its template was removed and the cluster moves to a newer revision.
 // The return to the stable revision after a failed rollback does not count as such a move.
 func (b *placementState) mustKeepData(o *dropped, cluster string) bool {
 	entry, _ := b.placed.get(catalog.IDOf(o.Object))
 	committed := b.p.Status.Release
-	return b.staging != nil && committed != nil && entry.StagedVersion != 0 &&
-		(b.blocker != nil || matches(b.p, o.template) ||
-			b.staging.next.AssignedTo(cluster) <= max(committed.AssignedTo(cluster), committed.StableRevision))
+	if b.staging == nil || committed == nil || entry.StagedVersion == 0 {
+		return false
+	}
+	from, to := committed.AssignedTo(cluster), b.staging.next.AssignedTo(cluster)
+	if retained := committed.RetainedIn(cluster); from == to && len(retained) > 0 { // The move has only now reached the object.
+		from = slices.MaxFunc(retained, func(a, b v1alpha1.RetainedRevision) int { return cmp.Compare(a.Revision, b.Revision) }).Revision
+	}
+	return b.blocker != nil || matches(b.p, o.template) || to <= max(from, committed.StableRevision)
 }
 
 // keepingData returns the fate of an object in a rollback. Deleting an operator's custom resource would delete its claims.

@@ -12,6 +12,7 @@ import (
 	"tripod.dev/tripod/placement"
 	"tripod.dev/tripod/placement/catalog"
 	"tripod.dev/tripod/placement/internal/release/staged"
+	"tripod.dev/tripod/placement/internal/release/workload"
 	"tripod.dev/tripod/placement/podsecurity"
 	"tripod.dev/tripod/placement/render"
 	"tripod.dev/tripod/proto/agent/delta"
@@ -193,38 +194,46 @@ func (o *orders) object(e catalog.Entry, revision int64) (_ delta.Order, sure bo
 	if version != 0 {
 		target.Content = render.Content(template)
 	}
-	if e.StagedVersion != 0 {
-		id := catalog.IDOf(e.TemplateReference)
-		content := o.catalog.AssignedContent(p.Status.Release, o.name, id)
-		if content == nil {
+	var content *catalog.Content
+	if id := catalog.IDOf(e.TemplateReference); e.StagedVersion != 0 {
+		if content = o.catalog.AssignedContent(p.Status.Release, o.name, id); content == nil {
 			return nil, false
 		}
 		target.ConfigRevision = content.ConfigRevision(id)
 	}
 	manifest, err := o.catalog.AdmittedRecord(p).Render(template, &target)
-	var update *agentv1.PodUpdate
-	if err == nil && e.StagedVersion != 0 && o.stamp == nil { // an agent that needs whole states cannot update pods
-		if update, err = staged.PodUpdate(o.catalog, e.Placement, *o.cluster, manifest); err != nil {
-			return nil, false
-		}
+	order := &agentv1.DesiredObject{
+		Key: keyOf(placement.ReferenceOf(template)), Placement: target.Placement, Revision: revision, Version: version,
+		Content: target.Content, NamespaceUid: string(namespace.UID), Replaces: e.Replaces,
+		Judged: p.Judged() || e.Namespace == "" && !p.PlacesLabelledRights(e.GroupVersionKind().GroupKind()),
 	}
-	var raw []byte
+	if err == nil && content != nil && o.addRelease(order, e.Placement, manifest, content) != nil {
+		return nil, false
+	}
 	if err == nil {
-		raw, err = manifest.MarshalJSON()
+		order.Manifest, err = manifest.MarshalJSON()
 	}
 	if err != nil { // the leader reports it in the placement's status
 		o.config.Log.Debug("could not render an object", "placement", target.Placement, "cluster", o.name, "error", err)
 		return nil, true
 	}
-	order := &agentv1.DesiredObject{
-		Key: keyOf(placement.ReferenceOf(template)), Manifest: raw, Placement: target.Placement, Revision: revision, Version: version,
-		Content: target.Content, NamespaceUid: string(namespace.UID), Replaces: e.Replaces, PodUpdate: update,
-		Judged: p.Judged() || e.Namespace == "" && !p.PlacesLabelledRights(e.GroupVersionKind().GroupKind()),
-	}
 	if p.Judged() && e.Namespace != "" {
 		order.NamespaceLabels, order.NamespaceVersion = render.NamespaceLabels(namespace.Labels), catalog.Revision(namespace)
 	}
 	return order, true
+}
+
+// addRelease adapts the order and the manifest of a staged object to the cluster's release. It fails while a revision is not loaded.
+func (o *orders) addRelease(order *agentv1.DesiredObject, p *v1alpha1.Placement, manifest *unstructured.Unstructured, content *catalog.Content) (err error) {
+	staged.Adjust(manifest, content, p.Status.Release, o.name)
+	order.PrefersUpdate = order.GetReplaces() && workload.Retainable(manifest, v1alpha1.RetainedServing)
+	if o.stamp != nil { // An agent that needs whole states cannot update pods.
+		return nil
+	}
+	if order.StagedWorkload, err = staged.Workload(o.catalog, p, *o.cluster, manifest); err == nil {
+		order.PodUpdate, err = staged.PodUpdate(o.catalog, p, *o.cluster, manifest)
+	}
+	return err
 }
 
 // covers says whether a committed decision is about the template as it is now. A template that the

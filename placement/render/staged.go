@@ -25,9 +25,11 @@ func OverridesDigest(overrides []v1alpha1.Override) string {
 }
 
 // Fingerprint differs between two versions of a template if the change needs a release. A change of the replica
-// count or of the status needs none.
+// count, of an autoscaler's bounds or of the status needs none.
 func Fingerprint(template *unstructured.Unstructured) string {
-	object := Declared(template).Object
+	declared := Declared(template)
+	workload.SetBounds(declared, v1alpha1.ReplicaBounds{})
+	object := declared.Object
 	if _, scaled, _ := Replicas(template); scaled {
 		_ = unstructured.SetNestedField(object, int64(0), "spec", "replicas") // spec is a map
 	}

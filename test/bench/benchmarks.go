@@ -75,7 +75,7 @@ var benchmarks = []benchmark{
 	{name: "cell-simulation", summary: "Simulated moves with faults, and with 100 cells", command: makeTarget("simulate-cells")},
 	{name: "cronjobs", summary: "Simulated schedules of a CronJob during faults", command: makeTarget("simulate-cronjobs")},
 	{name: "release", summary: "Release orders beside Deployments and Argo Rollouts",
-		build: "toolbox build traefik argo-rollouts", command: measure("release"), where: asRootWithPriority, lab: true},
+		build: "toolbox build clients argo-rollouts", command: measure("release"), where: asRootWithPriority, lab: true},
 	{name: "isolation", summary: "Isolation and inspection beside Kubernetes' probes and node controller (S130 to S139)",
 		build: "toolbox build", command: scenarios("13[0-9]"), where: inToolbox, lab: true, followedBy: []string{"capacity", "images", "noise"}},
 	{name: "capacity", summary: "Capacity verdicts beside kube-scheduler", command: makeTarget("test-capacity")},

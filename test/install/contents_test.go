@@ -16,6 +16,7 @@ func TestTheReleaseHasEveryPlatform(t *testing.T) {
 	p.run(`cd "$RELEASE"; diff <(find * -type f ! -name SHA256SUMS | xargs openssl sha256 -r | sort) <(sort SHA256SUMS)`)
 	p.run(`helm show chart "$RELEASE/tripod-hub-$VERSION.tgz"`, "appVersion: "+*version)
 	p.run(`helm template "$RELEASE/tripod-agent-$VERSION.tgz" --set 'cluster=a,hub={b}'`, "tripod.dev/agent:"+*version)
+	p.run(`helm template "$RELEASE/tripod-hosts-$VERSION.tgz" --set 'image=i,hosts.a={b},unit=u,directory=/d,ssh.secret=s,ssh.knownHosts=k'`, "kind: Placement")
 	p.run(`kubectl kustomize "$RELEASE/kustomize/base"`, "tripod.dev/agent:"+*version)
 	for platform := range strings.FieldsSeq(*platforms) {
 		system, arch, _ := strings.Cut(platform, "/")

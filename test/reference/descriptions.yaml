@@ -51,6 +51,7 @@ keys:
   tripod.dev/attempt: On the Job of a hook or a release order, identifies the attempt that created it.
   tripod.dev/autoupdate: Allows a new hub version to update a built-in API Priority and Fairness object. Remove it or set it to "false" to keep your changes.
   tripod.dev/blocked-claims: On a namespace, the shared claims that no new pod may use because this cluster is their standby. The label selects such namespaces.
+  tripod.dev/cancelled: On the Job of a migration, how far its pod had come when the hub cancelled it.
   tripod.dev/config-revision: On a pod template in a cluster, the revision that last changed a ConfigMap or Secret of the pods. A new value replaces the pods.
   tripod.dev/credentials-changed: The agent sets it on a pod, so that the kubelet refreshes the pod's mounted Secrets immediately.
   tripod.dev/dataset: Marks a dataset's volume claims, so that its consistency group selects them, and the data that was set aside from it.
@@ -64,6 +65,7 @@ keys:
   tripod.dev/filled-in: On a template, the fields that the hub filled in, as JSON.
   tripod.dev/held-by: On a NetworkFence, the datasets that need it to stay active. Tripod never lifts a fence whose holders include `administrator`.
   tripod.dev/hook: Marks the Job and the pod of a hook.
+  tripod.dev/idle: Marks a pod that a pod update keeps out of its Services. The Placement's disruption budgets do not count it.
   tripod.dev/incomplete: In a list from the fleet view, why the list is incomplete.
   tripod.dev/inventory: On a Velero Backup or Restore, the namespace's claims, pods and dependencies as JSON.
   tripod.dev/locked-days: >-
@@ -105,7 +107,7 @@ reasons:
   AllMembers: Every hub member is connected to the cluster.
   Alone: No other application selects any of this application's objects.
   AnalysisFailed: A check has failed. The ReleaseOrder rolls back, or pauses if it has passed a point of no return.
-  AnalysisNoData: A check has no data. The ReleaseOrder pauses until data arrives or a user waives the check.
+  AnalysisNoData: A check has no data. The ReleaseOrder pauses until data arrives or a user waives the check. It rolls back if a canary with traffic stays unmeasured.
   Answering: Every endpoint of the active clusters responds.
   ApiServerUnreachable: The agent cannot reach its cluster's API server.
   Applied: The placement's objects are applied in the selected clusters, or a KeySpace's template is applied to its cells.
@@ -308,7 +310,7 @@ reasons:
   RevisionCreated: The hub has stored the templates of a staged Placement as a new revision.
   ReleaseBlocked: An error in `spec.resources` prevents the release of new changes.
   RevisionRefused: The hub cannot store the templates as a revision, for example because they are too large.
-  RollbackIncomplete: A cluster did not become healthy in time after the ReleaseOrder had rolled it back.
+  RollbackIncomplete: A cluster did not become healthy in time after a rollback.
   RollingOut: A placement of the application is still being rolled out.
   Rollout: The dataset's replicas are being restarted with a new configuration.
   RouteNotAccepted: The gateway's controller has rejected the route.
@@ -324,6 +326,7 @@ reasons:
   SchemaRulesMet: The cells have the same schema, it meets the rules for moving rows, and no misplaced row was found.
   SchemaRulesViolated: The KeySpace's status.findings lists a violated schema rule, a difference between cells, or misplaced rows.
   SecondPrimary: A standby's cluster runs a second primary that has not been fenced yet.
+  SecretsRestored: A rollback has given Secrets their earlier values.
   SelectedTwice: Another application selects some of the same objects.
   ServiceIsBackend: The Service exposes the local replica to other clusters, so it cannot follow the primary.
   ServiceMissing: A GlobalService that the application names does not exist.

@@ -14,7 +14,7 @@ import (
 )
 
 // Declared is one hook as the cluster's administrator has declared it. It has exactly one of
-// URL, Socket and Command.
+// URL, Socket, Command and Systemd.
 type Declared struct {
 	// Namespaces may name the hook in their Datasets; "*" stands for all.
 	Namespaces []string `json:"namespaces"`
@@ -28,6 +28,8 @@ type Declared struct {
 	Socket string `json:"socket,omitempty"`
 	// Command is a program, by its absolute path, and its first arguments. The last is METHOD.
 	Command []string `json:"command,omitempty"`
+	// Systemd selects the built-in hook for a service that must run on only one host.
+	Systemd *Systemd `json:"systemd,omitempty"`
 }
 
 // Load reads a file of hooks, and refuses all of it for one that cannot work.
@@ -54,16 +56,18 @@ func Load(path string) (map[string]Declared, error) {
 }
 
 func (d Declared) validate() error {
-	ways := slices.DeleteFunc([]bool{d.URL != "", d.Socket != "", len(d.Command) > 0}, func(given bool) bool { return !given })
+	ways := slices.DeleteFunc([]bool{d.URL != "", d.Socket != "", len(d.Command) > 0, d.Systemd != nil}, func(given bool) bool { return !given })
 	switch {
 	case len(ways) != 1:
-		return errors.New("set exactly one of url, socket and command")
+		return errors.New("set exactly one of url, socket and command, or systemd")
 	case len(d.Namespaces) == 0:
 		return errors.New(`set namespaces to the namespaces whose Datasets may use this hook, or ["*"]`)
 	case d.URL != "":
 		return validateURL(d.URL)
 	case d.CAFile+d.TokenFile != "":
 		return errors.New("caFile and tokenFile can be set only together with url")
+	case d.Systemd != nil:
+		return d.Systemd.validate(d.Namespaces)
 	case d.Socket != "" && !filepath.IsAbs(d.Socket), len(d.Command) > 0 && !filepath.IsAbs(d.Command[0]):
 		return errors.New("the path of the socket or command must be absolute")
 	}
@@ -92,6 +96,8 @@ func (d Declared) Open(name string) (*socket.Client, error) {
 	switch {
 	case d.Socket != "":
 		return socket.New(name, d.Socket)
+	case d.Systemd != nil:
+		return socket.Over(name, carrier(newSingleton(name, d.Systemd).call)), nil
 	case d.URL != "":
 		post, err := d.poster()
 		if err != nil {

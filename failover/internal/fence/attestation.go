@@ -1,6 +1,7 @@
 package fence
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,7 +25,9 @@ func Attestations(c *runstate.Case, cluster string) approvals.Approved {
 // findAttestations counts the attestations of the run itself, and then those that its parent has for a whole site.
 // It also returns the Approvals that have counted.
 func findAttestations(c *runstate.Case, cluster string) (approvals.Approved, []*v1alpha1.Approval) {
-	if !c.Detection.Unreachable(cluster) {
+	if d, site := findHost(c, cluster); d != nil && hostAnswers(c, d, site) {
+		return approvals.Approved{Missing: fmt.Sprintf("host %s cannot be confirmed as powered off, because it answers", cluster)}, nil
+	} else if d == nil && !c.Detection.Unreachable(cluster) {
 		return approvals.Approved{Missing: fmt.Sprintf("cluster %s cannot be confirmed as powered off, because its heartbeats have not timed out", cluster)}, nil
 	}
 	if c.Attested(cluster) {
@@ -70,12 +73,12 @@ func byAttestation(c *runstate.Case, cluster string) (Result, bool) {
 		Text: fmt.Sprintf("users %s have confirmed that every machine of cluster %s is powered off", strings.Join(attested.By, " and "), cluster)}, attested.Enough
 }
 
-// AwaitedAttestation names the cluster whose stop only an attestation can prove now, or is empty.
+// AwaitedAttestation names the cluster or host whose stop only an attestation can prove now, or is empty.
 func (f Result) AwaitedAttestation() string {
 	if f.Reason != snapshot.ReasonFenceUnproven {
 		return ""
 	}
-	return f.cluster
+	return cmp.Or(f.Host, f.cluster)
 }
 
 // attestHint tells the user how to attest when no other proof is possible.

@@ -21,6 +21,8 @@ type Result struct {
 	Reason, Text string
 	// cluster is the cluster of the former primary.
 	cluster string
+	// Host is set if only an attestation about the former primary's host can be a proof.
+	Host string
 	// Requests holds the commands whose results would be a proof.
 	Requests []request
 	// dataLoss is the data loss of a promotion on this proof. The attestations are those that the proof relies
@@ -41,6 +43,8 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 	prove := proveLocally
 	if d.StoragePeer(cluster) != "" {
 		prove = proveOnStorage
+	} else if hostOf(c, d, cluster) != "" && !c.Detection.Unreachable(cluster) {
+		prove = proveOnHost
 	}
 	found := prove(c, d, cluster, revision, name)
 	found.cluster = cluster
@@ -188,8 +192,14 @@ func whyProvable(c *runstate.Case, d *v1alpha1.Dataset, cluster string) string {
 	if c.Detection.Connected(cluster) {
 		return fmt.Sprintf("cluster %s is connected again", cluster)
 	}
+	subject := "cluster " + cluster
+	if onHost, site := findHost(c, cluster); onHost != nil {
+		if subject = "host " + cluster; hostAnswers(c, onHost, site) || c.Detection.Unreachable(site) {
+			return fmt.Sprintf("%s answers again, or cluster %s is lost too", subject, site)
+		}
+	}
 	if attested := Attestations(c, cluster); attested.Enough {
-		return fmt.Sprintf("users %s have confirmed that cluster %s is powered off", strings.Join(attested.By, " and "), cluster)
+		return fmt.Sprintf("users %s have confirmed that %s is powered off", strings.Join(attested.By, " and "), subject)
 	}
 	if peer := d.StoragePeer(cluster); c.Detection.Classes[peer] == detection.Healthy && isLost(c, cluster) {
 		return fmt.Sprintf("cluster %s is connected again, and can block the storage access of cluster %s", peer, cluster)

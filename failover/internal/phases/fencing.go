@@ -62,7 +62,7 @@ func (x fencing) advance() {
 // fence records what is known about one dataset's old primary: the proof that it has stopped, the commands
 // that could prove it, or that no automatic proof is possible.
 func (x fencing) fence(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
-	rd.AwaitsAttestation = ""
+	rd.AwaitsAttestation, rd.AwaitsHost = "", false
 	at, comparing := cmp.Or(rd.FencingRevision, snapshot.Revision(d)), x.compare(d)
 	if d.Status.Quorum != nil {
 		d = x.Next.Dataset(d.Name).DeepCopy() // the comparison may have extended the sync set
@@ -86,7 +86,7 @@ func (x fencing) fence(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 			x.Next.Dataset(d.Name).Status.Lingers = ""
 		}
 	}
-	rd.AwaitsAttestation = found.AwaitedAttestation()
+	rd.AwaitsAttestation, rd.AwaitsHost = found.AwaitedAttestation(), found.Host != ""
 	switch {
 	case found.Proof != v1alpha1.FenceNone:
 		x.proven(d, rd, found.Proof, found.Text)

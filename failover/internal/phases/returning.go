@@ -109,7 +109,7 @@ func (x returning) fenceBack(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	}
 	found := fence.Prove(x.Case, d, rd.Target, rd.ReturnRevision, snapshot.StepFenceBack)
 	fence.Record(x.Step, d, found)
-	rd.AwaitsAttestation = found.AwaitedAttestation()
+	rd.AwaitsAttestation, rd.AwaitsHost = found.AwaitedAttestation(), found.Host != ""
 	if found.Proof == v1alpha1.FenceNone {
 		return
 	}

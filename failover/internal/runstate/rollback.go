@@ -21,7 +21,7 @@ func (x *Step) StartRollback(reason, message string) {
 	}
 	for i := range x.Status().Datasets {
 		rd := &x.Status().Datasets[i]
-		rd.AwaitsAttestation = ""
+		rd.AwaitsAttestation, rd.AwaitsHost = "", false
 		if d := x.Committed.Dataset(rd.Name); d != nil && d.Status.Run == x.Committed.Run.Name {
 			x.RevertRoleChange(d, rd)
 		}

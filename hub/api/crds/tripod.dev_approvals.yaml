@@ -102,7 +102,7 @@ spec:
                 type: string
               poweredOff:
                 description: |-
-                  PoweredOff names the cluster that the approver attests is powered off. Every machine of it must be off, and must
+                  PoweredOff names the cluster or host that the approver attests is powered off. Every machine of it must be off, and must
                   stay off until the cluster can reach the hub again. For the failover of a whole center or region, it names that site.
                   It is only allowed for step attest-stopped.
                 maxLength: 63

@@ -99,6 +99,12 @@ spec:
                       maxLength: 63
                       minLength: 1
                       type: string
+                    host:
+                      description: |-
+                        Host names the machine outside the cluster on which a hook's replica runs. If the cluster's agent cannot reach
+                        it, users can attest that this machine alone is powered off.
+                      maxLength: 63
+                      type: string
                     link:
                       default: Synchronous
                       description: |-

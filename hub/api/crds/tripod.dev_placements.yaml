@@ -370,7 +370,47 @@ spec:
                     - Automatic
                     - Manual
                     type: string
+                  workloads:
+                    description: Workloads overrides pods.minAvailablePercent for
+                      single workloads.
+                    items:
+                      description: WorkloadUpdatePolicy replaces a setting of PodUpdatePolicy
+                        for one workload.
+                      properties:
+                        kind:
+                          description: Kind is the workload's kind.
+                          enum:
+                          - Deployment
+                          - StatefulSet
+                          type: string
+                        minAvailablePercent:
+                          description: MinAvailablePercent is the share of the workload's
+                            replicas in a cluster that must keep serving. Zero accepts
+                            downtime.
+                          format: int32
+                          maximum: 100
+                          minimum: 0
+                          type: integer
+                        name:
+                          description: Name is the workload's name.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                      required:
+                      - kind
+                      - minAvailablePercent
+                      - name
+                      type: object
+                    maxItems: 100
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - kind
+                    - name
+                    x-kubernetes-list-type: map
                 type: object
+                x-kubernetes-validations:
+                - message: workloads requires pods
+                  rule: '!has(self.workloads) || has(self.pods)'
               replicas:
                 description: Replicas says how many replicas run in each cluster.
                 properties:
@@ -1074,6 +1114,22 @@ spec:
                     apiVersion:
                       description: APIVersion is the object's group and version.
                       type: string
+                    bounds:
+                      description: Bounds replaces the bounds of an autoscaler in
+                        the revisions, so that changing them needs no release.
+                      properties:
+                        maxReplicas:
+                          description: MaxReplicas is the upper bound.
+                          format: int32
+                          type: integer
+                        minReplicas:
+                          description: MinReplicas is the lower bound.
+                          format: int32
+                          type: integer
+                      required:
+                      - maxReplicas
+                      - minReplicas
+                      type: object
                     kind:
                       description: Kind is the object's kind.
                       type: string
@@ -1283,6 +1339,26 @@ spec:
                     - namespace
                     - uid
                     type: object
+                  pendingRollbacks:
+                    description: PendingRollbacks lists the connected clusters that
+                      have not been healthy since a stopped release was rolled back.
+                    items:
+                      description: PendingRollback is a cluster whose rollback has
+                        not been verified.
+                      properties:
+                        cluster:
+                          description: Cluster is the name of the cluster.
+                          type: string
+                        message:
+                          description: Message says what is not healthy.
+                          type: string
+                        overdue:
+                          description: Overdue is true after progressDeadlineSeconds.
+                          type: boolean
+                      required:
+                      - cluster
+                      type: object
+                    type: array
                   phase:
                     description: |-
                       Phase is Progressing, Paused, Succeeded, Failed or Aborted. A failed or aborted release has been rolled back.
@@ -1338,6 +1414,37 @@ spec:
                       before stableRevision.
                     format: int64
                     type: integer
+                  restoredSecrets:
+                    description: RestoredSecrets names the first Secrets that the
+                      last rollback has returned to earlier values.
+                    items:
+                      type: string
+                    type: array
+                  retained:
+                    description: Retained lists the former revisions of which clusters
+                      still have objects, in the order in which they were replaced.
+                    items:
+                      description: RetainedRevision keeps objects in a cluster although
+                        the cluster's new revision does not contain them.
+                      properties:
+                        cluster:
+                          description: Cluster is the name of the cluster.
+                          type: string
+                        revision:
+                          description: Revision is the number of the former revision.
+                          format: int64
+                          type: integer
+                        state:
+                          description: |-
+                            State is Serving until the new revision's workloads are healthy, and then Draining. It is Canary if only some pods
+                            ran the revision.
+                          type: string
+                      required:
+                      - cluster
+                      - revision
+                      - state
+                      type: object
+                    type: array
                   revisions:
                     description: Revisions lists the stored revisions, oldest first.
                     items:
@@ -1426,6 +1533,38 @@ spec:
                       last release.
                     format: int64
                     type: integer
+                  workloads:
+                    description: Workloads is the version of spec.release.workloads
+                      that the clusters receive.
+                    items:
+                      description: WorkloadUpdatePolicy replaces a setting of PodUpdatePolicy
+                        for one workload.
+                      properties:
+                        kind:
+                          description: Kind is the workload's kind.
+                          enum:
+                          - Deployment
+                          - StatefulSet
+                          type: string
+                        minAvailablePercent:
+                          description: MinAvailablePercent is the share of the workload's
+                            replicas in a cluster that must keep serving. Zero accepts
+                            downtime.
+                          format: int32
+                          maximum: 100
+                          minimum: 0
+                          type: integer
+                        name:
+                          description: Name is the workload's name.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                      required:
+                      - kind
+                      - minAvailablePercent
+                      - name
+                      type: object
+                    type: array
                 required:
                 - latestRevision
                 - phase

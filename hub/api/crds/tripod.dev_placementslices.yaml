@@ -56,6 +56,22 @@ spec:
                     apiVersion:
                       description: APIVersion is the object's group and version.
                       type: string
+                    bounds:
+                      description: Bounds replaces the bounds of an autoscaler in
+                        the revisions, so that changing them needs no release.
+                      properties:
+                        maxReplicas:
+                          description: MaxReplicas is the upper bound.
+                          format: int32
+                          type: integer
+                        minReplicas:
+                          description: MinReplicas is the lower bound.
+                          format: int32
+                          type: integer
+                      required:
+                      - maxReplicas
+                      - minReplicas
+                      type: object
                     kind:
                       description: Kind is the object's kind.
                       type: string

@@ -747,6 +747,10 @@ spec:
                         AwaitsAttestation names the cluster in which a primary may still run, while only an attestation can prove that it
                         has stopped.
                       type: string
+                    awaitsHost:
+                      description: AwaitsHost is true if awaitsAttestation names the
+                        replica's host instead of its cluster.
+                      type: boolean
                     epoch:
                       description: Epoch is the epoch in which the target takes over.
                       format: int64

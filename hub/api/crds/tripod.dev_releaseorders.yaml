@@ -138,6 +138,27 @@ spec:
                                 maxLength: 1024
                                 minLength: 1
                                 type: string
+                              limits:
+                                additionalProperties:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                  x-kubernetes-int-or-string: true
+                                description: Limits are the container's resource limits.
+                                maxProperties: 8
+                                type: object
+                              requests:
+                                additionalProperties:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                  x-kubernetes-int-or-string: true
+                                description: Requests are the container's resource
+                                  requests, which a ResourceQuota may require.
+                                maxProperties: 8
+                                type: object
                               serviceAccountName:
                                 description: ServiceAccountName is the service account
                                   of the Job's pod.
@@ -307,6 +328,27 @@ spec:
                           maxLength: 1024
                           minLength: 1
                           type: string
+                        limits:
+                          additionalProperties:
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                            x-kubernetes-int-or-string: true
+                          description: Limits are the container's resource limits.
+                          maxProperties: 8
+                          type: object
+                        requests:
+                          additionalProperties:
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                            x-kubernetes-int-or-string: true
+                          description: Requests are the container's resource requests,
+                            which a ResourceQuota may require.
+                          maxProperties: 8
+                          type: object
                         serviceAccountName:
                           description: ServiceAccountName is the service account of
                             the Job's pod.
@@ -356,6 +398,14 @@ spec:
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
+                    noDataSeconds:
+                      description: |-
+                        NoDataSeconds is how long a canary may receive ordinary requests while this check has no data. The order then
+                        rolls back. The default is 300.
+                      format: int32
+                      maximum: 604800
+                      minimum: 1
+                      type: integer
                     periodSeconds:
                       default: 10
                       description: PeriodSeconds is the time between two measurements.
@@ -830,6 +880,26 @@ spec:
                           cluster:
                             description: Cluster is the name of the cluster.
                             type: string
+                          hosts:
+                            description: Hosts is set if some of these pods represent
+                              hosts.
+                            properties:
+                              names:
+                                description: Names lists the hosts.
+                                items:
+                                  type: string
+                                type: array
+                                x-kubernetes-list-type: atomic
+                              updated:
+                                description: Updated lists the hosts that run the
+                                  order's revision.
+                                items:
+                                  type: string
+                                type: array
+                                x-kubernetes-list-type: atomic
+                            required:
+                            - names
+                            type: object
                           message:
                             description: Message says what the cluster is waiting
                               for.
@@ -945,6 +1015,12 @@ spec:
                         type: object
                       type: array
                       x-kubernetes-list-type: atomic
+                    initialMinRevision:
+                      description: |-
+                        InitialMinRevision is the Placement's minRevision at the start of the order. It applies again if the point of no
+                        return is cancelled before its Job has started.
+                      format: int64
+                      type: integer
                     minRevision:
                       description: MinRevision is the order's revision once a migration
                         of this application has passed a point of no return.
@@ -1010,6 +1086,11 @@ spec:
                       type: object
                     name:
                       description: Name is the check's name.
+                      type: string
+                    noDataSince:
+                      description: NoDataSince is the time of the first of the consecutive
+                        measurements without data.
+                      format: date-time
                       type: string
                     step:
                       description: Step is the step whose result is measured. The
@@ -1215,7 +1296,7 @@ spec:
                       type: string
                     phase:
                       description: Phase is Pending, Progressing, Succeeded, Skipped,
-                        Failed, Aborted, RollingBack or RolledBack.
+                        Failed, Cancelling, Aborted, RollingBack or RolledBack.
                       type: string
                     readyAt:
                       description: ReadyAt is when the clusters of an update were

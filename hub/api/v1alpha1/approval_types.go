@@ -78,7 +78,7 @@ type ApprovalSpec struct {
 	Comment string `json:"comment,omitempty"`
 	// AcceptLoss is the data loss that the approver accepts. It must be at least the loss that the run reports.
 	AcceptLoss *AcceptedLoss `json:"acceptLoss,omitempty"`
-	// PoweredOff names the cluster that the approver attests is powered off. Every machine of it must be off, and must
+	// PoweredOff names the cluster or host that the approver attests is powered off. Every machine of it must be off, and must
 	// stay off until the cluster can reach the hub again. For the failover of a whole center or region, it names that site.
 	// It is only allowed for step attest-stopped.
 	// +kubebuilder:validation:MinLength=1

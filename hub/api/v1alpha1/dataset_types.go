@@ -126,6 +126,10 @@ type DatasetMember struct {
 	// Address is the HOST:PORT at which the other replicas reach this one.
 	// +kubebuilder:validation:MaxLength=253
 	Address string `json:"address,omitempty"`
+	// Host names the machine outside the cluster on which a hook's replica runs. If the cluster's agent cannot reach
+	// it, users can attest that this machine alone is powered off.
+	// +kubebuilder:validation:MaxLength=63
+	Host string `json:"host,omitempty"`
 	// Parameters are driver-specific settings, such as statefulSet for postgresql.
 	// +kubebuilder:validation:MaxProperties=32
 	Parameters map[string]string `json:"parameters,omitempty"`

@@ -34,6 +34,8 @@ type PlacedTemplate struct {
 	Scaled bool `json:"scaled,omitempty"`
 	// ReplicasDefaulted is true if a staged template omits its replica count, so that an autoscaler can set it.
 	ReplicasDefaulted bool `json:"replicasDefaulted,omitempty"`
+	// Bounds replaces the bounds of an autoscaler in the revisions, so that changing them needs no release.
+	Bounds ReplicaBounds `json:"bounds,omitempty,omitzero"`
 }
 
 // DecisionBasis identifies the version of the Placement from which its objects are rendered.

@@ -30,6 +30,13 @@ const (
 // AnnotationCreatedBy names the tripodctl command that created an object.
 const AnnotationCreatedBy = "tripod.dev/created-by"
 
+// AnnotationSkipRelease with the value "true" on a Secret lets its changes reach the clusters without a release, and keeps
+// rollbacks from restoring it. On a Secret that is already staged, it takes effect when it has been released itself.
+const AnnotationSkipRelease = "tripod.dev/skip-release"
+
+// AnnotationSkipServiceChecks with the value "true" on a Service lets a release take its pods or ports away.
+const AnnotationSkipServiceChecks = "tripod.dev/skip-service-checks"
+
 // ReleaseTrigger is Automatic or Manual.
 // +kubebuilder:validation:Enum=Automatic;Manual
 type ReleaseTrigger string
@@ -41,6 +48,8 @@ const (
 )
 
 // ReleasePolicy says how changes of a Placement's templates and overrides reach its clusters.
+//
+// +kubebuilder:validation:XValidation:rule="!has(self.workloads) || has(self.pods)",message="workloads requires pods"
 type ReleasePolicy struct {
 	// Trigger is Automatic to release every new revision, or Manual to wait for `tripodctl release start`.
 	// +kubebuilder:default=Automatic
@@ -70,6 +79,12 @@ type ReleasePolicy struct {
 	// Pods makes the agents update the pods of Deployments and StatefulSets, so that each pod is drained before it stops.
 	// A change of a ConfigMap or Secret then also replaces the pods that use it. A ReleaseOrder requires this field.
 	Pods *PodUpdatePolicy `json:"pods,omitempty"`
+	// Workloads overrides pods.minAvailablePercent for single workloads.
+	// +kubebuilder:validation:MaxItems=100
+	// +listType=map
+	// +listMapKey=kind
+	// +listMapKey=name
+	Workloads []WorkloadUpdatePolicy `json:"workloads,omitempty"`
 }
 
 // ReleasePhase is the state of a release or of one of its stages. Later versions may add values.
@@ -131,6 +146,48 @@ type ReleaseStatus struct {
 	MinRevision int64 `json:"minRevision,omitempty"`
 	// Pods is the version of spec.release.pods that the clusters receive.
 	Pods *PodUpdatePolicy `json:"pods,omitempty"`
+	// Workloads is the version of spec.release.workloads that the clusters receive.
+	Workloads []WorkloadUpdatePolicy `json:"workloads,omitempty"`
+	// Retained lists the former revisions of which clusters still have objects, in the order in which they were replaced.
+	Retained []RetainedRevision `json:"retained,omitempty"`
+	// PendingRollbacks lists the connected clusters that have not been healthy since a stopped release was rolled back.
+	PendingRollbacks []PendingRollback `json:"pendingRollbacks,omitempty"`
+	// RestoredSecrets names the first Secrets that the last rollback has returned to earlier values.
+	RestoredSecrets []string `json:"restoredSecrets,omitempty"`
+}
+
+// RetainedState is Serving, Draining or Canary.
+type RetainedState string
+
+// Values of RetainedState.
+const (
+	// RetainedServing means that the revision's workloads serve until their replacements are healthy.
+	RetainedServing RetainedState = "Serving"
+	// RetainedDraining means that the revision's workloads are being taken out of their Services.
+	RetainedDraining RetainedState = "Draining"
+	// RetainedCanary means that only some pods ran the revision. The objects that they use stay until they are gone.
+	RetainedCanary RetainedState = "Canary"
+)
+
+// RetainedRevision keeps objects in a cluster although the cluster's new revision does not contain them.
+type RetainedRevision struct {
+	// Cluster is the name of the cluster.
+	Cluster string `json:"cluster"`
+	// Revision is the number of the former revision.
+	Revision int64 `json:"revision"`
+	// State is Serving until the new revision's workloads are healthy, and then Draining. It is Canary if only some pods
+	// ran the revision.
+	State RetainedState `json:"state"`
+}
+
+// PendingRollback is a cluster whose rollback has not been verified.
+type PendingRollback struct {
+	// Cluster is the name of the cluster.
+	Cluster string `json:"cluster"`
+	// Message says what is not healthy.
+	Message string `json:"message,omitempty"`
+	// Overdue is true after progressDeadlineSeconds.
+	Overdue bool `json:"overdue,omitempty"`
 }
 
 // ReleaseOrderReference identifies a ReleaseOrder.
@@ -217,6 +274,16 @@ func (s *ReleaseStatus) CandidateIn(cluster string) *CandidateRevision {
 		}
 	}
 	return nil
+}
+
+// RetainedIn returns a cluster's entries of Retained. It accepts a nil receiver.
+func (s *ReleaseStatus) RetainedIn(cluster string) (retained []RetainedRevision) {
+	for i := 0; s != nil && i < len(s.Retained); i++ {
+		if s.Retained[i].Cluster == cluster {
+			retained = append(retained, s.Retained[i])
+		}
+	}
+	return retained
 }
 
 // RevisionsInUse returns the revisions that clusters have, or can get without another release, in ascending order. It

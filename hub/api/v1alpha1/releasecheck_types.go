@@ -1,6 +1,10 @@
 package v1alpha1
 
-import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+import (
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
 
 // AnnotationQueryNamespaces on a Prometheus Service in a cluster lists, with commas, the other namespaces whose releases
 // may query it. The value * allows all namespaces.
@@ -59,6 +63,11 @@ type ReleaseCheck struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=1000
 	FailureThreshold int32 `json:"failureThreshold,omitempty"`
+	// NoDataSeconds is how long a canary may receive ordinary requests while this check has no data. The order then
+	// rolls back. The default is 300.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=604800
+	NoDataSeconds int32 `json:"noDataSeconds,omitempty"`
 }
 
 // CheckLimits are inclusive limits for the value of the updated pods. The comparisons use the stable pods of the same
@@ -148,6 +157,12 @@ type ReleaseJob struct {
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$`
 	ServiceAccountName string `json:"serviceAccountName,omitempty"`
+	// Requests are the container's resource requests, which a ResourceQuota may require.
+	// +kubebuilder:validation:MaxProperties=8
+	Requests map[corev1.ResourceName]resource.Quantity `json:"requests,omitempty"`
+	// Limits are the container's resource limits.
+	// +kubebuilder:validation:MaxProperties=8
+	Limits map[corev1.ResourceName]resource.Quantity `json:"limits,omitempty"`
 	// TimeoutSeconds is the time after which the Job is stopped and has failed.
 	// +kubebuilder:default=600
 	// +kubebuilder:validation:Minimum=1
@@ -195,6 +210,8 @@ type ReleaseCheckStatus struct {
 	Failures int32 `json:"failures,omitempty"`
 	// Last is the latest recorded measurement.
 	Last *Measurement `json:"last,omitempty"`
+	// NoDataSince is the time of the first of the consecutive measurements without data.
+	NoDataSince *metav1.MicroTime `json:"noDataSince,omitempty"`
 	// WaivedBy is the user who resumed the release although this check had not passed.
 	WaivedBy string `json:"waivedBy,omitempty"`
 }

@@ -6,6 +6,8 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 const (
 	ReleaseRollingBack ReleasePhase = "RollingBack"
 	ReleaseRolledBack  ReleasePhase = "RolledBack"
+	// ReleaseCancelling is the phase of a migration while the hub makes sure that its Job does not start any more.
+	ReleaseCancelling ReleasePhase = "Cancelling"
 	// ReleaseHalted is the phase of a Placement whose ReleaseOrder neither completed nor rolled back. Its clusters keep
 	// their revisions until another order releases it.
 	ReleaseHalted ReleasePhase = "Halted"
@@ -88,6 +90,9 @@ type ReleaseApplicationStatus struct {
 	StableRevision int64 `json:"stableRevision"`
 	// MinRevision is the order's revision once a migration of this application has passed a point of no return.
 	MinRevision int64 `json:"minRevision,omitempty"`
+	// InitialMinRevision is the Placement's minRevision at the start of the order. It applies again if the point of no
+	// return is cancelled before its Job has started.
+	InitialMinRevision *int64 `json:"initialMinRevision,omitempty"`
 	// Initial lists the assignments at the start of the order, which a rollback restores.
 	// +listType=atomic
 	Initial []ClusterRevision `json:"initial,omitempty"`
@@ -117,6 +122,18 @@ type ReleaseClusterStatus struct {
 	Replicas int32 `json:"replicas,omitempty"`
 	// UpdatedPods counts their ready pods that run the order's revision.
 	UpdatedPods int32 `json:"updatedPods,omitempty"`
+	// Hosts is set if some of these pods represent hosts.
+	Hosts *ReleaseHosts `json:"hosts,omitempty"`
+}
+
+// ReleaseHosts shows the progress of the hosts in one cluster's data center.
+type ReleaseHosts struct {
+	// Names lists the hosts.
+	// +listType=atomic
+	Names []string `json:"names"`
+	// Updated lists the hosts that run the order's revision.
+	// +listType=atomic
+	Updated []string `json:"updated,omitempty"`
 }
 
 // ReleaseStepType is Approval, Migration, Update or Pause.
@@ -154,7 +171,7 @@ type ReleaseStep struct {
 	// Approvers lists the users whose approvals count.
 	// +listType=atomic
 	Approvers []string `json:"approvers,omitempty"`
-	// Phase is Pending, Progressing, Succeeded, Skipped, Failed, Aborted, RollingBack or RolledBack.
+	// Phase is Pending, Progressing, Succeeded, Skipped, Failed, Cancelling, Aborted, RollingBack or RolledBack.
 	Phase ReleasePhase `json:"phase"`
 	// Message explains a failure, or why an approval does not count.
 	Message string `json:"message,omitempty"`

@@ -4,6 +4,9 @@ package v1alpha1
 // includes canary pods, and pods that are being drained.
 const AnnotationSkipDrain = "tripod.dev/skip-drain"
 
+// AnnotationRepresentedHosts in a StatefulSet's pod template lists, with commas, the hosts that its pods represent, by ordinal.
+const AnnotationRepresentedHosts = "tripod.dev/represented-hosts"
+
 // AgentFeaturePodUpdates in a Cluster's status.agent.features means that the agent supports a Placement's spec.release.pods.
 const AgentFeaturePodUpdates = "PodUpdates"
 
@@ -41,6 +44,21 @@ type PodUpdatePolicy struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=3600
 	DrainSeconds int32 `json:"drainSeconds,omitempty"`
+}
+
+// WorkloadUpdatePolicy replaces a setting of PodUpdatePolicy for one workload.
+type WorkloadUpdatePolicy struct {
+	// Kind is the workload's kind.
+	// +kubebuilder:validation:Enum=Deployment;StatefulSet
+	Kind string `json:"kind"`
+	// Name is the workload's name.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	Name string `json:"name"`
+	// MinAvailablePercent is the share of the workload's replicas in a cluster that must keep serving. Zero accepts downtime.
+	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Maximum=100
+	MinAvailablePercent int32 `json:"minAvailablePercent"`
 }
 
 // ReleaseCanary describes the canary pods of each changed workload in a cluster. A Deployment gets additional pods,

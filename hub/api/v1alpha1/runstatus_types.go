@@ -160,6 +160,8 @@ type RunDataset struct {
 	// AwaitsAttestation names the cluster in which a primary may still run, while only an attestation can prove that it
 	// has stopped.
 	AwaitsAttestation string `json:"awaitsAttestation,omitempty"`
+	// AwaitsHost is true if awaitsAttestation names the replica's host instead of its cluster.
+	AwaitsHost bool `json:"awaitsHost,omitempty"`
 	// FenceProof is how the old primary was proven stopped.
 	FenceProof FenceProof `json:"fenceProof,omitempty"`
 	// LossSeconds is the maximum data loss in seconds of acknowledged writes, measured when the old primary was proven
@@ -189,7 +191,7 @@ const (
 	FenceAcknowledged FenceProof = "Acknowledged"
 	FenceElapsed      FenceProof = "ElapsedTime"
 	FenceNone         FenceProof = ""
-	// FenceAttested means that two users attested that the whole cluster is powered off.
+	// FenceAttested means that two users attested that the whole cluster, or the replica's host, is powered off.
 	FenceAttested FenceProof = "Attested"
 	// FenceStorage means that the storage system rejects all writes from the old primary's cluster.
 	FenceStorage FenceProof = "StorageFence"

@@ -43,6 +43,9 @@ const (
 	// LevelArchiving is the same level. While it is in force every member knows spec.continuous of a BackupPolicy. An older
 	// member would send such a policy to Velero.
 	LevelArchiving = LevelApprovals
+	// LevelRetainedRevisions is the same level. While it is in force every member knows status.release.retained of a
+	// Placement. An older leader would never delete the objects that it lists.
+	LevelRetainedRevisions = LevelApprovals
 )
 
 // ErrTooOld is matched by the error of a member whose program does not understand

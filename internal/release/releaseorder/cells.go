@@ -9,7 +9,7 @@ import (
 // CellMigration reports whether an order needs a KeySpace without moves. That lasts from the first cell's migration until the
 // migration of the same name has ended in the last cell. The step is the order's current one, if that migrates a cell.
 func CellMigration(o *v1alpha1.ReleaseOrder, k *v1alpha1.KeySpace) (step string, needed bool) {
-	if o.Status.Finished() || o.Status.RollbackStartedAt != nil {
+	if o.Status.Finished() || o.Status.Phase == v1alpha1.ReleaseRollingBack {
 		return "", false
 	}
 	begun, isCurrent := map[string]bool{}, true

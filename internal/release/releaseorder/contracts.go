@@ -9,7 +9,7 @@ import (
 
 // Analyzer runs checks and migrations in the clusters. It keeps no state between calls, and is safe for concurrent use.
 //
-// Both methods block until they have a result, and apply the timeouts of the spec. Failed is always a statement about
+// All methods block until they have a result, and apply the timeouts of the spec. Failed is always a statement about
 // the application. An unreachable cluster, a missing permission and the end of ctx give NoData. A message has at most
 // 512 bytes, and contains neither a response body of the application nor a log.
 //
@@ -21,6 +21,9 @@ type Analyzer interface {
 	Measure(ctx context.Context, task Task, check v1alpha1.ReleaseCheck, updated, stable Pods) v1alpha1.Measurement
 	// Migrate runs a migration's Job. After NoData the Job may be running, so the caller repeats the same call.
 	Migrate(ctx context.Context, task Task, migration v1alpha1.ReleaseMigration) v1alpha1.Measurement
+	// Cancel makes sure that a migration's Job does not start any more. It does not stop a running one. Passed means
+	// that the Job never ran, and Failed that it may have. After NoData, the caller repeats the call.
+	Cancel(ctx context.Context, task Task, migration v1alpha1.ReleaseMigration) v1alpha1.Measurement
 }
 
 // Task says for which committed step of an order a check or migration runs.
@@ -36,6 +39,8 @@ type Task struct {
 	OnRunning func()
 	// HasRun is true if OnRunning was called for this attempt of a migration. A missing Job is then not created again.
 	HasRun bool
+	// HadData is true if the previous measurement of a check had a result, which shows that the pods were reachable.
+	HadData bool
 }
 
 // Pods selects pods in the namespace of the task's Placement.

@@ -21,5 +21,9 @@ func Baselines(s *v1alpha1.ReleaseStatus) (numbers []int64) {
 
 // Deployable returns the revisions from which clusters can get objects without another release, in ascending order.
 func Deployable(s *v1alpha1.ReleaseStatus) []int64 {
-	return slices.Compact(slices.Sorted(slices.Values(append(s.RevisionsInUse(), Baselines(s)...))))
+	numbers := append(s.RevisionsInUse(), Baselines(s)...)
+	for i := 0; s != nil && i < len(s.Retained); i++ {
+		numbers = append(numbers, s.Retained[i].Revision)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(numbers)))
 }

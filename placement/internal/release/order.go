@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"k8s.io/utils/ptr"
+
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/release/releaseorder"
 )
@@ -63,7 +65,8 @@ func (s Step) Follow(o *v1alpha1.ReleaseOrder, p *v1alpha1.Placement) {
 		s.Revision(s.TargetRevision).RejectedBy = o.Status.RejectedBy
 	}
 	if planned != nil {
-		s.MinRevision, s.Clusters = max(s.MinRevision, planned.MinRevision), nil
+		// The minimum falls again if the order cancels its point of no return before the Job has started.
+		s.MinRevision, s.Clusters = max(ptr.Deref(planned.InitialMinRevision, s.MinRevision), planned.MinRevision), nil
 		for _, c := range planned.Clusters {
 			s.Clusters = append(s.Clusters, *c.ClusterRevision.DeepCopy())
 		}

@@ -44,6 +44,13 @@ func ClusterOf(c placement.Cluster, shares []v1alpha1.PlacementDecision) Cluster
 // Timers measure the current stage. They exist only in the leader's memory, so a new leader never counts time that
 // it has not observed.
 type Timers struct {
+	stageTimers
+	// drainingSince holds, by cluster, when its retained workloads began to drain.
+	drainingSince map[string]time.Time
+	rollbackSince time.Time
+}
+
+type stageTimers struct {
 	stage    string
 	deadline Deadline
 	// verifiedSince is when the updated clusters became healthy. A pause resets it.
@@ -93,7 +100,7 @@ func (s Step) Refuse(revision int64, cause error) {
 // change the result.
 func (s Step) Advance(timers *Timers) time.Duration {
 	if !s.InProgress() {
-		*timers = Timers{}
+		timers.stageTimers = stageTimers{}
 		return 0
 	}
 	stage, awaited, key := s.stageIn(v1alpha1.ReleaseProgressing), s.Fleet, fmt.Sprint(s.TargetRevision)
@@ -102,7 +109,7 @@ func (s Step) Advance(timers *Timers) time.Duration {
 		key = fmt.Sprint(s.TargetRevision, stage.Clusters, stage.StartedAt.ProtoTime().Seconds)
 	}
 	if timers.stage != key {
-		*timers = Timers{stage: key}
+		timers.stageTimers = stageTimers{stage: key}
 	}
 	// A pause prevents success and the next stage, but not a rollback.
 	rest := s.checkHealth(timers)

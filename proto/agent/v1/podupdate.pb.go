@@ -38,7 +38,9 @@ type PodUpdate struct {
 	// content. The agent creates them in the workload's namespace, and deletes them when no pod uses them.
 	ConfigCopies [][]byte `protobuf:"bytes,4,rep,name=config_copies,json=configCopies,proto3" json:"config_copies,omitempty"`
 	// dependencies are applied before the agent starts a pod for this desired state.
-	Dependencies  []*PodDependency `protobuf:"bytes,5,rep,name=dependencies,proto3" json:"dependencies,omitempty"`
+	Dependencies []*PodDependency `protobuf:"bytes,5,rep,name=dependencies,proto3" json:"dependencies,omitempty"`
+	// retire means that the hub is about to delete the workload. The agent drains its pods, and then reports it as healthy.
+	Retire        bool `protobuf:"varint,6,opt,name=retire,proto3" json:"retire,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -108,6 +110,132 @@ func (x *PodUpdate) GetDependencies() []*PodDependency {
 	return nil
 }
 
+func (x *PodUpdate) GetRetire() bool {
+	if x != nil {
+		return x.Retire
+	}
+	return false
+}
+
+// StagedWorkload describes a Deployment or StatefulSet that comes from a revision. Like PodUpdate, it is not part of
+// the hash of its DesiredObject. If the manifest omits the replica count, the workload keeps its count.
+type StagedWorkload struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// initial_replicas is the count for a new workload whose manifest omits it. Zero means Kubernetes' default.
+	InitialReplicas int32 `protobuf:"varint,1,opt,name=initial_replicas,json=initialReplicas,proto3" json:"initial_replicas,omitempty"`
+	// ports are the TCP ports of the revision's Services that select the workload.
+	Ports         []*ServedPort `protobuf:"bytes,2,rep,name=ports,proto3" json:"ports,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StagedWorkload) Reset() {
+	*x = StagedWorkload{}
+	mi := &file_agent_v1_podupdate_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StagedWorkload) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StagedWorkload) ProtoMessage() {}
+
+func (x *StagedWorkload) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_podupdate_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StagedWorkload.ProtoReflect.Descriptor instead.
+func (*StagedWorkload) Descriptor() ([]byte, []int) {
+	return file_agent_v1_podupdate_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *StagedWorkload) GetInitialReplicas() int32 {
+	if x != nil {
+		return x.InitialReplicas
+	}
+	return 0
+}
+
+func (x *StagedWorkload) GetPorts() []*ServedPort {
+	if x != nil {
+		return x.Ports
+	}
+	return nil
+}
+
+// ServedPort is a port of a Service.
+type ServedPort struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Service string                 `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"`
+	// name is the port's name in the Service.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// target_port is the number or the name of the pods' port.
+	TargetPort    string `protobuf:"bytes,3,opt,name=target_port,json=targetPort,proto3" json:"target_port,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ServedPort) Reset() {
+	*x = ServedPort{}
+	mi := &file_agent_v1_podupdate_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ServedPort) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ServedPort) ProtoMessage() {}
+
+func (x *ServedPort) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_podupdate_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ServedPort.ProtoReflect.Descriptor instead.
+func (*ServedPort) Descriptor() ([]byte, []int) {
+	return file_agent_v1_podupdate_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ServedPort) GetService() string {
+	if x != nil {
+		return x.Service
+	}
+	return ""
+}
+
+func (x *ServedPort) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ServedPort) GetTargetPort() string {
+	if x != nil {
+		return x.TargetPort
+	}
+	return ""
+}
+
 // PodDependency is a staged object of the core API group, in the workload's namespace, that its pods use.
 type PodDependency struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -121,7 +249,7 @@ type PodDependency struct {
 
 func (x *PodDependency) Reset() {
 	*x = PodDependency{}
-	mi := &file_agent_v1_podupdate_proto_msgTypes[1]
+	mi := &file_agent_v1_podupdate_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -133,7 +261,7 @@ func (x *PodDependency) String() string {
 func (*PodDependency) ProtoMessage() {}
 
 func (x *PodDependency) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_podupdate_proto_msgTypes[1]
+	mi := &file_agent_v1_podupdate_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -146,7 +274,7 @@ func (x *PodDependency) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodDependency.ProtoReflect.Descriptor instead.
 func (*PodDependency) Descriptor() ([]byte, []int) {
-	return file_agent_v1_podupdate_proto_rawDescGZIP(), []int{1}
+	return file_agent_v1_podupdate_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *PodDependency) GetKind() string {
@@ -177,14 +305,16 @@ type PodUpdateStatus struct {
 	Replicas int32   `protobuf:"varint,1,opt,name=replicas,proto3" json:"replicas,omitempty"`
 	Base     *PodSet `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`
 	// candidate is absent if the PodUpdate has none.
-	Candidate     *PodSet `protobuf:"bytes,3,opt,name=candidate,proto3" json:"candidate,omitempty"`
+	Candidate *PodSet `protobuf:"bytes,3,opt,name=candidate,proto3" json:"candidate,omitempty"`
+	// hosts names the hosts that the workload's pods represent, if any.
+	Hosts         []string `protobuf:"bytes,4,rep,name=hosts,proto3" json:"hosts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PodUpdateStatus) Reset() {
 	*x = PodUpdateStatus{}
-	mi := &file_agent_v1_podupdate_proto_msgTypes[2]
+	mi := &file_agent_v1_podupdate_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -196,7 +326,7 @@ func (x *PodUpdateStatus) String() string {
 func (*PodUpdateStatus) ProtoMessage() {}
 
 func (x *PodUpdateStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_podupdate_proto_msgTypes[2]
+	mi := &file_agent_v1_podupdate_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -209,7 +339,7 @@ func (x *PodUpdateStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodUpdateStatus.ProtoReflect.Descriptor instead.
 func (*PodUpdateStatus) Descriptor() ([]byte, []int) {
-	return file_agent_v1_podupdate_proto_rawDescGZIP(), []int{2}
+	return file_agent_v1_podupdate_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PodUpdateStatus) GetReplicas() int32 {
@@ -233,19 +363,28 @@ func (x *PodUpdateStatus) GetCandidate() *PodSet {
 	return nil
 }
 
+func (x *PodUpdateStatus) GetHosts() []string {
+	if x != nil {
+		return x.Hosts
+	}
+	return nil
+}
+
 // PodSet describes the pods of a workload that run one pod template.
 type PodSet struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// selector is a label selector for these pods. It is never empty.
-	Selector      string `protobuf:"bytes,1,opt,name=selector,proto3" json:"selector,omitempty"`
-	Ready         int32  `protobuf:"varint,2,opt,name=ready,proto3" json:"ready,omitempty"`
+	Selector string `protobuf:"bytes,1,opt,name=selector,proto3" json:"selector,omitempty"`
+	Ready    int32  `protobuf:"varint,2,opt,name=ready,proto3" json:"ready,omitempty"`
+	// hosts names the hosts that these pods represent.
+	Hosts         []string `protobuf:"bytes,3,rep,name=hosts,proto3" json:"hosts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PodSet) Reset() {
 	*x = PodSet{}
-	mi := &file_agent_v1_podupdate_proto_msgTypes[3]
+	mi := &file_agent_v1_podupdate_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -257,7 +396,7 @@ func (x *PodSet) String() string {
 func (*PodSet) ProtoMessage() {}
 
 func (x *PodSet) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_podupdate_proto_msgTypes[3]
+	mi := &file_agent_v1_podupdate_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -270,7 +409,7 @@ func (x *PodSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodSet.ProtoReflect.Descriptor instead.
 func (*PodSet) Descriptor() ([]byte, []int) {
-	return file_agent_v1_podupdate_proto_rawDescGZIP(), []int{3}
+	return file_agent_v1_podupdate_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PodSet) GetSelector() string {
@@ -287,28 +426,47 @@ func (x *PodSet) GetReady() int32 {
 	return 0
 }
 
+func (x *PodSet) GetHosts() []string {
+	if x != nil {
+		return x.Hosts
+	}
+	return nil
+}
+
 var File_agent_v1_podupdate_proto protoreflect.FileDescriptor
 
 const file_agent_v1_podupdate_proto_rawDesc = "" +
 	"\n" +
-	"\x18agent/v1/podupdate.proto\x12\x0ftripod.agent.v1\"\xd9\x01\n" +
+	"\x18agent/v1/podupdate.proto\x12\x0ftripod.agent.v1\"\xf1\x01\n" +
 	"\tPodUpdate\x12\x16\n" +
 	"\x06policy\x18\x01 \x01(\fR\x06policy\x12\x1c\n" +
 	"\tcandidate\x18\x02 \x01(\fR\tcandidate\x12-\n" +
 	"\x12candidate_template\x18\x03 \x01(\fR\x11candidateTemplate\x12#\n" +
 	"\rconfig_copies\x18\x04 \x03(\fR\fconfigCopies\x12B\n" +
-	"\fdependencies\x18\x05 \x03(\v2\x1e.tripod.agent.v1.PodDependencyR\fdependencies\"S\n" +
+	"\fdependencies\x18\x05 \x03(\v2\x1e.tripod.agent.v1.PodDependencyR\fdependencies\x12\x16\n" +
+	"\x06retire\x18\x06 \x01(\bR\x06retire\"n\n" +
+	"\x0eStagedWorkload\x12)\n" +
+	"\x10initial_replicas\x18\x01 \x01(\x05R\x0finitialReplicas\x121\n" +
+	"\x05ports\x18\x02 \x03(\v2\x1b.tripod.agent.v1.ServedPortR\x05ports\"[\n" +
+	"\n" +
+	"ServedPort\x12\x18\n" +
+	"\aservice\x18\x01 \x01(\tR\aservice\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1f\n" +
+	"\vtarget_port\x18\x03 \x01(\tR\n" +
+	"targetPort\"S\n" +
 	"\rPodDependency\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
-	"\brevision\x18\x03 \x01(\x03R\brevision\"\x91\x01\n" +
+	"\brevision\x18\x03 \x01(\x03R\brevision\"\xa7\x01\n" +
 	"\x0fPodUpdateStatus\x12\x1a\n" +
 	"\breplicas\x18\x01 \x01(\x05R\breplicas\x12+\n" +
 	"\x04base\x18\x02 \x01(\v2\x17.tripod.agent.v1.PodSetR\x04base\x125\n" +
-	"\tcandidate\x18\x03 \x01(\v2\x17.tripod.agent.v1.PodSetR\tcandidate\":\n" +
+	"\tcandidate\x18\x03 \x01(\v2\x17.tripod.agent.v1.PodSetR\tcandidate\x12\x14\n" +
+	"\x05hosts\x18\x04 \x03(\tR\x05hosts\"P\n" +
 	"\x06PodSet\x12\x1a\n" +
 	"\bselector\x18\x01 \x01(\tR\bselector\x12\x14\n" +
-	"\x05ready\x18\x02 \x01(\x05R\x05readyB*Z(tripod.dev/tripod/proto/agent/v1;agentv1b\x06proto3"
+	"\x05ready\x18\x02 \x01(\x05R\x05ready\x12\x14\n" +
+	"\x05hosts\x18\x03 \x03(\tR\x05hostsB*Z(tripod.dev/tripod/proto/agent/v1;agentv1b\x06proto3"
 
 var (
 	file_agent_v1_podupdate_proto_rawDescOnce sync.Once
@@ -322,22 +480,25 @@ func file_agent_v1_podupdate_proto_rawDescGZIP() []byte {
 	return file_agent_v1_podupdate_proto_rawDescData
 }
 
-var file_agent_v1_podupdate_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_agent_v1_podupdate_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_agent_v1_podupdate_proto_goTypes = []any{
 	(*PodUpdate)(nil),       // 0: tripod.agent.v1.PodUpdate
-	(*PodDependency)(nil),   // 1: tripod.agent.v1.PodDependency
-	(*PodUpdateStatus)(nil), // 2: tripod.agent.v1.PodUpdateStatus
-	(*PodSet)(nil),          // 3: tripod.agent.v1.PodSet
+	(*StagedWorkload)(nil),  // 1: tripod.agent.v1.StagedWorkload
+	(*ServedPort)(nil),      // 2: tripod.agent.v1.ServedPort
+	(*PodDependency)(nil),   // 3: tripod.agent.v1.PodDependency
+	(*PodUpdateStatus)(nil), // 4: tripod.agent.v1.PodUpdateStatus
+	(*PodSet)(nil),          // 5: tripod.agent.v1.PodSet
 }
 var file_agent_v1_podupdate_proto_depIdxs = []int32{
-	1, // 0: tripod.agent.v1.PodUpdate.dependencies:type_name -> tripod.agent.v1.PodDependency
-	3, // 1: tripod.agent.v1.PodUpdateStatus.base:type_name -> tripod.agent.v1.PodSet
-	3, // 2: tripod.agent.v1.PodUpdateStatus.candidate:type_name -> tripod.agent.v1.PodSet
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	3, // 0: tripod.agent.v1.PodUpdate.dependencies:type_name -> tripod.agent.v1.PodDependency
+	2, // 1: tripod.agent.v1.StagedWorkload.ports:type_name -> tripod.agent.v1.ServedPort
+	5, // 2: tripod.agent.v1.PodUpdateStatus.base:type_name -> tripod.agent.v1.PodSet
+	5, // 3: tripod.agent.v1.PodUpdateStatus.candidate:type_name -> tripod.agent.v1.PodSet
+	4, // [4:4] is the sub-list for method output_type
+	4, // [4:4] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_podupdate_proto_init() }
@@ -351,7 +512,7 @@ func file_agent_v1_podupdate_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_v1_podupdate_proto_rawDesc), len(file_agent_v1_podupdate_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -3741,7 +3741,11 @@ type DesiredObject struct {
 	NamespaceLabels  map[string]string `protobuf:"bytes,10,rep,name=namespace_labels,json=namespaceLabels,proto3" json:"namespace_labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	NamespaceVersion int64             `protobuf:"varint,11,opt,name=namespace_version,json=namespaceVersion,proto3" json:"namespace_version,omitempty"`
 	// pod_update is set for a workload whose pods the agent updates. An older agent applies only the manifest.
-	PodUpdate     *PodUpdate `protobuf:"bytes,12,opt,name=pod_update,json=podUpdate,proto3" json:"pod_update,omitempty"`
+	PodUpdate *PodUpdate `protobuf:"bytes,12,opt,name=pod_update,json=podUpdate,proto3" json:"pod_update,omitempty"`
+	// staged_workload is set for a Deployment or StatefulSet of a staged Placement.
+	StagedWorkload *StagedWorkload `protobuf:"bytes,13,opt,name=staged_workload,json=stagedWorkload,proto3" json:"staged_workload,omitempty"`
+	// prefers_update limits replaces to an object that cannot be updated, because deleting it would fail requests.
+	PrefersUpdate bool `protobuf:"varint,14,opt,name=prefers_update,json=prefersUpdate,proto3" json:"prefers_update,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3858,6 +3862,20 @@ func (x *DesiredObject) GetPodUpdate() *PodUpdate {
 		return x.PodUpdate
 	}
 	return nil
+}
+
+func (x *DesiredObject) GetStagedWorkload() *StagedWorkload {
+	if x != nil {
+		return x.StagedWorkload
+	}
+	return nil
+}
+
+func (x *DesiredObject) GetPrefersUpdate() bool {
+	if x != nil {
+		return x.PrefersUpdate
+	}
+	return false
 }
 
 // Burial is a committed tombstone.
@@ -5125,7 +5143,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"apiVersion\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1c\n" +
 	"\tnamespace\x18\x03 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x04 \x01(\tR\x04name\"\xac\x04\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\"\x9d\x05\n" +
 	"\rDesiredObject\x12,\n" +
 	"\x03key\x18\x01 \x01(\v2\x1a.tripod.agent.v1.ObjectKeyR\x03key\x12\x1a\n" +
 	"\bmanifest\x18\x02 \x01(\fR\bmanifest\x12\x1c\n" +
@@ -5140,7 +5158,9 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	" \x03(\v23.tripod.agent.v1.DesiredObject.NamespaceLabelsEntryR\x0fnamespaceLabels\x12+\n" +
 	"\x11namespace_version\x18\v \x01(\x03R\x10namespaceVersion\x129\n" +
 	"\n" +
-	"pod_update\x18\f \x01(\v2\x1a.tripod.agent.v1.PodUpdateR\tpodUpdate\x1aB\n" +
+	"pod_update\x18\f \x01(\v2\x1a.tripod.agent.v1.PodUpdateR\tpodUpdate\x12H\n" +
+	"\x0fstaged_workload\x18\r \x01(\v2\x1f.tripod.agent.v1.StagedWorkloadR\x0estagedWorkload\x12%\n" +
+	"\x0eprefers_update\x18\x0e \x01(\bR\rprefersUpdate\x1aB\n" +
 	"\x14NamespaceLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa9\x01\n" +
@@ -5354,7 +5374,8 @@ var file_agent_v1_session_proto_goTypes = []any{
 	(*StageRestore)(nil),       // 55: tripod.agent.v1.StageRestore
 	(*VerifyResponse)(nil),     // 56: tripod.agent.v1.VerifyResponse
 	(*PodUpdate)(nil),          // 57: tripod.agent.v1.PodUpdate
-	(*PodUpdateStatus)(nil),    // 58: tripod.agent.v1.PodUpdateStatus
+	(*StagedWorkload)(nil),     // 58: tripod.agent.v1.StagedWorkload
+	(*PodUpdateStatus)(nil),    // 59: tripod.agent.v1.PodUpdateStatus
 }
 var file_agent_v1_session_proto_depIdxs = []int32{
 	9,  // 0: tripod.agent.v1.AgentMessage.hello:type_name -> tripod.agent.v1.Hello
@@ -5420,27 +5441,28 @@ var file_agent_v1_session_proto_depIdxs = []int32{
 	36, // 60: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
 	52, // 61: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
 	57, // 62: tripod.agent.v1.DesiredObject.pod_update:type_name -> tripod.agent.v1.PodUpdate
-	36, // 63: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
-	41, // 64: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
-	40, // 65: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
-	36, // 66: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
-	36, // 67: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
-	58, // 68: tripod.agent.v1.AppliedObject.pod_update:type_name -> tripod.agent.v1.PodUpdateStatus
-	45, // 69: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
-	43, // 70: tripod.agent.v1.ClusterFacts.agent:type_name -> tripod.agent.v1.AgentFacts
-	44, // 71: tripod.agent.v1.AgentFacts.probes:type_name -> tripod.agent.v1.PeerProbe
-	45, // 72: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
-	48, // 73: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
-	36, // 74: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
-	4,  // 75: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
-	4,  // 76: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
-	5,  // 77: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
-	5,  // 78: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
-	77, // [77:79] is the sub-list for method output_type
-	75, // [75:77] is the sub-list for method input_type
-	75, // [75:75] is the sub-list for extension type_name
-	75, // [75:75] is the sub-list for extension extendee
-	0,  // [0:75] is the sub-list for field type_name
+	58, // 63: tripod.agent.v1.DesiredObject.staged_workload:type_name -> tripod.agent.v1.StagedWorkload
+	36, // 64: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
+	41, // 65: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
+	40, // 66: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
+	36, // 67: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
+	36, // 68: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
+	59, // 69: tripod.agent.v1.AppliedObject.pod_update:type_name -> tripod.agent.v1.PodUpdateStatus
+	45, // 70: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
+	43, // 71: tripod.agent.v1.ClusterFacts.agent:type_name -> tripod.agent.v1.AgentFacts
+	44, // 72: tripod.agent.v1.AgentFacts.probes:type_name -> tripod.agent.v1.PeerProbe
+	45, // 73: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
+	48, // 74: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
+	36, // 75: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
+	4,  // 76: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
+	4,  // 77: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
+	5,  // 78: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
+	5,  // 79: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
+	78, // [78:80] is the sub-list for method output_type
+	76, // [76:78] is the sub-list for method input_type
+	76, // [76:76] is the sub-list for extension type_name
+	76, // [76:76] is the sub-list for extension extendee
+	0,  // [0:76] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_session_proto_init() }

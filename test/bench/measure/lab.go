@@ -104,7 +104,8 @@ func benchRelease() *cobra.Command {
 	var config releasebench.Config
 	command := inLab(&cobra.Command{
 		Use: "release", Short: "Release orders beside plain Deployments and Argo Rollouts",
-		Long: "The rows are overhead, bad-image, lossless and in-place. --rounds counts each system's releases in overhead and bad-image.",
+		Long: "The rows are overhead, one-cluster, bad-image, lossless, in-place, chart and hosts.\n" +
+			"--rounds counts each system's releases in the first three, and its rollbacks on hosts.",
 	}, 5, func(ctx context.Context, m measurement, l lab.Config) error {
 		config.Lab, config.Plan = l, m.plan
 		return releasebench.Run(ctx, config)
@@ -116,6 +117,9 @@ func benchRelease() *cobra.Command {
 	command.Flags().DurationVar(&config.TimeLimit, "time-limit", 0, "time after which a system starts no more releases in the row lossless; 0 means no limit")
 	command.Flags().IntVar(&config.PeerReleases, "peer-releases", 20, "number of each peer's releases in the row lossless")
 	command.Flags().IntVar(&config.Pods, "pods", 100, "number of pods in the row in-place")
+	command.Flags().IntVar(&config.Edits, "edits", 100, "number of random edits in the row chart")
+	command.Flags().Uint64Var(&config.Seed, "seed", 1, "seed of the random edits")
+	command.Flags().IntVar(&config.HostReleases, "host-releases", 20, "number of releases in the row hosts")
 	return command
 }
 

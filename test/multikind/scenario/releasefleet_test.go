@@ -48,9 +48,15 @@ func fleetForCanaries(t *testing.T) releaseFleet {
 	return f
 }
 
-// deployApp removes the application when the test ends. After a failure, it logs diagnostics first.
 func (f releaseFleet) deployApp(t *testing.T, values webapp.App) *webapp.App {
 	t.Helper()
+	app := f.newApp(t, values)
+	noError(t, app.Deploy(t.Context()))
+	return app
+}
+
+// newApp removes the application when the test ends. After a failure, it logs diagnostics first.
+func (f releaseFleet) newApp(t *testing.T, values webapp.App) *webapp.App {
 	app := f.env.NewApp(values)
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -61,7 +67,6 @@ func (f releaseFleet) deployApp(t *testing.T, values webapp.App) *webapp.App {
 		noError(t, app.Remove(ctx))
 		noError(t, app.RemoveFromClusters(ctx))
 	})
-	noError(t, app.Deploy(t.Context()))
 	return app
 }
 

@@ -37,6 +37,10 @@ const (
 	MediaWikiImage Set = "mediawiki-image"
 	// GiteaImage has what Gitea's binary needs.
 	GiteaImage Set = "gitea-image"
+	// HostProxyImage has Ansible, an SSH client and HAProxy, for the pods that represent hosts.
+	HostProxyImage Set = "host-proxy-image"
+	// VirtualMachine is the operating system of a lab's hosts, with systemd, sshd and Tomcat.
+	VirtualMachine Set = "virtual-machine"
 	// ArchiverImage has pgBackRest and its libraries. Unlike the other images, it is released.
 	ArchiverImage Set = "archiver-image"
 	// OfficialLayer and BitnamiLayer are added to PostgreSQLImage, which has their dependencies.
@@ -98,6 +102,10 @@ var recipes = map[Set]recipe{
 	MediaWikiImage: {release: debian12, packages: shell + "libapache2-mod-php8.2 media-types mediawiki php8.2-cli php8.2-intl php8.2-mbstring " +
 		"php8.2-mysql php8.2-xml", without: "apache2 php php-cli php-common php-intl php-mbstring php-mysql php-xml"},
 	GiteaImage: {release: debian12, packages: shell + "git libgcc-s1"},
+
+	HostProxyImage: {release: debian12, packages: shell + "ansible-core gzip haproxy openssh-client tar"},
+	VirtualMachine: {release: debian12, packages: shell + "curl dbus findutils gzip libpam-runtime libtomcat10-java mount openjdk-17-jre-headless " +
+		"openssh-server python3 sudo systemd tar tomcat10-common util-linux"},
 	// The pgBackRest of earlier Debian releases supports neither PostgreSQL 18 nor S3 over plain HTTP.
 	ArchiverImage: {release: debian14, packages: "ca-certificates pgbackrest", without: "libc-gconv-modules-extra openssl"},
 

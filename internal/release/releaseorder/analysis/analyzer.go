@@ -62,7 +62,8 @@ type sample struct {
 	detail string
 }
 
-func (a Analyzer) sample(ctx context.Context, task releaseorder.Task, check v1alpha1.ReleaseCheck, pods releaseorder.Pods) (sample, error) {
+// sample measures pods. An HTTP check asks the pods in others if the measured ones do not respond.
+func (a Analyzer) sample(ctx context.Context, task releaseorder.Task, check v1alpha1.ReleaseCheck, pods, others releaseorder.Pods) (sample, error) {
 	t, err := a.connect(ctx, task, pods.Cluster)
 	switch {
 	case err != nil:
@@ -70,7 +71,11 @@ func (a Analyzer) sample(ctx context.Context, task releaseorder.Task, check v1al
 	case check.Prometheus != nil:
 		return queryPrometheus(ctx, t, check.Prometheus, pods.Selectors)
 	case check.HTTP != nil:
-		return probePods(ctx, t, check.HTTP, pods.Selectors)
+		p := prober{target: t, check: check.HTTP, hadData: task.HadData}
+		if others.Cluster == pods.Cluster {
+			p.stable = others.Selectors
+		}
+		return p.probePods(ctx, pods.Selectors)
 	}
 	return sample{}, errors.New("this hub member does not support the type of the check. Upgrade the hub")
 }

@@ -10,9 +10,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/workqueue"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -36,8 +38,18 @@ type outcome struct {
 
 func (o outcome) unsuccessful() bool { return o.failure != "" || o.err != nil }
 
+// prober takes one measurement of an HTTP check.
+type prober struct {
+	*target
+	check *v1alpha1.HTTPCheck
+	// stable selects the stable pods of the same cluster. hadData is that of the task.
+	stable  []string
+	hadData bool
+}
+
 // probePods measures the share of failed requests.
-func probePods(ctx context.Context, t *target, check *v1alpha1.HTTPCheck, selectors []string) (sample, error) {
+func (p prober) probePods(ctx context.Context, selectors []string) (sample, error) {
+	t, check := p.target, p.check
 	pods, err := t.readyPods(ctx, selectors)
 	if err != nil {
 		return sample{}, err
@@ -52,7 +64,7 @@ func probePods(ctx context.Context, t *target, check *v1alpha1.HTTPCheck, select
 	workqueue.ParallelizeUntil(ctx, concurrentRequests, len(outcomes), func(i int) {
 		o := &outcomes[i]
 		o.pod = &pods[(first+i)%len(pods)]
-		o.failure, o.err = probe(ctx, t, check, o.pod)
+		o.failure, o.err = p.probe(ctx, o.pod)
 	})
 	if err := ctx.Err(); err != nil {
 		return sample{}, t.cannot("finish the HTTP check", err)
@@ -98,24 +110,27 @@ func failedShare(t *target, outcomes []outcome) (s sample, _ error) {
 }
 
 // probe sends one request. A timeout alone does not tell a slow pod from a slow tunnel or a NetworkPolicy, so it is a
-// failure only if the pod's port was reachable while the request was waiting.
-func probe(ctx context.Context, t *target, check *v1alpha1.HTTPCheck, pod *corev1.Pod) (failure string, _ error) {
+// failure only if the path to the pod worked while the request was waiting.
+func (p prober) probe(ctx context.Context, pod *corev1.Pod) (failure string, _ error) {
+	t, check := p.target, p.check
 	timeout := time.Duration(check.TimeoutSeconds) * time.Second
 	ctx, cancel := context.WithTimeout(ctx, timeout)
-	var reachable bool
+	var reachable atomic.Bool
 	var control sync.WaitGroup
-	control.Go(func() {
-		select {
-		case <-ctx.Done():
-		case <-time.After(timeout / 2):
-			reachable = isReachable(ctx, t, pod, check.Port)
-		}
-	})
+	for _, works := range []func() bool{func() bool { return isReachable(ctx, t, pod, check.Port) }, func() bool { return p.othersRespond(ctx) }} {
+		control.Go(func() {
+			select {
+			case <-ctx.Done():
+			case <-time.After(timeout / 2):
+				reachable.CompareAndSwap(false, works())
+			}
+		})
+	}
 	answer, err := t.get(ctx, proxyPath("http", pod, check.Port)+check.Path)
 	cancel()
 	control.Wait()
 	switch timedOut := errors.Is(err, context.DeadlineExceeded); {
-	case timedOut && reachable:
+	case timedOut && reachable.Load():
 		return fmt.Sprintf("did not respond within %v", timeout), nil
 	case timedOut:
 		return "", fmt.Errorf("port %d did not respond within %v; check that the API server may connect to the pod", check.Port, timeout)
@@ -134,6 +149,25 @@ func isReachable(ctx context.Context, t *target, pod *corev1.Pod, port int32) bo
 	answer, _ := t.get(ctx, proxyPath("https", pod, port)+"/")
 	message := answer.apiError()
 	return strings.HasPrefix(message, proxyErrorPrefix+"tls: ") || connectionFailure(message, pod) != ""
+}
+
+// othersRespond covers a process that hangs completely, and so does not even reject a handshake. It is true if a stable
+// pod responds, or if the API server does and the measured pods were reachable before.
+func (p prober) othersRespond(ctx context.Context) bool {
+	if p.hadData {
+		_, err := p.api.CoreV1().Namespaces().Get(ctx, p.namespace.Name, metav1.GetOptions{})
+		return err == nil
+	}
+	pods, _ := p.readyPods(ctx, p.stable) // Without them, nothing is known.
+	i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return !pod.Spec.HostNetwork })
+	if i < 0 {
+		return false
+	}
+	answer, err := p.get(ctx, proxyPath("http", &pods[i], p.check.Port)+p.check.Path)
+	if err == nil {
+		_, err = classify(answer, &pods[i])
+	}
+	return err == nil
 }
 
 // classify tells a pod's response from that of the API server, the agent or a load balancer between them.

@@ -102,3 +102,23 @@ func TestHTTPCheckPrefersPodsThatDeclareItsPort(t *testing.T) {
 	}
 	expect(t, c.Measure(t.Context(), task, check, updatedPods, stablePods), "Passed")
 }
+
+func TestAPodThatHangsCompletelyFailsIfOthersAreReachable(t *testing.T) {
+	for name, hadData := range map[string]bool{"a stable pod responds": false, "the pod responded before": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, task := newCluster(t), task
+			task.HadData = hadData
+			c.interceptProxy = func(_ http.ResponseWriter, r *http.Request) {
+				if hadData || !strings.Contains(r.URL.Path, "web-old") {
+					<-r.Context().Done()
+				}
+			}
+			var got v1alpha1.Measurement
+			for i := 0; i < 3 && got.Result != v1alpha1.MeasurementFailed; i++ { // An overloaded machine causes missing data.
+				got = c.Measure(t.Context(), task, httpCheck(t, nil), updatedPods, stablePods)
+			}
+			expect(t, got, "Failed: did not respond within 2s")
+		})
+	}
+}

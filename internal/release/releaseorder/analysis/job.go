@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/utils/ptr"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -135,10 +137,35 @@ func (a Analyzer) runJob(ctx context.Context, t *target, want *batchv1.Job, onRu
 // checkNotBlocked reports a container that cannot start, so that users need not wait for the timeout to learn why.
 func checkNotBlocked(ctx context.Context, t *target, job *batchv1.Job) error {
 	pod, err := podOf(ctx, t, job)
+	if pod == nil && err == nil && job.Status.Active+job.Status.Succeeded+job.Status.Failed == 0 {
+		return checkPodCreation(ctx, t, job)
+	}
+	if pod != nil {
+		if i := slices.IndexFunc(pod.Status.Conditions, isUnschedulable); i >= 0 {
+			return fmt.Errorf("the pod of %s cannot be scheduled. The scheduler reports %q", describe(t, job), pod.Status.Conditions[i].Message)
+		}
+	}
 	if waiting := stateOf(pod).Waiting; waiting != nil && slices.Contains(blockedReasons, waiting.Reason) {
 		return fmt.Errorf("%s cannot start its container (%s). The kubelet reports %q", describe(t, job), waiting.Reason, waiting.Message)
 	}
 	return err
+}
+
+func isUnschedulable(c corev1.PodCondition) bool {
+	return c.Type == corev1.PodScheduled && c.Reason == corev1.PodReasonUnschedulable
+}
+
+// checkPodCreation reports why a quota or an admission policy refuses a Job's pod. Only an Event records that.
+func checkPodCreation(ctx context.Context, t *target, job *batchv1.Job) error {
+	selector := fields.Set{"involvedObject.uid": string(job.UID), "reason": "FailedCreate"}.String()
+	events, err := t.api.CoreV1().Events(job.Namespace).List(ctx, metav1.ListOptions{FieldSelector: selector})
+	if err != nil || len(events.Items) == 0 {
+		return nil //nolint:nilerr // Without Events, the Job's deadline still applies.
+	}
+	// The pod's name is random, and would change the order's status with every attempt.
+	message := regexp.MustCompile(`"`+job.Name+`-\w+" `).ReplaceAllString(events.Items[len(events.Items)-1].Message, "")
+	return fmt.Errorf("%s cannot create its pod. If a quota needs them, set the Job's requests and limits in another order. Kubernetes reports %q",
+		describe(t, job), message)
 }
 
 // podOf returns nil if a Job has no pod.

@@ -115,3 +115,33 @@ func TestAMigrationThatHasRunIsNotCreatedAgain(t *testing.T) {
 		t.Error("the migration ran twice")
 	}
 }
+
+func TestACancelledMigrationNeverStarts(t *testing.T) {
+	for name, test := range map[string]struct {
+		state corev1.ContainerState
+		want  string
+	}{
+		"no image": {corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ImagePullBackOff"}}, "Passed: cancelled before it started"},
+		"running":  {corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}, "Failed: had already started"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t)
+			term, endTerm := context.WithCancel(t.Context())
+			defer endTerm()
+			c.started = func(job *batchv1.Job) {
+				switch {
+				case term.Err() == nil:
+					c.setResult(t, job, "", test.state, "")
+					endTerm()
+				case test.state.Running != nil || *job.Spec.Parallelism != 0:
+					t.Errorf("the cancellation changed the Job to %+v", job.Spec)
+				default:
+					job.Status.Conditions = []batchv1.JobCondition{{Type: batchv1.JobFailed, Status: corev1.ConditionTrue}}
+					c.Status().Update(t.Context(), job)
+				}
+			}
+			expect(t, c.Migrate(term, task, migration), "NoData")
+			expect(t, c.Cancel(t.Context(), task, migration), test.want)
+		})
+	}
+}

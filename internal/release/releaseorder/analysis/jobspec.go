@@ -40,6 +40,7 @@ func NewJob(task releaseorder.Task, name string, spec *v1alpha1.ReleaseJob, name
 	attempt := fmt.Sprintf("%s/%d", key, task.Attempt)
 	id := fmt.Sprintf("%.10x", sha256.Sum256([]byte(attempt)))
 	container := corev1.Container{Name: containerName, Image: spec.Image, Command: spec.Command, Args: spec.Args,
+		Resources: corev1.ResourceRequirements{Requests: spec.Requests, Limits: spec.Limits},
 		Env: clusterjob.Env(labels.Merge(spec.Env, labels.Set{
 			"TRIPOD_RELEASE_ORDER":   task.Order.Namespace + "/" + task.Order.Name,
 			"TRIPOD_APPLICATION":     task.Application.Name,

@@ -16,14 +16,15 @@ import (
 func (a Analyzer) compare(ctx context.Context, task releaseorder.Task, check v1alpha1.ReleaseCheck,
 	updated, stable releaseorder.Pods) (m v1alpha1.Measurement, _ error) {
 	limits := cmp.Or(check.Limits, &v1alpha1.CheckLimits{Max: "0"})
-	got, err := a.sample(ctx, task, check, updated)
+	got, err := a.sample(ctx, task, check, updated, stable)
 	if err != nil {
 		return m, err
 	}
 	m.Value = format(got.value)
 	violation := absoluteViolation(limits, got.value)
 	if violation == "" && len(stable.Selectors) > 0 && (limits.MaxAboveStable != "" || limits.MaxRatioToStable != "") {
-		baseline, err := a.sample(ctx, task, check, stable)
+		task.HadData = false // It describes the updated pods.
+		baseline, err := a.sample(ctx, task, check, stable, releaseorder.Pods{})
 		if err != nil {
 			return m, fmt.Errorf("the stable pods cannot be measured, because %w", err)
 		}

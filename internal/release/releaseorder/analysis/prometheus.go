@@ -108,7 +108,8 @@ func parseQueryResult(resultType string, result json.RawMessage) (float64, error
 	case resultType != "vector" || json.Unmarshal(result, &vector) != nil:
 		return 0, errors.New("returned neither a scalar nor an instant vector. Change the query so that it returns one number")
 	case len(vector) == 0:
-		return 0, errors.New("returned an empty result. Check the query, and that Prometheus scrapes the pods")
+		return 0, errors.New("returned an empty result. Check the query, and that Prometheus scrapes the pods. " +
+			"If it finds them through the DNS name of a Service, that Service needs the annotation " + v1alpha1.AnnotationSkipDrain + "=true")
 	case len(vector) > 1:
 		return 0, fmt.Errorf("returned %d series. Aggregate the query to one number, for example with sum()", len(vector))
 	default:

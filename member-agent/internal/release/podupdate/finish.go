@@ -6,6 +6,10 @@ import (
 	"fmt"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"tripod.dev/tripod/internal/ownership"
 	"tripod.dev/tripod/member-agent/internal/release/podupdate/plan"
 )
 
@@ -67,7 +71,7 @@ func (p *pass) finish(ctx context.Context) error {
 func (p *pass) abandon(ctx context.Context) error {
 	err := removeGates(ctx, p.update, p.cache)
 	if p.workload != nil {
-		err = cmp.Or(err, p.workload.resume(ctx, p.update))
+		err = cmp.Or(err, p.workload.resume(ctx, p.update), p.countIdlePodsAgain(ctx))
 	}
 	if err != nil {
 		return err
@@ -75,8 +79,20 @@ func (p *pass) abandon(ctx context.Context) error {
 	return p.deleteRecord(ctx)
 }
 
+// countIdlePodsAgain returns the pods of an abandoned update to their disruption budgets.
+func (p *pass) countIdlePodsAgain(ctx context.Context) (err error) {
+	for _, object := range p.runningPods() {
+		if p.workload.selector.Matches(labels.Set(object.Labels)) {
+			err = cmp.Or(err, (&pod{object: object}).patch(ctx, p.update, map[string]string{ownership.LabelIdle: ""}, nil, nil))
+		}
+	}
+	return err
+}
+
 func (p *pass) deleteRecord(ctx context.Context) error {
-	err := deleteProbeService(ctx, p.update, p.cache)
+	err := deleteServices(ctx, p.update, p.cache, func(s *corev1.Service) bool {
+		return controllerUID(s) == p.UID && s.Labels[ownership.LabelTemporary] != ""
+	})
 	if err == nil {
 		err = p.store.delete(ctx)
 	}
@@ -90,7 +106,7 @@ func (p *pass) deleteRecord(ctx context.Context) error {
 func unmarkPods(ctx context.Context, u *update, pods []*pod) error {
 	for _, pod := range pods {
 		labels, annotations := pod.metadataFor(plan.Marks{Serving: pod.Serving})
-		annotations[annotationReplaced] = ""
+		annotations[annotationReplaced], labels[ownership.LabelIdle] = "", ""
 		if err := pod.patch(ctx, u, labels, annotations, nil); err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
@@ -12,8 +13,11 @@ import (
 	"k8s.io/utils/ptr"
 
 	"tripod.dev/tripod/member-agent/internal/release/podupdate/plan"
+	"tripod.dev/tripod/member-agent/internal/release/portcheck"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
+
+const portRetryDelay = 500 * time.Millisecond
 
 // observe reads the workload's ReplicaSets, pods and Services from the cache.
 func (p *pass) observe(ctx context.Context) error {
@@ -23,12 +27,9 @@ func (p *pass) observe(ctx context.Context) error {
 	}
 	p.replicaSets = findReplicaSets(p.cache, p.UID)
 	var others []*corev1.Pod
-	for _, object := range list(p.cache, func(o *corev1.Pod) bool {
-		return o.Status.Phase != corev1.PodFailed && o.Status.Phase != corev1.PodSucceeded
-	}) {
+	for _, object := range p.runningPods() {
 		set := slices.IndexFunc(p.replicaSets, func(set *replicaSet) bool { return set.object.UID == controllerUID(object) })
-		switch deadline := object.DeletionTimestamp; {
-		case deadline != nil && !deadline.After(p.now): // The pod's node may be gone.
+		switch {
 		case set >= 0:
 			p.addPod(object, plan.Pod{ReplicaSet: p.replicaSets[set].object.Name, Version: p.replicaSets[set].version})
 		case controllerUID(object) == p.UID && p.Key.Kind == kindStatefulSet:
@@ -39,23 +40,47 @@ func (p *pass) observe(ctx context.Context) error {
 			ordinal, _ := strconv.Atoi(strings.TrimPrefix(object.Name, p.Key.Name+"-"))
 			ordinal -= int(ptr.Deref(w.object.(*appsv1.StatefulSet).Spec.Ordinals, appsv1.StatefulSetOrdinals{}).Start)
 			p.addPod(object, plan.Pod{Version: version, Ordinal: ordinal, Terminating: ordinal < 0 || ordinal >= w.replicas})
-		case deadline == nil && trueCondition(object, corev1.PodReady) != nil && object.Labels[batchv1.JobNameLabel] == "":
+		case object.DeletionTimestamp == nil && trueCondition(object, corev1.PodReady) != nil && object.Labels[batchv1.JobNameLabel] == "":
 			others = append(others, object)
 		}
 	}
+	p.checkPorts(ctx)
 	p.services = findServices(p.cache, &p.record, p.pods, others)
 	p.services.observeEndpoints(p.pods)
-	p.status = &agentv1.PodUpdateStatus{Replicas: int32(w.replicas), Base: podSet(w, p.pods, p.Base.Version)}
+	p.status = &agentv1.PodUpdateStatus{Replicas: int32(w.replicas), Base: podSet(w, p.pods, p.Base.Version), Hosts: w.hosts()}
 	if p.Candidate.Version != "" {
 		p.status.Candidate = podSet(w, p.pods, p.Candidate.Version)
 	}
 	return nil
 }
 
-func (p *pass) addPod(object *corev1.Pod, observed plan.Pod) {
+// runningPods omits a pod whose grace period is over, because its node may be gone.
+func (p *pass) runningPods() []*corev1.Pod {
+	return list(p.cache, func(o *corev1.Pod) bool {
+		return o.Status.Phase != corev1.PodFailed && o.Status.Phase != corev1.PodSucceeded && (o.DeletionTimestamp == nil || o.DeletionTimestamp.After(p.now))
+	})
+}
+
+// checkPorts makes a new pod count as unready until it accepts connections on the ports of its Services.
+func (p *pass) checkPorts(ctx context.Context) {
+	for _, pod := range p.pods {
+		key, desired := [2]string{pod.UID, pod.Version}, pod.Version == p.Base.Version || pod.Version == p.Candidate.Version
+		if !pod.Ready || !desired || pod.Terminating || pod.Serving != "" || pod.Version == p.State.Origin || p.answered[key] {
+			continue
+		}
+		if err := portcheck.Check(ctx, pod.object, p.Desired.Ports); err != nil {
+			pod.Ready, pod.Available, p.refusal = false, false, err.Error()
+			p.recheckIn(portRetryDelay)
+		} else {
+			p.answered[key] = true
+		}
+	}
+}
+
+func (p *pass) addPod(object *corev1.Pod, observed plan.Pod) *pod {
 	observed.UID, observed.Marks = string(object.UID), marksOf(object)
 	restarted := true
-	if object.Annotations[annotationReplaced] != "" {
+	if object.Annotations[annotationReplaced] != "" && p.Retirement == nil {
 		if version := object.Labels[labelVersion]; p.InPlace {
 			observed.Version = version
 		} else if version != observed.Version {
@@ -65,8 +90,9 @@ func (p *pass) addPod(object *corev1.Pod, observed plan.Pod) {
 	}
 	if ready := trueCondition(object, corev1.PodReady); ready != nil && restarted {
 		observed.Ready, observed.Available = true, true
-		if left := readySince(object, ready).Add(p.workload.minReady).Sub(p.now); p.workload.minReady > 0 && left > 0 {
-			observed.Available = false
+		if p.Retirement == nil && p.workload.minReady > 0 {
+			left := readySince(object, ready).Add(p.workload.minReady).Sub(p.now)
+			observed.Available = left <= 0
 			p.recheckIn(left)
 		}
 	}
@@ -76,6 +102,7 @@ func (p *pass) addPod(object *corev1.Pod, observed plan.Pod) {
 		p.recheckIn(object.DeletionTimestamp.Sub(p.now))
 	}
 	p.pods = append(p.pods, &pod{Pod: observed, object: object})
+	return p.pods[len(p.pods)-1]
 }
 
 func podSet(w *workload, pods []*pod, version string) *agentv1.PodSet {
@@ -83,6 +110,9 @@ func podSet(w *workload, pods []*pod, version string) *agentv1.PodSet {
 	for _, pod := range pods {
 		if pod.Version == version && pod.Available && !pod.Terminating {
 			set.Ready++
+			if host := HostOf(pod.object); host != "" {
+				set.Hosts = append(set.Hosts, host)
+			}
 		}
 	}
 	return set

@@ -25,6 +25,8 @@ type pass struct {
 	pods        []*pod
 
 	status *agentv1.PodUpdateStatus
+	// refusal describes a new pod that is ready but does not accept connections.
+	refusal string
 	// result is nil if the previous result still holds.
 	result       *Result
 	recheckAfter time.Duration
@@ -36,7 +38,14 @@ func (p *pass) run(ctx context.Context, request *Request) error {
 	if err := p.store.refresh(ctx, &p.record); err != nil || !p.cache.includes(p.written) {
 		return err // The event that brings the cache up to date causes another pass.
 	}
-	if p.workload = findWorkload(p.cache, &p.record); p.workload == nil || !p.managed(p.workload.object) || p.observeWithdrawal() {
+	p.workload = findWorkload(p.cache, &p.record)
+	if p.Retirement == nil && p.workload != nil && request != nil && request.Update.GetRetire() && !p.config.Withdrawn(p.Key) {
+		p.Retirement = &retirement{}
+	}
+	if p.Retirement != nil && (p.workload == nil || p.managed(p.workload.object)) {
+		return p.retire(ctx, request)
+	}
+	if p.workload == nil || !p.managed(p.workload.object) || p.observeWithdrawal() {
 		return p.abandon(ctx)
 	}
 	// While the new pods cannot start, the update continues to scale the workload and to put its pods into service.
@@ -57,7 +66,7 @@ func (p *pass) run(ctx context.Context, request *Request) error {
 	var err error
 	switch {
 	case p.Prepared:
-		p.setStuck(cmp.Or(p.services.problem, next.Stuck, p.replicaSets.failure()))
+		p.setStuck(cmp.Or(p.services.problem, next.Stuck, p.replicaSets.failure(), p.refusal))
 		err = p.execute(ctx, next, blocked)
 	case rejected == nil && p.replacesNoPod():
 		err = p.finish(ctx)
@@ -130,7 +139,7 @@ func (p *pass) execute(ctx context.Context, next plan.Plan, blocked bool) error 
 	if err := p.replicaSets.scale(ctx, p.update, p.workload, next.Scale); err != nil {
 		return err
 	}
-	if err := replacePods(ctx, p.update, p.pods, next.Replace); err != nil || !next.Done {
+	if err := cmp.Or(replacePods(ctx, p.update, p.pods, next.Replace), p.exposeToMonitoring(ctx)); err != nil || !next.Done {
 		return err
 	}
 	return p.awaitAdoption(ctx)

@@ -19,6 +19,8 @@ import (
 type pod struct {
 	plan.Pod
 	object *corev1.Pod
+	// keepsVersion means that Version is not the pod's own, and must not be written to its label.
+	keepsVersion bool
 }
 
 func podsByUID(pods []*pod) map[string]*pod {
@@ -71,8 +73,13 @@ func (p *pod) metadataFor(marks plan.Marks) (labels, annotations map[string]stri
 	for _, pool := range marks.Pools {
 		labels[split.LabelPrefixPool+pool] = "true"
 	}
-	if p.Ready { // An earlier write would compete with the scheduler and the kubelet.
+	if p.Ready && !p.keepsVersion { // An earlier write would compete with the scheduler and the kubelet.
 		labels[labelVersion] = p.Version
+	}
+	if marks.Serving == plan.Serving {
+		labels[ownership.LabelIdle] = ""
+	} else if trueCondition(p.object, corev1.PodReady) != nil {
+		labels[ownership.LabelIdle] = "true"
 	}
 	if marks.Draining {
 		annotations[corev1.PodDeletionCost] = ownership.DrainingCost

@@ -22,13 +22,20 @@ func (p *pass) prepare(ctx context.Context, blocked bool) error {
 	if !p.Held {
 		p.Held, p.Strategy, p.State.Origin = true, p.workload.undeclaredStrategy(p.Key.Kind), versionOf(p.workload.template)
 	}
+	return p.gateServices(ctx, p.workload.labelSelector.MatchLabels)
+}
+
+// gateServices labels the pods as serving, gates the Services, and sets Prepared when that has taken effect. All pods have podLabels.
+func (p *pass) gateServices(ctx context.Context, podLabels map[string]string) error {
 	pods := slices.DeleteFunc(slices.Clone(p.pods), func(pod *pod) bool { return pod.Terminating })
 	p.LabelsPending = p.LabelsPending || slices.ContainsFunc(pods, func(pod *pod) bool { return pod.Serving != plan.Serving })
 	if err := p.save(ctx); err != nil {
 		return err
 	}
-	if err := p.workload.hold(ctx, p.update); err != nil {
-		return err
+	if p.Held {
+		if err := p.workload.hold(ctx, p.update); err != nil {
+			return err
+		}
 	}
 	for _, pod := range pods {
 		if err := pod.mark(ctx, p.update, plan.Marks{Serving: plan.Serving}); err != nil {
@@ -36,7 +43,7 @@ func (p *pass) prepare(ctx context.Context, blocked bool) error {
 		}
 	}
 	if p.LabelsPending && len(p.services.toGate) > 0 {
-		if seen, err := p.awaitLabels(ctx, pods); !seen {
+		if seen, err := p.awaitLabels(ctx, pods, podLabels); !seen {
 			return err
 		}
 	}
@@ -45,7 +52,7 @@ func (p *pass) prepare(ctx context.Context, blocked bool) error {
 		return err
 	}
 	p.Prepared, p.again = true, true
-	return deleteProbeService(ctx, p.update, p.cache)
+	return deleteServices(ctx, p.update, p.cache, p.isProbeService)
 }
 
 func (r *record) probeServiceName() string { return "tripod-pod-update-" + r.State.ID }
@@ -56,9 +63,9 @@ func (r *record) isProbeService(s *corev1.Service) bool {
 
 // awaitLabels reports whether a temporary Service that selects the serving label lists the ready pods. The EndpointSlice
 // controller caches pods and Services separately. If it saw a gate before the labels, it would empty the gated Service.
-func (p *pass) awaitLabels(ctx context.Context, pods []*pod) (bool, error) {
+func (p *pass) awaitLabels(ctx context.Context, pods []*pod, podLabels map[string]string) (bool, error) {
 	if len(list(p.cache, p.isProbeService)) == 0 {
-		selector := labels.Merge(p.workload.labelSelector.MatchLabels, labels.Set{split.LabelServing: plan.Serving})
+		selector := labels.Merge(podLabels, labels.Set{split.LabelServing: plan.Serving})
 		created, err := p.config.Client.CoreV1().Services(p.Key.Namespace).Create(ctx, &corev1.Service{
 			ObjectMeta: p.temporaryMeta(p.probeServiceName()), Spec: corev1.ServiceSpec{ClusterIP: corev1.ClusterIPNone, Selector: selector},
 		}, metav1.CreateOptions{})
@@ -71,9 +78,11 @@ func (p *pass) awaitLabels(ctx context.Context, pods []*pod) (bool, error) {
 	return !slices.ContainsFunc(pods, func(pod *pod) bool { return pod.Ready && !listed[pod.UID] }), nil
 }
 
-func deleteProbeService(ctx context.Context, u *update, c *namespaceCache) error {
-	if len(list(c, u.isProbeService)) == 0 {
-		return nil
+func deleteServices(ctx context.Context, u *update, c *namespaceCache, matches func(*corev1.Service) bool) error {
+	for _, service := range list(c, matches) {
+		if err := u.config.Client.CoreV1().Services(u.Key.Namespace).Delete(ctx, service.Name, metav1.DeleteOptions{}); client.IgnoreNotFound(err) != nil {
+			return err
+		}
 	}
-	return client.IgnoreNotFound(u.config.Client.CoreV1().Services(u.Key.Namespace).Delete(ctx, u.probeServiceName(), metav1.DeleteOptions{}))
+	return nil
 }

@@ -47,6 +47,8 @@ type record struct {
 	State    plan.State `json:"state"`
 	// Withdrawal is set while the hub does not place the workload, or the namespace has opted out.
 	Withdrawal *withdrawal `json:"withdrawal,omitempty"`
+	// Retirement is set while the pods are drained because the hub will delete the workload.
+	Retirement *retirement `json:"retirement,omitempty"`
 }
 
 // recordStore keeps one record in a Secret, because a manifest may contain credentials.

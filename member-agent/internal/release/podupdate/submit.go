@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -62,7 +63,7 @@ func (c *Controller) Submit(ctx context.Context, key Key, request *Request) (res
 			return // The update of a deleted workload with this name ends first.
 		}
 		if last := e.request; last == nil || last.MissingDependency != request.MissingDependency || !proto.Equal(last.Update, request.Update) ||
-			!reflect.DeepEqual(last.Manifest, request.Manifest) {
+			!reflect.DeepEqual(last.Manifest, request.Manifest) || !slices.Equal(last.Ports, request.Ports) {
 			e.request, e.manifest, e.result = request, request.Manifest, nil
 			c.queue.Add(key)
 		}
@@ -88,7 +89,7 @@ func (c *Controller) Start(ctx context.Context, key Key, request *Request, live 
 			return nil, nil
 		}
 		// If the dry run fails, the update reports that, and still applies the replica count.
-		if base, err := resolve(ctx, c.config, request.Manifest); err == nil {
+		if base, err := resolve(ctx, c.config, request.Manifest); err == nil && !request.Update.GetRetire() {
 			if r.Base = base; base.Version == r.State.Origin {
 				return nil, nil
 			}
@@ -109,5 +110,8 @@ func SteadyStatus(live *unstructured.Unstructured) *agentv1.PodUpdateStatus {
 		return nil
 	}
 	base := &agentv1.PodSet{Selector: w.selector.String(), Ready: min(w.status.available, w.status.updated)}
-	return &agentv1.PodUpdateStatus{Replicas: int32(w.replicas), Base: base}
+	if int(w.status.updated) == w.replicas {
+		base.Hosts = w.hosts()
+	}
+	return &agentv1.PodUpdateStatus{Replicas: int32(w.replicas), Base: base, Hosts: w.hosts()}
 }

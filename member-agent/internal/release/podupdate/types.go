@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/release/portcheck"
 	"tripod.dev/tripod/member-agent/internal/release/split"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -63,6 +64,8 @@ type Request struct {
 	Update *agentv1.PodUpdate
 	// MissingDependency names an object that must be applied before pods start.
 	MissingDependency string
+	// Ports are those on which a new pod must accept connections before it receives requests.
+	Ports []portcheck.Port
 }
 
 // Result is the progress toward a Request.
@@ -81,13 +84,14 @@ type desired struct {
 	Policy    v1alpha1.PodUpdatePolicy   `json:"policy"`
 	Share     v1alpha1.CandidateRevision `json:"share"`
 	Candidate map[string]any             `json:"candidate,omitempty"`
+	Ports     []portcheck.Port           `json:"ports,omitempty"`
 }
 
 func (r *Request) decode(policy v1alpha1.PodUpdatePolicy) (desired, error) {
 	if r.Update == nil {
 		return desired{Manifest: r.Manifest, Policy: policy}, nil
 	}
-	d := desired{Manifest: r.Manifest}
+	d := desired{Manifest: r.Manifest, Ports: r.Ports}
 	err := json.Unmarshal(r.Update.GetPolicy(), &d.Policy)
 	if len(r.Update.GetCandidate()) > 0 {
 		err = errors.Join(err, json.Unmarshal(r.Update.GetCandidate(), &d.Share), json.Unmarshal(r.Update.GetCandidateTemplate(), &d.Candidate))

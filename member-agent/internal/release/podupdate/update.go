@@ -30,6 +30,8 @@ type update struct {
 	// provenID is the last proven Split. It stays proven while other changes of the routes await their proof.
 	provenID string
 	resync   resync
+	// answered holds the UIDs and versions of the new pods that have accepted connections.
+	answered map[[2]string]bool
 	// recorded holds the reasons of the Events that have been written.
 	recorded map[string]bool
 }
@@ -37,7 +39,7 @@ type update struct {
 func newUpdate(config Config, r record) *update {
 	return &update{
 		record: r, config: config, store: recordStore{secrets: config.Client.CoreV1().Secrets(config.Namespace)},
-		written: map[reflect.Type]string{}, revisions: map[string]string{}, recorded: map[string]bool{},
+		written: map[reflect.Type]string{}, revisions: map[string]string{}, recorded: map[string]bool{}, answered: map[[2]string]bool{},
 	}
 }
 

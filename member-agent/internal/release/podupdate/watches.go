@@ -84,9 +84,12 @@ func dropUnusedFields(object any) (any, error) {
 	switch o := object.(type) {
 	case *corev1.Pod:
 		for i, c := range o.Spec.Containers {
-			o.Spec.Containers[i] = corev1.Container{Name: c.Name, Image: c.Image}
+			o.Spec.Containers[i] = corev1.Container{Name: c.Name, Image: c.Image, Ports: c.Ports}
 		}
-		o.ManagedFields, o.Spec = nil, corev1.PodSpec{Containers: o.Spec.Containers, ReadinessGates: o.Spec.ReadinessGates}
+		for i, c := range o.Spec.InitContainers {
+			o.Spec.InitContainers[i] = corev1.Container{Ports: c.Ports}
+		}
+		o.ManagedFields, o.Spec = nil, corev1.PodSpec{Containers: o.Spec.Containers, InitContainers: o.Spec.InitContainers, ReadinessGates: o.Spec.ReadinessGates}
 	case *appsv1.ReplicaSet:
 		o.ManagedFields = nil
 	case *discoveryv1.EndpointSlice:

@@ -38,7 +38,7 @@ func Advance(o *v1alpha1.ReleaseOrder, in Input, timers *Timers) Outcome {
 		}
 	}
 	switch unapproved := missingApprovalStage(o, e.apps); {
-	case o.Status.RollbackStartedAt != nil:
+	case o.Status.Phase == v1alpha1.ReleaseRollingBack:
 		e.continueRollback()
 	case o.Status.RejectedBy != "":
 		e.stop(because(v1alpha1.ReasonApprovalRejected, "%s", currentStep(o).Message))
@@ -168,7 +168,7 @@ func (e *evaluation) finish(phase v1alpha1.ReleasePhase, why *cause) {
 	switch {
 	case e.apps.copied():
 		e.setPhase(phase, why)
-	case e.status.RollbackStartedAt == nil:
+	case e.status.Phase != v1alpha1.ReleaseRollingBack:
 		e.show(working("the order ends when its Placements have sent the last changes to the clusters. If this persists, check their conditions"))
 	}
 }

@@ -50,11 +50,16 @@ func (apps applications) named(name string) *application {
 // be deleted, so they could not read either later.
 func (apps applications) copied() bool {
 	return !slices.ContainsFunc(apps, func(a *application) bool {
-		if a.reserved && release.LacksRejection(a.Placement.Status.Release, a.order) {
+		if a.reserved && (release.LacksRejection(a.Placement.Status.Release, a.order) || a.keepsCancelledMinimum()) {
 			return true
 		}
 		return a.status != nil && slices.ContainsFunc(a.Clusters, func(c Cluster) bool { return !a.copied(c) })
 	})
+}
+
+// keepsCancelledMinimum reports whether the Placement still refuses older revisions because of a withdrawn point of no return.
+func (a *application) keepsCancelledMinimum() bool {
+	return a.status != nil && a.status.InitialMinRevision != nil && a.Placement.Status.Release.MinRevision > max(*a.status.InitialMinRevision, a.status.MinRevision)
 }
 
 func (a *application) key() types.NamespacedName { return releaseorder.PlacementOf(a.order, a.spec) }
@@ -159,7 +164,7 @@ func (a *application) syncClusters() {
 		// The order's own revision may not be approved yet, so the cluster starts with the oldest compatible one.
 		oldest := max(a.status.StableRevision, a.status.MinRevision, a.Placement.Status.Release.MinRevision)
 		a.status.Initial = append(a.status.Initial, v1alpha1.ClusterRevision{Cluster: c.Name, Revision: oldest})
-		if a.order.Status.RollbackStartedAt == nil {
+		if a.order.Status.Phase != v1alpha1.ReleaseRollingBack {
 			a.addToSteps(c)
 		}
 	}
@@ -171,6 +176,9 @@ func (a *application) describeClusters() {
 	for _, c := range a.Clusters {
 		status := v1alpha1.ReleaseClusterStatus{
 			ClusterRevision: a.assignment(c.Name), State: v1alpha1.ReleaseClusterReady, Replicas: c.Replicas, UpdatedPods: a.updatedPods(c).Ready,
+		}
+		if len(c.Hosts) > 0 {
+			status.Hosts = &v1alpha1.ReleaseHosts{Names: c.Hosts, Updated: a.updatedPods(c).Hosts}
 		}
 		switch health := a.health(c); {
 		case health.Unavailable != "":

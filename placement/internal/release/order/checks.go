@@ -4,10 +4,16 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
+
+	"k8s.io/utils/ptr"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/release/releaseorder"
 )
+
+// defaultNoDataSeconds is not in the schema, where it would change the digests of existing orders.
+const defaultNoDataSeconds = 300
 
 // series is one check of one application in one cluster.
 type series struct {
@@ -71,7 +77,24 @@ func (s series) add(m v1alpha1.Measurement) {
 	default:
 		s.Successes = 0
 	}
-	s.Last = &m
+	if s.Last = &m; m.Result == v1alpha1.MeasurementNoData {
+		s.NoDataSince = cmp.Or(s.NoDataSince, &m.At)
+	} else {
+		s.NoDataSince = nil
+	}
+}
+
+func (s series) noDataSeconds() int32 { return cmp.Or(s.check.NoDataSeconds, defaultNoDataSeconds) }
+
+// exposesUnmeasuredCanary reports whether a canary has received ordinary requests for too long without a measurement.
+// A canary that gets only requests with a header, or none, can wait for its testers.
+func (s series) exposesUnmeasuredCanary() bool {
+	canary := stageOf(s.app.order, stepNamed(s.app.order, s.Step)).Canary
+	if canary == nil || !s.lacksData() || s.NoDataSince == nil {
+		return false
+	}
+	exposed := ptr.Deref(canary.TrafficPercent, 0) > 0 || canary.TrafficPercent == nil && canary.Header == nil
+	return exposed && s.Last.At.Sub(s.NoDataSince.Time) >= time.Duration(s.noDataSeconds())*time.Second
 }
 
 // analysis evaluates status.checks.
@@ -106,6 +129,9 @@ func (x analysis) syncSeries() {
 					continue
 				}
 				status, exists := existing[TaskKey{Step: step.Name, Check: check.Name, Cluster: c.Name}]
+				if c.Unavailable != "" { // Nothing is measured during an outage.
+					status.NoDataSince = nil
+				}
 				if exists || c.Unavailable == "" && a.health(c).Unhealthy == "" {
 					status.Name, status.Application, status.Cluster, status.Step = check.Name, a.spec.Name, c.Name, step.Name
 					x.status.Checks = append(x.status.Checks, status)
@@ -128,6 +154,12 @@ func (x analysis) failure() *cause {
 			c.measured = s.ReleaseCheckStatus
 			return c
 		}
+	}
+	if all := x.blocking(series.exposesUnmeasuredCanary); len(all) > 0 && x.status.PointOfNoReturn == "" {
+		c := because(v1alpha1.ReasonAnalysisNoData, "%s has had no data for %d seconds while the canary received requests%s",
+			all[0], all[0].noDataSeconds(), detail(all[0].Last.Message))
+		c.measured = all[0].ReleaseCheckStatus
+		return c
 	}
 	return nil
 }

@@ -58,6 +58,8 @@ type Cluster struct {
 	Replicas        int32
 	Base, Candidate Pods
 	Unreported      bool
+	// Hosts names the hosts that the pods of those workloads represent.
+	Hosts []string
 
 	// Refusal says why the cluster cannot get the revision. It and the following fields are needed only for planning.
 	Refusal error
@@ -69,6 +71,8 @@ type Cluster struct {
 type Pods struct {
 	Selectors []string
 	Ready     int32
+	// Hosts names the hosts that the ready pods represent.
+	Hosts []string
 }
 
 // Timers measure the current step. They exist only in the leader's memory, so a new leader never counts time that it
@@ -76,8 +80,9 @@ type Pods struct {
 type Timers struct {
 	step string
 	// deadlines corresponds to spec.applications.
-	deadlines    []release.Deadline
-	soakingSince time.Time
+	deadlines       []release.Deadline
+	soakingSince    time.Time
+	cancellingSince time.Time
 }
 
 // Outcome is the result of Advance besides the status.

@@ -12,7 +12,7 @@ const reasonMigrationBlocked = "MigrationBlocked"
 // MigrationIsNext reports whether the next call of Advance may choose the cluster of a migration.
 func MigrationIsNext(o *v1alpha1.ReleaseOrder) bool {
 	next := find(o.Status.Steps, func(step v1alpha1.ReleaseStep) bool { return step.Phase == v1alpha1.ReleasePending })
-	return o.Status.RollbackStartedAt == nil && (isMigration(currentStep(o)) || isMigration(next))
+	return o.Status.Phase != v1alpha1.ReleaseRollingBack && (isMigration(currentStep(o)) || isMigration(next))
 }
 
 func isMigration(step *v1alpha1.ReleaseStep) bool {

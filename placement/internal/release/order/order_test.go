@@ -291,3 +291,40 @@ func TestANewApprovalRequirementStopsOnlyOrdersThatChangedNothing(t *testing.T) 
 		w.reach(t, want)
 	}
 }
+
+func TestAnUnmeasuredCanaryIsRolledBackOnlyIfItGetsOrdinaryRequests(t *testing.T) {
+	for canary, want := range map[string]string{
+		"{}": "Failed", "{trafficPercent: 10}": "Failed", "{trafficPercent: 0}": "Paused", "{header: {name: x-beta, value: 'y'}}": "Paused",
+	} {
+		w := newWorld("{applications: [{name: web, revision: 2}], stages: [{name: beta, canary: " + canary + "}], checks: [{name: http, http: {port: 80}}]}")
+		w.unattended, w.noDataUntil = true, forever
+		w.reach(t, "AnalysisNoData")
+		if w.runUntil(w.settled); w.tick < defaultNoDataSeconds {
+			t.Errorf("the canary %s ended after %d seconds", canary, w.tick)
+		}
+		expect(t, string(w.status().Phase)+" "+w.status().Reason, want+" AnalysisNoData")
+	}
+}
+
+func TestAnAbortWithdrawsAPointOfNoReturnOnlyIfItsJobNeverRan(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*world)
+		want   string
+	}{
+		"the Job is blocked":  {func(*world) {}, "0"},
+		"the Job has started": {func(w *world) { w.migrated = true }, "2"},
+		"the cluster is lost": {func(w *world) { w.cluster("n1").lostUntil = forever }, "2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld("{applications: [{name: web, revision: 2, migrations: [{name: drop, compatibility: PointOfNoReturn, job: {image: i}}]}]}")
+			w.noDataUntil = forever
+			w.runUntil(func() bool { return len(w.orders[0].results) > 0 })
+			expect(t, w.placementOf("web").latest().Status.Release.MinRevision, "2")
+			c.change(w)
+			w.setState(v1alpha1.ControlAborted)
+			w.reach(t, "Aborted")
+			w.runUntil(w.settled)
+			expect(t, w.placementOf("web").latest().Status.Release.MinRevision, c.want)
+		})
+	}
+}

@@ -25,6 +25,7 @@ func plan(o *v1alpha1.ReleaseOrder, apps applications) error {
 		a.status = &o.Status.Applications[i]
 		*a.status = v1alpha1.ReleaseApplicationStatus{
 			Name: a.spec.Name, Cell: a.Cell, StableRevision: current.StableRevision, Initial: slices.Clone(current.Clusters),
+			InitialMinRevision: new(current.MinRevision),
 		}
 	}
 	for _, stage := range releaseorder.Stages(o) {

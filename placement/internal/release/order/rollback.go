@@ -6,29 +6,54 @@ import (
 	"slices"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/release/revision"
 )
 
-// stop starts the rollback. It ends the order instead if there is nothing to roll back, or after a point of no return.
+// stop starts the rollback, and the cancellation of a migration that has not started. It ends the order instead if
+// there is nothing to undo, or after a point of no return.
 func (e *evaluation) stop(why *cause) {
 	step := currentStep(e.order)
 	running := step != nil && step.Phase == v1alpha1.ReleaseProgressing
-	if running && isMigration(step) {
+	cancels := running && isMigration(step) && step.ReadyAt == nil
+	if running && isMigration(step) && !cancels {
 		why.message += fmt.Sprintf(". The Job of migration %s may still be running in cluster %s", step.Migration, step.Clusters[0])
 	}
-	if e.status.PointOfNoReturn != "" {
-		why.message += fmt.Sprintf(". Nothing was rolled back, because step %s is a point of no return", e.status.PointOfNoReturn)
+	if cancels {
+		step.Message = ""
+		e.setStep(step, v1alpha1.ReleaseCancelling, "the order was stopped, and the hub is cancelling the migration's Job")
 	}
-	rollsBack := e.status.PointOfNoReturn == "" && lastInEffect(e.order) != nil
-	if rollsBack {
-		e.status.RollbackStartedAt = e.timestamp()
+	rollsBack := e.canRollBack()
+	if rollsBack || cancels {
 		e.setPhase(v1alpha1.ReleaseRollingBack, why)
-		e.rollBackNext()
 	} else {
-		e.finish(finalPhase(why.reason), why)
+		e.finish(finalPhase(why.reason), e.withOutcome(why))
+	}
+	if rollsBack {
+		e.rollBackNext()
 	}
 	if running && step.Phase == v1alpha1.ReleaseProgressing && (rollsBack || e.status.Finished()) {
 		e.setStep(step, v1alpha1.ReleaseAborted, "the order was stopped during this step")
 	}
+}
+
+func (e *evaluation) canRollBack() bool {
+	return e.status.PointOfNoReturn == "" && lastInEffect(e.order) != nil
+}
+
+// withOutcome adds to the cause of a stop what the clusters are left with.
+func (e *evaluation) withOutcome(why *cause) *cause {
+	switch {
+	case e.status.PointOfNoReturn != "":
+		why.message += fmt.Sprintf(". Nothing was rolled back, because step %s is a point of no return", e.status.PointOfNoReturn)
+	case e.status.RollbackStartedAt != nil:
+		why.message += ". The release was rolled back"
+		for _, a := range e.apps {
+			if a.reserved && slices.ContainsFunc(a.updates(), started) && len(a.Placement.Status.Release.RestoredSecrets) > 0 {
+				why.message += fmt.Sprintf(". In application %s, %s", a.spec.Name, revision.SecretsWarning(a.Placement.Status.Release.RestoredSecrets))
+			}
+		}
+	}
+	return why
 }
 
 func finalPhase(reason string) v1alpha1.ReleasePhase {
@@ -51,7 +76,7 @@ func lastInEffect(o *v1alpha1.ReleaseOrder) *v1alpha1.ReleaseStep {
 // clusters are thereby all restored.
 func (e *evaluation) rollBackNext() {
 	last := lastInEffect(e.order)
-	e.status.CurrentStep = last.Name
+	e.status.CurrentStep, e.status.RollbackStartedAt = last.Name, cmp.Or(e.status.RollbackStartedAt, e.timestamp())
 	for i := range slices.Backward(e.status.Steps) {
 		step := &e.status.Steps[i]
 		if !inEffect(step) {
@@ -71,14 +96,20 @@ func (e *evaluation) rollBackNext() {
 
 // continueRollback keeps the reason and the message of the verdict.
 func (e *evaluation) continueRollback() {
+	if step := cancelling(e.order); step != nil {
+		e.continueCancellation(step)
+	}
 	if !e.completeRollbacks() {
 		return
 	}
-	if lastInEffect(e.order) != nil {
+	if e.canRollBack() {
 		e.rollBackNext()
 		return
 	}
-	why := because(e.status.Reason, "%s. The release was rolled back", e.status.Message)
+	if cancelling(e.order) != nil {
+		return
+	}
+	why := e.withOutcome(because(e.status.Reason, "%s", e.status.Message))
 	if step := find(e.status.Steps, func(step v1alpha1.ReleaseStep) bool { return step.RolledBackAt != nil && step.Message != "" }); step != nil {
 		why = because(v1alpha1.ReasonRollbackIncomplete, "%s. The rollback began because %s", step.Message, e.status.Message)
 	}

@@ -61,9 +61,12 @@ func (w *world) checkWrite(before, next *v1alpha1.ReleaseOrder) {
 	}
 	w.require(complete || next.Status.Phase != v1alpha1.ReleaseSucceeded, "R1: the order succeeded with an incomplete step")
 	if before.Status.PointOfNoReturn != "" {
-		w.require(next.Status.RollbackStartedAt == nil, "R5: the order rolled back after a point of no return")
+		w.require(next.Status.RollbackStartedAt == nil || !w.migrated, "R5: the order rolled back after a point of no return")
 	} else if before.Spec.Control.State == v1alpha1.ControlAborted && lastInEffect(before) != nil {
 		w.require(next.Status.RollbackStartedAt != nil, "R3: the rollback was delayed")
+	}
+	if before.Status.PointOfNoReturn != "" && w.migrated {
+		w.require(next.Status.PointOfNoReturn != "", "R5: the order withdrew a point of no return whose Job had run")
 	}
 	for _, other := range w.orders {
 		if o := other.latest(); o.UID != next.UID && next.Status.StartedAt != nil && !next.Status.Finished() {

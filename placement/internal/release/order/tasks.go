@@ -11,6 +11,8 @@ import (
 type TaskKey struct {
 	Step, Check, Cluster string
 	Attempt              int32
+	// Cancel is true for the task that keeps a migration from starting.
+	Cancel bool
 }
 
 // Task is a check or a migration that should run. It has either Check or Migration.
@@ -23,6 +25,8 @@ type Task struct {
 
 	Check           *v1alpha1.ReleaseCheck
 	Updated, Stable releaseorder.Pods
+	// HadData is true if the check's last measurement had a result.
+	HadData bool
 	// NotBefore is the end of the check's initial delay.
 	NotBefore time.Time
 }
@@ -38,7 +42,11 @@ type Result struct {
 
 // Tasks returns what should run for a committed order.
 func Tasks(o *v1alpha1.ReleaseOrder, observed []Application) (tasks []Task) {
-	if o.Status.Finished() || o.Status.RollbackStartedAt != nil || o.Status.RejectedBy != "" || o.Spec.Control.State == v1alpha1.ControlAborted {
+	if step := cancelling(o); step != nil {
+		a := applicationsOf(o, observed).named(step.Application)
+		return []Task{{Key: cancelKey(step), Application: a.spec, Migration: migrationOf(a, step)}}
+	}
+	if o.Status.Finished() || o.Status.Phase == v1alpha1.ReleaseRollingBack || o.Status.RejectedBy != "" || o.Spec.Control.State == v1alpha1.ControlAborted {
 		return nil
 	}
 	apps := applicationsOf(o, observed)
@@ -53,7 +61,7 @@ func Tasks(o *v1alpha1.ReleaseOrder, observed []Application) (tasks []Task) {
 			continue
 		}
 		tasks = append(tasks, Task{
-			Key: s.key(), Application: s.app.spec, Check: s.check,
+			Key: s.key(), Application: s.app.spec, Check: s.check, HadData: s.Last != nil && s.Last.Result != v1alpha1.MeasurementNoData,
 			Updated: releaseorder.Pods{Cluster: s.Cluster, Selectors: s.app.updatedPods(*s.cluster).Selectors}, Stable: s.stablePods(),
 			NotBefore: stepNamed(o, s.Step).ReadyAt.Add(time.Duration(s.check.InitialDelaySeconds) * time.Second),
 		})

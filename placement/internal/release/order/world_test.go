@@ -78,6 +78,8 @@ type world struct {
 	frozenUntil, noDataUntil, checkFailsUntil, migrationFailsUntil, pausedUntil int
 	// unhealthy is a revision whose pods never become ready.
 	unhealthy int64
+	// migrated is true once a migration's Job has run.
+	migrated bool
 	// unattended is true if no user approves or resumes.
 	unattended bool
 	// beforeWrite reports whether a write of an order reaches the store.
@@ -208,10 +210,10 @@ func (w *world) observe(p *v1alpha1.Placement) Application {
 		actual := w.cluster(assigned.Cluster)
 		c := Cluster{
 			Cluster: release.Cluster{Name: assigned.Cluster, Center: actual.center}, Site: placement.Cluster{Name: assigned.Cluster, Center: actual.center},
-			Assigned: assigned, Replicas: 2, Base: Pods{[]string{fmt.Sprint("v", assigned.Revision)}, 2}, ChangesPods: true, HasGateway: true,
+			Assigned: assigned, Replicas: 2, Base: Pods{Selectors: []string{fmt.Sprint("v", assigned.Revision)}, Ready: 2}, ChangesPods: true, HasGateway: true,
 		}
 		if assigned.Candidate != nil {
-			c.Candidate = Pods{[]string{fmt.Sprint("v", assigned.Candidate.Revision)}, 1}
+			c.Candidate = Pods{Selectors: []string{fmt.Sprint("v", assigned.Candidate.Revision)}, Ready: 1}
 		}
 		switch {
 		case w.tick < actual.lostUntil:
@@ -257,6 +259,16 @@ func (w *world) reconcileOrder(s *simulatedOrder) {
 }
 
 func (w *world) runTask(task Task) v1alpha1.MeasurementResult {
+	if task.Key.Cancel {
+		switch {
+		case w.tick < w.cluster(task.Key.Cluster).lostUntil:
+			return v1alpha1.MeasurementNoData
+		case w.migrated:
+			return v1alpha1.MeasurementFailed
+		}
+		return v1alpha1.MeasurementPassed
+	}
+	w.migrated = w.migrated || task.Migration != nil && w.tick >= w.noDataUntil
 	if task.Migration != nil && task.Migration.Compatibility == v1alpha1.MigrationPointOfNoReturn {
 		w.require(w.placementOf(task.Application.Name).latest().Status.Release.MinRevision > 0, "R5: the Job ran before the point of no return was committed")
 	}

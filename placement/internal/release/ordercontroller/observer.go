@@ -103,7 +103,7 @@ func (b *observer) observeCluster(o *v1alpha1.ReleaseOrder, p *v1alpha1.Placemen
 		case status == nil || needsCandidate && status.GetCandidate() == nil:
 			c.Unhealthy, c.Unreported = cmp.Or(c.Unhealthy, "The cluster has not reported the pods of the new revision"), true
 		default:
-			c.Replicas += status.GetReplicas()
+			c.Replicas, c.Hosts = c.Replicas+status.GetReplicas(), slices.Sorted(slices.Values(append(c.Hosts, status.GetHosts()...)))
 			addPods(&c.Base, status.GetBase())
 			addPods(&c.Candidate, status.GetCandidate())
 		}
@@ -115,6 +115,7 @@ func addPods(pods *order.Pods, set *agentv1.PodSet) {
 	if set.GetSelector() != "" {
 		pods.Selectors, pods.Ready = append(pods.Selectors, set.GetSelector()), pods.Ready+set.GetReady()
 		slices.Sort(pods.Selectors)
+		pods.Hosts = slices.Sorted(slices.Values(append(pods.Hosts, set.GetHosts()...)))
 	}
 }
 

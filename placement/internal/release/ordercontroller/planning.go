@@ -47,7 +47,7 @@ func (b *observer) addPlanningInput(ctx context.Context, o *v1alpha1.ReleaseOrde
 		if cluster == nil {
 			return fmt.Errorf("Placement %s/%s still lists cluster %s, which does not exist", p.Namespace, p.Name, c.Name)
 		}
-		c.Refusal = cmp.Or(unapproved, releaseorder.CheckAgent(cluster), change.Check(p.Spec.Release.Pods.Method))
+		c.Refusal = cmp.Or(unapproved, releaseorder.CheckAgent(cluster), change.Check(*p.Spec.Release, services.Items))
 		c.HasGateway = slices.ContainsFunc(services.Items, func(g v1alpha1.GlobalService) bool { return b.routesTo(&g, c.Name, change) })
 	}
 	return nil

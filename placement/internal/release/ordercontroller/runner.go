@@ -107,11 +107,16 @@ func (r *runner) startIfDue(ctx context.Context, o *v1alpha1.ReleaseOrder, task 
 }
 
 func (r *runner) call(ctx context.Context, o *v1alpha1.ReleaseOrder, task order.Task) v1alpha1.Measurement {
+	subject := releaseorder.Task{
+		Order: o, Application: task.Application, Step: task.Key.Step, Cluster: task.Key.Cluster, Attempt: task.Key.Attempt, HadData: task.HadData,
+	}
+	if task.Key.Cancel { // It starts no image, and must work although a policy refuses one.
+		return r.config.Analyzer.Cancel(ctx, subject, *task.Migration)
+	}
 	task, err := r.pinJobImage(o, task)
 	if err != nil {
 		return v1alpha1.Measurement{Result: v1alpha1.MeasurementNoData, Message: err.Error()}
 	}
-	subject := releaseorder.Task{Order: o, Application: task.Application, Step: task.Key.Step, Cluster: task.Key.Cluster, Attempt: task.Key.Attempt}
 	if task.Migration != nil {
 		subject.HasRun, subject.OnRunning = task.HasRun, func() { r.reportRunning(task.Key) }
 		return r.config.Analyzer.Migrate(ctx, subject, *task.Migration)

@@ -43,7 +43,7 @@ func withoutProgress(status *v1alpha1.ReleaseOrderStatus) *v1alpha1.ReleaseOrder
 	for _, app := range status.Applications {
 		for i := range app.Clusters {
 			c := &app.Clusters[i]
-			c.Message, c.Replicas, c.UpdatedPods = "", 0, 0
+			c.Message, c.Replicas, c.UpdatedPods, c.Hosts = "", 0, 0, nil
 		}
 	}
 	return status

@@ -1,7 +1,6 @@
 package staged
 
 import (
-	"fmt"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -55,57 +54,9 @@ func (c Change) changedConfig(manifest *unstructured.Unstructured) []workload.Re
 	})
 }
 
-// Check returns why the cluster's agent cannot make the change with a method, or nil.
-func (c Change) Check(method v1alpha1.PodUpdateMethod) error {
-	for _, id := range c.To.objects(func(string, string) bool { return true }) {
-		to, err := c.To.render(id)
-		if err != nil {
-			return err
-		}
-		if !workload.IsKind(id.Group, id.Kind) {
-			continue
-		}
-		from := c.From.Manifest(id)
-		if from == nil {
-			continue
-		}
-		if err := c.checkSelectors(id, from, to); err != nil {
-			return err
-		}
-		if method != v1alpha1.PodUpdateInPlace {
-			continue
-		}
-		if why := c.whyNotInPlace(id, from, to); why != "" {
-			return fmt.Errorf("%s %s cannot be updated in place in cluster %s (%s). Set `method: Replace` in the Placement's spec.release.pods",
-				id.Kind, id.Name, c.To.target.Cluster.Name, why)
-		}
-	}
-	return nil
-}
-
-func (c Change) checkSelectors(id delta.ID, from, to *unstructured.Unstructured) error {
-	if !workload.Managed(to) {
-		return nil
-	}
-	for _, object := range slices.Concat([]delta.ID{id}, c.From.servicesOf(from), c.To.servicesOf(to)) {
-		if before, after := c.From.Manifest(object), c.To.Manifest(object); before != nil && after != nil && !workload.SameSelector(before, after) {
-			return fmt.Errorf("the selector of %s %s changes in cluster %s, so its pods cannot be drained. "+
-				"Keep the selector, or release this change without spec.release.pods", object.Kind, object.Name, c.To.target.Cluster.Name)
-		}
-	}
-	return nil
-}
-
-func (c Change) whyNotInPlace(id delta.ID, from, to *unstructured.Unstructured) string {
-	switch config, path := c.changedConfig(to), workload.ChangeBesidesImages(from, to); {
-	case len(config) > 0:
-		return fmt.Sprintf("its %s %s changes", config[0].Kind, config[0].Name)
-	case path != "":
-		return "the field " + path + " changes"
-	case c.From.template(id).GetUID() != c.To.template(id).GetUID():
-		return "it was deleted and re-created on the hub"
-	case !workload.SamePods(from, to) && !workload.Managed(to):
-		return "it is paused, has a partition, or uses the strategy Recreate or OnDelete"
-	}
-	return ""
+// removed returns those of the old revision's workloads that the new revision does not contain.
+func (c Change) removed(workloads []*unstructured.Unstructured) []*unstructured.Unstructured {
+	return slices.DeleteFunc(slices.Clone(workloads), func(m *unstructured.Unstructured) bool {
+		return c.To.template(catalog.IDOf(placement.ReferenceOf(m))) != nil
+	})
 }

@@ -34,6 +34,14 @@ const templates = `
 
 // changeOf returns the change that replaces pairs of strings in the templates.
 func changeOf(t *testing.T, replacements ...string) Change {
+	return changeIn(t, templates, replacements...)
+}
+
+func withPods(method v1alpha1.PodUpdateMethod) v1alpha1.ReleasePolicy {
+	return v1alpha1.ReleasePolicy{Pods: &v1alpha1.PodUpdatePolicy{Method: method}}
+}
+
+func changeIn(t *testing.T, templates string, replacements ...string) Change {
 	parse := func(text string) Revision {
 		var objects []*unstructured.Unstructured
 		if err := yaml.Unmarshal([]byte(text), &objects); err != nil {
@@ -58,10 +66,10 @@ func TestInPlaceUpdatesChangeOnlyImages(t *testing.T) {
 		"the selector of Service web":                           {"selector: {app: web}", "selector: {app: other}"},
 	} {
 		change := changeOf(t, replacements...)
-		if err := change.Check(v1alpha1.PodUpdateInPlace); !strings.Contains(fmt.Sprint(err), want) {
+		if err := change.Check(withPods(v1alpha1.PodUpdateInPlace), nil); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%v: got %v, want %s", replacements, err, want)
 		}
-		if err := change.Check(v1alpha1.PodUpdateReplace); (err != nil) != strings.Contains(want, "selector") {
+		if err := change.Check(withPods(v1alpha1.PodUpdateReplace), nil); (err != nil) != strings.Contains(want, "selector") {
 			t.Errorf("%v: got %v with the method Replace", replacements, err)
 		}
 	}

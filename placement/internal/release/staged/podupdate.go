@@ -13,6 +13,7 @@ import (
 	"tripod.dev/tripod/placement"
 	"tripod.dev/tripod/placement/catalog"
 	"tripod.dev/tripod/placement/internal/release/workload"
+	"tripod.dev/tripod/proto/agent/delta"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -29,6 +30,11 @@ func PodUpdate(c *catalog.Catalog, p *v1alpha1.Placement, cluster placement.Clus
 	if status.Pods == nil || !workload.Managed(manifest) {
 		return nil, nil
 	}
+	id := catalog.IDOf(placement.ReferenceOf(manifest))
+	policy := encode(policyOf(id, status.Pods, status.Workloads))
+	if retained := c.RetainedBy(status, cluster.Name, id); retained != nil {
+		return &agentv1.PodUpdate{Policy: policy, Retire: retained.State == v1alpha1.RetainedDraining}, nil
+	}
 	base, candidate := status.AssignedTo(cluster.Name), status.CandidateIn(cluster.Name)
 	target := base
 	if candidate != nil {
@@ -41,12 +47,23 @@ func PodUpdate(c *catalog.Catalog, p *v1alpha1.Placement, cluster placement.Clus
 	gate := c.ImageGate(p)
 	change.To.target.PinImages = gate.Pin
 	update := change.podUpdate(manifest, candidate, p.Status.Basis.Since[cluster.Name])
-	update.Policy = encode(status.Pods)
+	update.Policy = policy
 	if len(gate.Policies) > 0 && update.CandidateTemplate != nil {
 		digest := fmt.Sprintf("%.8x", sha256.Sum256(update.CandidateTemplate))
 		manifest.SetAnnotations(labels.Merge(manifest.GetAnnotations(), labels.Set{annotationCandidateDigest: digest}))
 	}
 	return update, nil
+}
+
+// policyOf returns the policy for one workload.
+func policyOf(id delta.ID, pods *v1alpha1.PodUpdatePolicy, workloads []v1alpha1.WorkloadUpdatePolicy) v1alpha1.PodUpdatePolicy {
+	policy := *pods
+	for _, w := range workloads {
+		if w.Kind == id.Kind && w.Name == id.Name {
+			policy.MinAvailablePercent = &w.MinAvailablePercent
+		}
+	}
+	return policy
 }
 
 // podUpdate omits a candidate that cannot be rendered, so that the base can still be scaled.

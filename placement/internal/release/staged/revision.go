@@ -31,11 +31,13 @@ type Revision struct {
 	// for an object that is not staged.
 	contents   []*catalog.Content
 	contentFor func(delta.ID) *catalog.Content
+	// catalog is nil for a revision that was not loaded from one.
+	catalog *catalog.Catalog
 }
 
 // Load returns a stored revision, or ErrNotLoaded.
 func Load(c *catalog.Catalog, p *v1alpha1.Placement, cluster placement.Cluster, number int64) (Revision, error) {
-	r, status := Revision{namespace: p.Namespace, target: render.TargetOf(p, cluster)}, p.Status.Release
+	r, status := Revision{namespace: p.Namespace, target: render.TargetOf(p, cluster), catalog: c}, p.Status.Release
 	for _, n := range append(revision.Baselines(status), number) {
 		content := c.Content(p.Namespace, status.Revision(n))
 		if content == nil {
@@ -97,10 +99,49 @@ func (r Revision) idOf(ref workload.Reference) delta.ID {
 	return delta.ID{Kind: ref.Kind, Namespace: r.namespace, Name: ref.Name}
 }
 
+// live returns the current template on the hub of a manifest's object, or nil.
+func (r Revision) live(manifest *unstructured.Unstructured) *unstructured.Unstructured {
+	if r.catalog == nil {
+		return nil
+	}
+	return r.catalog.Template(placement.ReferenceOf(manifest))
+}
+
+// replicas returns a workload's current replica count in the cluster, or 0 if an autoscaler sets it.
+func (r Revision) replicas(id delta.ID) int64 {
+	content := r.contentFor(id)
+	template, target := content.Templates[id], r.target
+	if workload.AutoscalerOf(content.Templates, id) != nil {
+		return 0
+	}
+	if live := r.live(template); live != nil {
+		replicas, _, _ := render.Replicas(live)
+		template = render.WithReplicas(template, replicas, false)
+	}
+	target.Overrides = content.Overrides
+	manifest, err := render.Render(template, target)
+	if err != nil {
+		return 0
+	}
+	replicas, _, _ := unstructured.NestedInt64(manifest.Object, "spec", "replicas")
+	return replicas
+}
+
+func isService(group, kind string) bool { return group == "" && kind == "Service" }
+
+// selectedBy returns the revision's workloads whose pods a Service selects.
+func (r Revision) selectedBy(service *unstructured.Unstructured) (workloads []*unstructured.Unstructured) {
+	for _, id := range r.objects(workload.IsKind) {
+		if manifest := r.Manifest(id); manifest != nil && workload.SelectedBy(manifest, service) {
+			workloads = append(workloads, manifest)
+		}
+	}
+	return workloads
+}
+
 // servicesOf returns the revision's Services that select a workload's pods.
 func (r Revision) servicesOf(manifest *unstructured.Unstructured) []delta.ID {
-	services := r.objects(func(group, kind string) bool { return group == "" && kind == "Service" })
-	return slices.DeleteFunc(services, func(id delta.ID) bool {
+	return slices.DeleteFunc(r.objects(isService), func(id delta.ID) bool {
 		service := r.Manifest(id)
 		return service == nil || !workload.SelectedBy(manifest, service)
 	})

@@ -34,11 +34,17 @@ var referencePaths = map[string][]string{
 func IsDependencyKind(group, kind string) bool { return group == "" && referencePaths[kind] != nil }
 
 // References returns the objects that a workload's pods use, sorted and without duplicates.
-func References(m *unstructured.Unstructured) (references []Reference) {
+func References(m *unstructured.Unstructured) []Reference { return references(m, true) }
+
+// RequiredReferences is References without the objects that pods can start without.
+func RequiredReferences(m *unstructured.Unstructured) []Reference { return references(m, false) }
+
+func references(m *unstructured.Unstructured, withOptional bool) (references []Reference) {
 	for kind, paths := range referencePaths {
 		for _, path := range paths {
 			visit(PodTemplate(m), "spec."+path, func(parent map[string]any, key string) {
-				if name, _ := parent[key].(string); name != "" {
+				optional := parent["optional"] == true || path == "imagePullSecrets.name"
+				if name, _ := parent[key].(string); name != "" && (withOptional || !optional) {
 					references = append(references, Reference{kind, name})
 				}
 			})

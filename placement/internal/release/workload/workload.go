@@ -9,6 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // IsKind reports whether agents can update the pods of a kind.
@@ -24,6 +26,33 @@ func Managed(m *unstructured.Unstructured) bool {
 	partition, _ := field(m, "spec", "updateStrategy", "rollingUpdate", "partition").(int64)
 	paused, _ := field(m, "spec", "paused").(bool)
 	return !paused && partition == 0 && field(m, "spec", "strategy", "type") != "Recreate" && field(m, "spec", "updateStrategy", "type") != "OnDelete"
+}
+
+// Retainable reports whether an object may stay in a cluster beside its replacement, for a revision in a state. Others could
+// block the replacement or do its work twice, such as a CronJob or a workload with the strategy Recreate. It accepts nil.
+func Retainable(m *unstructured.Unstructured, state v1alpha1.RetainedState) bool {
+	if m == nil {
+		return false
+	}
+	kind := m.GroupVersionKind().GroupKind()
+	switch {
+	case IsDependencyKind(kind.Group, kind.Kind):
+		return true
+	case state == v1alpha1.RetainedCanary:
+		return false
+	case kind.String() == "Service":
+		return !hasFixedAddress(m)
+	}
+	return Managed(m) || slices.Contains(retainableKinds, kind.String())
+}
+
+var retainableKinds = []string{
+	"NetworkPolicy.networking.k8s.io", "PodDisruptionBudget.policy", "HTTPRoute.gateway.networking.k8s.io", "GRPCRoute.gateway.networking.k8s.io",
+}
+
+// SkipsDrain reports whether pod updates leave a Service's selector alone.
+func SkipsDrain(service *unstructured.Unstructured) bool {
+	return field(service, "spec", "publishNotReadyAddresses") == true || service.GetAnnotations()[v1alpha1.AnnotationSkipDrain] == "true"
 }
 
 func field(m *unstructured.Unstructured, path ...string) any {

@@ -17,6 +17,8 @@ import (
 	"tripod.dev/tripod/test/multikind/scenario"
 )
 
+const argoName = "Argo Rollouts 1.10"
+
 // addArgoRollouts installs the controller in every cluster and adds it to the peers, if it has been built.
 func (b *bench) addArgoRollouts(ctx context.Context, fleet *scenario.Fleet) error {
 	crds := filepath.Join(b.Lab.BinDir, "argo-rollouts-crds")
@@ -24,7 +26,7 @@ func (b *bench) addArgoRollouts(ctx context.Context, fleet *scenario.Fleet) erro
 		b.logf("Argo Rollouts is not measured, because %s does not exist. Run `make argo-rollouts` to include it", crds)
 		return nil
 	}
-	b.peers = append(b.peers, &peer{name: "Argo Rollouts 1.10", kind: "Rollout", strategy: argoStrategy, finished: argoFinished})
+	b.peers = append(b.peers, &peer{name: argoName, kind: "Rollout", strategy: argoStrategy, finished: argoFinished})
 	var installing errgroup.Group
 	for _, cluster := range clusters {
 		installing.Go(func() error {

@@ -67,15 +67,27 @@ func (p podTimes) waits(drain time.Duration) (waits []interval) {
 	return waits
 }
 
-// measureOverhead measures the time of a release in which no pod is starting and no configured wait is running.
+// oneClusterOverhead is the row whose goal is relative to Argo Rollouts, which also works in one cluster.
+const oneClusterOverhead = "release/one-cluster/release/p50"
+
+func (b *bench) measureOneCluster(ctx context.Context, s system) ([]report.Row, error) {
+	rows, err := b.overheadIn(ctx, s, []string{canaryCluster})
+	return rows[:min(len(rows), 2)], err
+}
+
 func (b *bench) measureOverhead(ctx context.Context, s system) ([]report.Row, error) {
+	return b.overheadIn(ctx, s, clusters)
+}
+
+// overheadIn measures the time of a release in which no pod is starting and no configured wait is running.
+func (b *bench) overheadIn(ctx context.Context, s system, clusters []string) ([]report.Row, error) {
 	var drain time.Duration
 	if s == (tripod{}) {
 		drain = drainSeconds * time.Second
 	}
 	var releases [][]interval
 	var waits []interval
-	err := b.withApps(ctx, s, 1, webapp.App{}, func(apps []*webapp.App) (result error) {
+	err := b.withApps(ctx, s, 1, webapp.App{Clusters: clusters}, func(apps []*webapp.App) (result error) {
 		for _, cluster := range clusters {
 			times := podTimes{}
 			stop, err := webapp.Watch(ctx, b.env.Direct[cluster], &corev1.PodList{}, times.record, client.InNamespace(apps[0].Namespace))

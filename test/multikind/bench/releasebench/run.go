@@ -47,11 +47,17 @@ type Config struct {
 	TimeLimit time.Duration
 	// Pods counts the pods in the row in-place.
 	Pods int
+	// Edits counts the random edits of the row chart, which Seed chooses.
+	Edits int
+	Seed  uint64
+	// HostReleases counts the releases of the row hosts.
+	HostReleases int
 }
 
 type bench struct {
 	Config
 	start time.Time
+	fleet *scenario.Fleet
 	env   *webapp.Env
 	peers []system
 }
@@ -82,9 +88,10 @@ func Run(ctx context.Context, config Config) (err error) {
 	experiments := slices.DeleteFunc([]experiment{
 		{"release/overhead", b.measureOverhead, true}, {"release/bad-image", b.measureBadImage, true},
 		{"release/lossless", b.measureLossless, true}, {"release/in-place", b.measureInPlace, false},
+		{"release/one-cluster", b.measureOneCluster, true}, {"release/chart", b.measureChartEdits, false}, {"release/hosts", b.measureHosts, false},
 	}, func(e experiment) bool { return !b.Only.MatchString(e.name) })
 	if len(experiments) == 0 {
-		return fmt.Errorf("%q matches none of the rows overhead, bad-image, lossless and in-place", b.Only)
+		return fmt.Errorf("%q matches none of the rows overhead, one-cluster, bad-image, lossless, in-place, chart and hosts", b.Only)
 	}
 	if min(b.Releases, b.PeerReleases, b.Apps, b.Rounds) < 1 || b.Pods < 2*len(clusters) {
 		return fmt.Errorf("--releases, --peer-releases, --apps and --rounds must be at least 1, and --pods at least %d", 2*len(clusters))
@@ -108,6 +115,7 @@ func (b *bench) setUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	b.fleet = fleet
 	if b.env, err = webapp.NewEnv(ctx, fleet, fleet.Lab, 3*time.Minute); err != nil {
 		return err
 	}
@@ -149,7 +157,12 @@ func (b *bench) compare(ctx context.Context, e experiment) (errs error) {
 	compared := map[string]bool{}
 	printRow := func(row report.Row, peer string, theirs float64) {
 		compared[row.Bench] = true
-		row.Bench, row.Peer, row.Theirs = e.name+"/"+row.Bench, peer, theirs
+		if row.Bench = e.name + "/" + row.Bench; peer != "" {
+			row.Peer, row.Theirs = peer, theirs
+		}
+		if row.Bench == oneClusterOverhead && peer == argoName {
+			row.Goal = new(1.5 * theirs)
+		}
 		errs = errors.Join(errs, row.Print(b.Out))
 	}
 	if e.withPeers && errs == nil {
@@ -171,7 +184,9 @@ func (b *bench) compare(ctx context.Context, e experiment) (errs error) {
 
 // withApps deploys count applications in new namespaces, calls use, and waits until their pods are gone again.
 func (b *bench) withApps(ctx context.Context, s system, count int, values webapp.App, use func([]*webapp.App) error) error {
-	values.Clusters = clusters
+	if values.Clusters == nil {
+		values.Clusters = clusters
+	}
 	var apps []*webapp.App
 	var deploying errgroup.Group
 	for range count {
@@ -193,7 +208,7 @@ func (b *bench) withApps(ctx context.Context, s system, count int, values webapp
 		err = errors.Join(err, s.remove(ctx, app))
 	}
 	for _, app := range apps {
-		for _, cluster := range clusters {
+		for _, cluster := range app.Clusters {
 			err = errors.Join(err, b.env.Await(ctx, func(ctx context.Context) error { return app.CheckVersions(ctx, cluster, nil) }))
 		}
 	}

@@ -1,12 +1,13 @@
 // Command webapp is the application that the lab releases. Its response headers identify the pod, version and
 // configuration. It exits immediately on SIGTERM, so only a drain can prevent failed requests.
 //
-//	webapp                serve HTTP on port 8080; the version "bad" is ready but answers with status 500
+//	webapp                serve HTTP on $PORT or 8080; the version "bad" is ready but answers with status 500
 //	webapp migrate        act as a migration Job that takes two seconds
 //	webapp smoke-test     act as a check Job that sends a request to each address in TRIPOD_POD_IPS
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -19,7 +20,7 @@ import (
 	"time"
 )
 
-const port = "8080"
+var port = cmp.Or(os.Getenv("PORT"), "8080")
 
 func main() {
 	if err := run(strings.Join(os.Args[1:], " ")); err != nil {

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/rand"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -30,10 +31,15 @@ type App struct {
 	// RouteMode is the mode of the GlobalService. If it is empty, the application has none.
 	RouteMode string
 	// PodPolicy is the Placement's spec.release.pods, and Strategy the workload's spec.strategy, in YAML's flow style.
+	// The PodPolicy none omits the field.
 	PodPolicy, Strategy string
 	Trigger             v1alpha1.ReleaseTrigger
 	Cell                string
 	PreStopSeconds      int
+	// TCPProbe makes the readiness probe only connect.
+	TCPProbe bool
+	// InDNS gives the GlobalService a name that the hub's DNS answers.
+	InDNS bool
 
 	Env *Env
 	// Revision is the revision that the last Deploy or Edit has created.
@@ -54,7 +60,7 @@ func (e *Env) NewApp(a App) *App {
 func (a *App) Key() client.ObjectKey { return client.ObjectKey{Namespace: a.Namespace, Name: a.Name} }
 
 func (a *App) hubFiles() []string {
-	files := []string{"service.yaml", "workload.yaml", "placement.yaml"}
+	files := []string{"service.yaml", "workload.yaml", "placement.yaml", "route.yaml"}
 	if a.ownsNamespace {
 		return append([]string{"namespace.yaml"}, files...)
 	}
@@ -87,6 +93,28 @@ func (a *App) EditWorkload(ctx context.Context) error {
 	return a.awaitRevision(ctx)
 }
 
+// EditObjects is Edit for an application with other manifests. It deletes the removed objects afterwards.
+func (a *App) EditObjects(ctx context.Context, objects []*unstructured.Unstructured, removed ...*unstructured.Unstructured) error {
+	err := a.Env.AwaitHub(ctx, func(ctx context.Context, hub client.Client) (err error) {
+		for i := 0; err == nil && i < len(objects); i++ {
+			err = applyObjects(ctx, hub, []*unstructured.Unstructured{objects[i].DeepCopy()})
+		}
+		for i := 0; err == nil && i < len(removed); i++ {
+			err = client.IgnoreNotFound(hub.Delete(ctx, removed[i]))
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return a.awaitRevision(ctx)
+}
+
+// ApplyRoute writes only the namespace, and the GlobalService if the application has one.
+func (a *App) ApplyRoute(ctx context.Context) error {
+	return a.applyFiles(ctx, "namespace.yaml", "route.yaml")
+}
+
 func (a *App) awaitRevision(ctx context.Context) error {
 	previous := a.Revision
 	return a.AwaitPlacement(ctx, "a new revision", func(s v1alpha1.PlacementStatus) bool {
@@ -101,6 +129,11 @@ func (a *App) Deploy(ctx context.Context) error {
 	if err := a.Edit(ctx); err != nil {
 		return err
 	}
+	return a.AwaitDeployed(ctx)
+}
+
+// AwaitDeployed waits until the application's pods are ready and its route is proven.
+func (a *App) AwaitDeployed(ctx context.Context) error {
 	err := a.AwaitPlacement(ctx, "healthy pods", func(s v1alpha1.PlacementStatus) bool {
 		return meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionHealthy) && !s.Release.InProgress()
 	})

@@ -32,9 +32,9 @@ func (a *App) Diagnostics(ctx context.Context) string {
 		collecting.Go(func() {
 			direct := lab.DirectContext(cluster)
 			summaries[1+i] = kubectl(direct, "get pods,replicasets,endpointslices --show-labels")
-			details[1+i] = kubectl(direct, "get "+a.Kind+",services,jobs,pods -o yaml", "get httproutes,traefikservices -o yaml", "get events",
+			details[1+i] = kubectl(direct, "get "+a.Kind+",deployments,statefulsets,services,jobs,pods -o yaml", "get httproutes,traefikservices -o yaml", "get events",
 				"-n tripod-system logs deployment/tripod-agent --all-pods --tail 200", "-n edge logs deployment/traefik --tail 40",
-				"logs --selector app!="+a.Name+" --prefix --tail 20")
+				"logs --selector app!="+a.Name+" --prefix --all-containers --tail 20")
 			if a.Kind == "Rollout" {
 				details[1+i] += kubectl(direct, "-n argo-rollouts logs controller --tail 40")
 			}

@@ -13,8 +13,8 @@ import (
 func (a *App) CheckCleanedUp(ctx context.Context, cluster string) error {
 	for _, leftover := range []struct{ apiVersion, kind, pattern string }{
 		{"apps/v1", a.Kind, `"paused":true|"Recreate"|"OnDelete"`},
-		{"v1", "Service", `tripod\.dev/(serving|pod-update)|pool\.tripod\.dev/`},
-		{"v1", "Pod", `pool\.tripod\.dev/|pod-deletion-cost`},
+		{"v1", "Service", `tripod\.dev/(serving|pod-update|idle)|pool\.tripod\.dev/`},
+		{"v1", "Pod", `pool\.tripod\.dev/|pod-deletion-cost|tripod\.dev/idle`},
 		{"v1", "ConfigMap", `"name":"` + a.Name + `-`},
 		{"gateway.networking.k8s.io/v1", "HTTPRoute", `(?i)/tripod/pool/|x-beta`},
 	} {

@@ -26,18 +26,31 @@ var (
 func render(values any, files ...string) (objects []*unstructured.Unstructured, err error) {
 	for _, file := range files {
 		var text bytes.Buffer
-		err := templates.ExecuteTemplate(&text, file, values)
-		for decoder := yaml.NewYAMLToJSONDecoder(&text); err == nil; {
-			object := &unstructured.Unstructured{}
-			if err = decoder.Decode(object); err == nil {
-				objects = append(objects, object)
-			}
+		if err := templates.ExecuteTemplate(&text, file, values); err != nil {
+			return nil, err
 		}
-		if !errors.Is(err, io.EOF) {
+		decoded, err := Decode(&text)
+		if err != nil {
 			return nil, fmt.Errorf("render %s: %w", file, err)
 		}
+		objects = append(objects, decoded...)
 	}
 	return objects, nil
+}
+
+// Decode reads the objects of a YAML stream.
+func Decode(text io.Reader) (objects []*unstructured.Unstructured, _ error) {
+	for decoder := yaml.NewYAMLToJSONDecoder(text); ; {
+		object := &unstructured.Unstructured{}
+		switch err := decoder.Decode(object); {
+		case errors.Is(err, io.EOF):
+			return objects, nil
+		case err != nil:
+			return nil, err
+		case len(object.Object) > 0:
+			objects = append(objects, object)
+		}
+	}
 }
 
 // Apply renders files of the directory templates, and applies their objects in order. It returns the server's version
@@ -47,10 +60,15 @@ func Apply(ctx context.Context, c client.Client, values any, files ...string) (*
 	if err != nil {
 		return nil, err
 	}
+	return objects[len(objects)-1], applyObjects(ctx, c, objects)
+}
+
+// applyObjects replaces each object with the server's version.
+func applyObjects(ctx context.Context, c client.Client, objects []*unstructured.Unstructured) error {
 	for _, object := range objects {
 		if err := c.Apply(ctx, client.ApplyConfigurationFromUnstructured(object), client.FieldOwner("lab"), client.ForceOwnership); err != nil {
-			return nil, fmt.Errorf("apply %s %s: %w", object.GetKind(), object.GetName(), err)
+			return fmt.Errorf("apply %s %s: %w", object.GetKind(), object.GetName(), err)
 		}
 	}
-	return objects[len(objects)-1], nil
+	return nil
 }

@@ -20,7 +20,7 @@ func printOrder(w io.Writer, format string, order *v1alpha1.ReleaseOrder) error 
 		return output.JSON(w, order)
 	}
 	err := printSummary(w, order)
-	for _, table := range []func(*v1alpha1.ReleaseOrderStatus) ([]string, [][]string){stageTable, otherStepsTable, checkTable} {
+	for _, table := range []func(*v1alpha1.ReleaseOrderStatus) ([]string, [][]string){stageTable, hostTable, otherStepsTable, checkTable} {
 		if header, rows := table(&order.Status); len(rows) > 0 {
 			fmt.Fprintln(w)
 			err = cmp.Or(err, output.Table(w, header, output.PlainRows(rows)))
@@ -103,6 +103,19 @@ func stageTable(s *v1alpha1.ReleaseOrderStatus) (header []string, rows [][]strin
 		}
 	}
 	return slices.Concat([]string{"APPLICATION", "CLUSTER"}, stages, []string{"REVISION", "UPDATED", "STATE"}), rows
+}
+
+// hostTable has a row for each host that a pod represents.
+func hostTable(s *v1alpha1.ReleaseOrderStatus) (header []string, rows [][]string) {
+	for _, app := range s.Applications {
+		for _, c := range app.Clusters {
+			hosts := cmp.Or(c.Hosts, &v1alpha1.ReleaseHosts{})
+			for _, host := range hosts.Names {
+				rows = append(rows, []string{host, app.Name, c.Cluster, fmt.Sprint(slices.Contains(hosts.Updated, host))})
+			}
+		}
+	}
+	return []string{"HOST", "APPLICATION", "CLUSTER", "UPDATED"}, rows
 }
 
 func updateText(step v1alpha1.ReleaseStep) string {

@@ -45,7 +45,7 @@ func newStartCommand(conn *hubconn.Connection) *cobra.Command {
 
 If their release is already in progress, the command follows it. If it has failed, the command
 tries again. The exit code is 0 only if the revision is now the stable revision. The command does
-not wait for skipped clusters, or for clusters that return to the stable revision.`,
+not wait for skipped clusters, or for the rollback of a failed release.`,
 		Example: "  tripodctl release start shop/shop\n  tripodctl release start shop -n shop --revision 7",
 	}
 	c.Flags().Int64Var(&r.Revision, "revision", 0, "release this revision instead of the current objects")
@@ -62,7 +62,10 @@ func newRollbackCommand(conn *hubconn.Connection) *cobra.Command {
 		Long: `Return a placement's clusters to an earlier revision.
 
 During a release, all clusters return to the stable revision immediately. Otherwise the previous
-revision is released, one data center at a time. The objects on the hub are not changed.`,
+revision is released, one data center at a time. The objects on the hub are not changed.
+
+The command waits until the connected clusters are healthy again. It warns if the rollback gives
+Secrets their earlier values.`,
 		Example: "  tripodctl release rollback shop/shop\n  tripodctl release rollback shop/shop --to-revision 3",
 	}
 	c.Flags().Int64Var(&r.Revision, "to-revision", 0, "the revision to return to")
@@ -146,8 +149,10 @@ func (r *request) result(p *staged) (done bool, _ error) {
 		return true, fmt.Errorf("placement %s: %s", p.key, released.Message)
 	}
 	switch r.Revision = cmp.Or(r.Revision, s.LatestRevision); {
+	case s.StableRevision == r.Revision && p.released().Reason == v1alpha1.ReasonRollbackIncomplete:
+		return true, fmt.Errorf("placement %s: %s", p.key, p.released().Message)
 	case s.StableRevision == r.Revision:
-		return true, nil
+		return len(s.PendingRollbacks) == 0, nil
 	case s.Order != nil: // The order took the placement before the hub handled the request.
 		return true, p.checkAcceptsRequests()
 	case s.TargetRevision != r.Revision:

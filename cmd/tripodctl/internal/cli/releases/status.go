@@ -11,6 +11,7 @@ import (
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/hubconn"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/output"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/release/revision"
 )
 
 func newStatusCommand(conn *hubconn.Connection) *cobra.Command {
@@ -34,6 +35,12 @@ func newStatusCommand(conn *hubconn.Connection) *cobra.Command {
 		}
 		if r := s.Revision(s.LatestRevision); r.Warning != "" {
 			fmt.Fprintf(out, "Warning: in revision %d, %s\n", r.Number, r.Warning)
+		}
+		if len(s.RestoredSecrets) > 0 {
+			fmt.Fprintln(out, "Warning:", revision.SecretsWarning(s.RestoredSecrets))
+		}
+		for _, r := range s.Retained {
+			fmt.Fprintf(out, "cluster %s still has objects of revision %d (%s)\n", r.Cluster, r.Revision, r.State)
 		}
 		for _, entry := range p.Status.Placed {
 			if entry.StagedVersion == 0 {
@@ -92,10 +99,10 @@ func newHistoryCommand(conn *hubconn.Connection) *cobra.Command {
 	return c
 }
 
-func clustersWith(s *v1alpha1.ReleaseStatus, revision int64) string {
+func clustersWith(s *v1alpha1.ReleaseStatus, number int64) string {
 	var names []string
 	for _, c := range s.Clusters {
-		if c.Revision == revision || c.Candidate != nil && c.Candidate.Revision == revision {
+		if c.Revision == number || c.Candidate != nil && c.Candidate.Revision == number {
 			names = append(names, c.Cluster)
 		}
 	}

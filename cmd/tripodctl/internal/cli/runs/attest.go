@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -16,7 +17,7 @@ import (
 // attestationText is the statement that the user confirms. It says that data is lost if the statement is false.
 const attestationText = `You are about to attest the following for run %[1]s:
 
-  Every machine of %[2]s that runs a database, its guard or Tripod's agent
+  Every machine of %[2]s that runs a database, a singleton, a guard or Tripod's agent
   is WITHOUT POWER now. I have seen this myself, or someone who has seen it told me
   in person. It stays without power until %[2]s reaches the hub again.
 
@@ -26,6 +27,24 @@ acknowledged writes will be lost. Your name is recorded permanently in the run's
 Two different users must attest, and the requester of the run can be
 neither of them.
 `
+
+// hostAttestationText is the statement about a single host.
+const hostAttestationText = `You are about to attest the following for run %[1]s:
+
+  The host %[2]s is WITHOUT POWER now. I have seen this myself or in its hypervisor,
+  or someone who has seen it told me in person. It will boot, not resume, when it returns.
+
+"It does not respond" and "the link is down" are not enough. If %[2]s is still running,
+its service will run twice. Your name is recorded permanently in the run's evidence.
+Two different users must attest, and the requester of the run can be neither of them.
+`
+
+func statementAbout(run *v1alpha1.RecoveryRun, name string) string {
+	if slices.ContainsFunc(run.Status.Datasets, func(d v1alpha1.RunDataset) bool { return d.AwaitsHost && d.AwaitsAttestation == name }) {
+		return fmt.Sprintf(hostAttestationText, run.Name, name)
+	}
+	return fmt.Sprintf(attestationText, run.Name, name)
+}
 
 func NewAttestCommand(conn *hubconn.Connection) *cobra.Command {
 	var poweredOff, comment string
@@ -54,7 +73,7 @@ once for that run, and name the center or region.`,
 			if why != "" {
 				return fmt.Errorf("the run %s %s", run.Name, why)
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), attestationText, run.Name, cluster)
+			fmt.Fprint(cmd.OutOrStdout(), statementAbout(run, cluster))
 			if poweredOff == "" {
 				return fmt.Errorf("no confirmation was recorded. To confirm the statement above that %s is powered off, "+
 					"repeat the command with --powered-off %[1]s", cluster)
@@ -69,7 +88,7 @@ once for that run, and name the center or region.`,
 			return printRecorded(api, io.Discard, "", approval, err)
 		}),
 	}
-	c.Flags().StringVar(&poweredOff, "powered-off", "", "the name of the cluster that is powered off; setting this flag makes the attestation")
+	c.Flags().StringVar(&poweredOff, "powered-off", "", "the name of the cluster or host that is powered off; setting this flag makes the attestation")
 	completion.Flag(c.Flags(), "powered-off", completion.Cluster)
 	c.Flags().StringVar(&comment, "comment", "", "how you verified it, recorded in the run's evidence")
 	c.Flags().BoolVar(&reject, "doubt", false, "dispute that the cluster is powered off; no attestation counts while your objection stands")

@@ -18,6 +18,7 @@ export function phaseHealth(phase = "Pending"): Health {
     Failed: { tone: "bad", label: t("Failed", "失败") },
     Aborted: { tone: "warn", label: t("Aborted", "已中止") },
     Skipped: { tone: "warn", label: t("Skipped", "已跳过") },
+    Cancelling: { tone: "warn", label: t("Cancelling", "正在取消") },
     RollingBack: { tone: "warn", label: t("Rolling back", "正在回滚") },
     RolledBack: { tone: "held", label: t("Rolled back", "已回滚") },
     Halted: { tone: "bad", label: t("Halted", "已搁置") },

@@ -373,7 +373,15 @@ export const targetOf = (run: RecoveryRun): string => run.status?.datasets?.[0]?
 export const keySpaceOf = ({ spec }: RecoveryRun): string => (spec.slots ? `${spec.application?.namespace}/${spec.slots.keySpace}` : "");
 
 /** The texts of a power-off attestation. As in RecoveryRun.ToAttest, the failover of a whole site requires the site's name. */
-export function attestationTexts({ spec }: RecoveryRun): { question: string; field: string; consent: string } {
+export function attestationTexts({ spec, status }: RecoveryRun): { question: string; field: string; consent: string } {
+  const host = status?.datasets?.find((dataset) => dataset.awaitsHost)?.awaitsAttestation;
+  if (host) {
+    return {
+      question: t(`Is host ${host} powered off?`, `主机 ${host} 是否已断电？`),
+      field: t("Type the name of the host that is powered off", "请输入已断电的主机名称"),
+      consent: t("I confirm that this host is powered off, and will boot when it returns.", "我已确认该主机已断电，恢复时将重新启动。"),
+    };
+  }
   const site = !spec.application && spec.action === "Failover" ? placeName(spec.from) : "";
   const kind = !site || spec.from.cluster ? t("cluster", "集群") : spec.from.center ? t("center", "数据中心") : t("region", "区域");
   return {

@@ -2,7 +2,7 @@ import type { Placement } from "api-types";
 import { some, t } from "../language";
 import { candidateText, phaseHealth } from "../model/releases";
 import { Card, Facts, Link, Table } from "../parts/layout";
-import { Said, State } from "../parts/state";
+import { Notice, Said, State } from "../parts/state";
 
 /** Shows the stages and revisions of a staged Placement. It reads only the status, never a revision's content. */
 export function Release({ placement }: { placement: Placement }) {
@@ -16,6 +16,19 @@ export function Release({ placement }: { placement: Placement }) {
       <Card title={t(`Release of revision ${release.targetRevision}`, `修订版本 ${release.targetRevision} 的发布`)}>
         <State of={phaseHealth(release.phase)} />
         <Said text={release.message} />
+        {release.pendingRollbacks?.map(({ cluster, message, overdue }) => (
+          <Notice tone={overdue ? "bad" : "warn"}>
+            {t(`The rollback is not complete in cluster ${cluster}.`, `集群 ${cluster} 的回滚尚未完成。`)} <Said text={message} />
+          </Notice>
+        ))}
+        {release.restoredSecrets && (
+          <Notice tone="warn">
+            {t(
+              `The rollback restored earlier values of these Secrets: ${some(release.restoredSecrets, 10)}`,
+              `回滚恢复了以下 Secret 的旧值：${some(release.restoredSecrets, 10)}`,
+            )}
+          </Notice>
+        )}
         {(order || minRevision) && (
           <Facts
             of={[

@@ -42,6 +42,7 @@ export function ReleaseOrderPage({ name }: { name: string }) {
       )}
       <ReleaseApproval order={order} />
       {status?.applications && <Stages order={order} />}
+      <Hosts order={order} />
       {order.spec.checks && <Measurements order={order} />}
       <Card title={t("Summary", "概要")}>
         <ReleaseSummary order={order} />
@@ -69,6 +70,28 @@ function Stages({ order }: { order: ReleaseOrder }) {
           ]}
         />
       </div>
+    </Card>
+  );
+}
+
+function Hosts({ order }: { order: ReleaseOrder }) {
+  const rows = (order.status?.applications ?? []).flatMap(({ name, clusters }) =>
+    (clusters ?? []).flatMap(({ cluster, hosts }) =>
+      (hosts?.names ?? []).map((host) => ({ host, application: name, cluster, updated: hosts?.updated?.includes(host) })),
+    ),
+  );
+  if (rows.length === 0) return null;
+  return (
+    <Card title={t("Hosts", "主机")}>
+      <Table
+        rows={rows}
+        columns={[
+          [t("Host", "主机"), (row) => <span class="name">{row.host}</span>],
+          [t("Application", "应用"), (row) => row.application],
+          [t("Cluster", "集群"), (row) => <span class="name">{row.cluster}</span>],
+          [t("Updated", "已更新"), (row) => (row.updated ? t("Yes", "是") : t("No", "否"))],
+        ]}
+      />
     </Card>
   );
 }

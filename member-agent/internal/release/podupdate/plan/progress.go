@@ -37,7 +37,7 @@ func (p *planner) waiting() string {
 }
 
 func (p *planner) stuck() string {
-	const remedy = "Add replicas, or lower the Placement's spec.release.pods.minAvailablePercent"
+	const remedy = "Add replicas, or lower this workload's minAvailablePercent in the Placement's spec.release.workloads"
 	switch floor := p.floor(); {
 	case p.Method == ScaleReplicaSets || p.Replicas == 0:
 	case p.separateCanary() && p.desired[p.Base] < floor:

@@ -19,21 +19,6 @@ spec:
     trigger: {{or .Trigger "Manual"}}
     debounceSeconds: 1
     minHealthySeconds: 1
+{{- if ne .PodPolicy "none"}}
     pods: {{or .PodPolicy "{drainSeconds: 1, maxSurgePercent: 100}"}}
-{{- if .RouteMode}}
----
-apiVersion: tripod.dev/v1alpha1
-kind: GlobalService
-metadata: {name: {{.Name}}, namespace: {{.Namespace}}}
-spec:
-  host: {{.Host}}
-  mode: {{.RouteMode}}
-  drivers: [Gateway]
-  http:
-    gateway: {namespace: edge, name: public}
-    backend: {name: {{.Name}}, port: 80}
-  endpoints:
-{{- range .Clusters}}
-  - {cluster: {{.}}, address: {{$.Env.Address .}}, port: {{gatewayPort}}}
-{{- end}}
 {{- end}}

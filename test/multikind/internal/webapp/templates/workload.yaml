@@ -31,7 +31,7 @@ spec:
         - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
         - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
         readinessProbe:
-          httpGet: {path: /readyz, port: 8080}
+          {{if .TCPProbe}}tcpSocket: {port: 8080}{{else}}httpGet: {path: /readyz, port: 8080}{{end}}
           periodSeconds: 1
           timeoutSeconds: 5
         resources:
