@@ -131,7 +131,7 @@ func TestOnlyAHostThatDoesNotAnswerCanBeAttestedAlone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
-			w.db().Spec.Members[0].Host = "vm-1"
+			w.db().Spec.Members[0].Host, w.db().Spec.Stateless = "vm-1", true
 			w.steady().s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}] = Observed{State: c.state, Guarded: v1alpha1.Unguarded}
 			answer := w.answer
 			w.answer = func(command Command) (Result, bool) {
@@ -140,13 +140,13 @@ func TestOnlyAHostThatDoesNotAnswerCanBeAttestedAlone(t *testing.T) {
 				}
 				return answer(command)
 			}
-			w.order("north-2")
-			if w.goOn().Status.Phase == v1alpha1.RunAwaitingApproval {
-				w.approve("ben", w.run().Status.Loss.Seconds)
-			}
+			w.order("south-1")
+			w.goOn()
+			w.approve("ben", 0)
 			if rd := w.goOn().Status.Datasets[0]; rd.AwaitsHost != (c.state == v1alpha1.StateUnknown) || w.count(VerbPromote) != 0 {
 				t.Fatalf("the run has the message %q and the dataset %+v", w.run().Status.Message, rd)
 			}
+			w.pass(time.Minute) // A singleton has no data that this time could add to the loss.
 			w.attest("cleo", c.poweredOff)
 			w.attest("ben", c.poweredOff)
 			if run := w.goOn(); run.Status.Datasets[0].FenceProof != c.want {

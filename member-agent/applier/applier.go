@@ -22,7 +22,6 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/controller/workloop"
 	"tripod.dev/tripod/member-agent/internal/release/podupdate"
-	"tripod.dev/tripod/member-agent/internal/release/portcheck"
 	"tripod.dev/tripod/member-agent/internal/release/split"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -85,15 +84,12 @@ func (c Config) Validate() error {
 // cluster is the member's API as the applier needs it.
 type cluster interface {
 	objects
+	stagedWorkloads
 	// watch calls changed for each event on objects of the key's kind that carry the
 	// label. Calling it again for the same kind and label does nothing.
 	watch(key *agentv1.ObjectKey, label string, changed watcher)
 	// expandClaim raises the storage request of a PersistentVolumeClaim to size, and never lowers it.
 	expandClaim(ctx context.Context, namespace, name string, size resource.Quantity) error
-	// shareReplicas gives a workload's replica count a second owner, so that an apply without the count keeps it.
-	shareReplicas(ctx context.Context, live *unstructured.Unstructured) error
-	// answering is portcheck.Answering.
-	answering(ctx context.Context, namespace string, ports []portcheck.Port) []portcheck.Port
 	// run serves the watches until ctx ends.
 	run(ctx context.Context)
 }

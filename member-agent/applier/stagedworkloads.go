@@ -20,6 +20,14 @@ import (
 
 // This file has what the applier does for a Deployment or StatefulSet of a staged Placement, with or without pod updates.
 
+// stagedWorkloads is what they need from the cluster.
+type stagedWorkloads interface {
+	// shareReplicas gives a workload's replica count a second owner, so that an apply without the count keeps it.
+	shareReplicas(ctx context.Context, live *unstructured.Unstructured) error
+	// answering is portcheck.Answering.
+	answering(ctx context.Context, namespace string, ports []portcheck.Port) []portcheck.Port
+}
+
 // portBaseline lists the ports on which a workload's Services answered before a change of its pods, until the new pods have too.
 type portBaseline struct {
 	change [sha256.Size]byte

@@ -118,7 +118,8 @@ func (n *namespace) matchesDraft(b *placementState, number int64) bool {
 	staged := *content // A Secret whose exemption has taken effect has left the draft, which needs no further release.
 	staged.Fingerprints = maps.Clone(content.Fingerprints)
 	maps.DeleteFunc(staged.Fingerprints, func(id delta.ID, _ string) bool {
-		return s.draft.Templates[id] == nil && revision.SkipsReleases(content.Templates[id]) && (s.live[id] != nil || s.next.Excluded[catalog.ExclusionKey(id)] >= number)
+		return s.draft.Templates[id] == nil && revision.SkipsReleases(content.Templates[id]) &&
+			(s.live[id] != nil || s.next.Excluded[catalog.ExclusionKey(id)] >= number)
 	})
 	return sameContent(&s.draft, &staged)
 }

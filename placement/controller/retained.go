@@ -75,7 +75,8 @@ func (r retention) changed(cluster string, id delta.ID) bool {
 
 // sameObject reports whether two revisions render an object alike. It accepts nil.
 func sameObject(a, b *catalog.Content, id delta.ID) bool {
-	return a != nil && b != nil && a.Fingerprints[id] == b.Fingerprints[id] && a.OverridesDigest == b.OverridesDigest && a.ConfigRevision(id) == b.ConfigRevision(id)
+	return a != nil && b != nil && a.Fingerprints[id] == b.Fingerprints[id] && a.OverridesDigest == b.OverridesDigest &&
+		a.ConfigRevision(id) == b.ConfigRevision(id)
 }
 
 // noteRestoredSecrets updates status.release.restoredSecrets for the clusters whose revisions change with the next status.

@@ -150,7 +150,7 @@ func (s *singleton) run(ctx context.Context, cluster, action string, call *drive
 		return nil, err
 	}
 	var mode, active, condition string
-	o := &driverv1.Observation{Role: driverv1.Role_ROLE_NONE, Position: "no data", PositionBytes: 1, Copy: string(driver.CopyWhole)}
+	o := &driverv1.Observation{Role: driverv1.Role_ROLE_NONE, Position: "0", PositionBytes: 1, Copy: string(driver.CopyWhole)}
 	if _, err := fmt.Sscan(output, &mode, &o.Epoch, &o.HeldEpoch, &active, &condition); err != nil {
 		return nil, fmt.Errorf("host %s returned the unexpected output %.200q", s.Hosts[cluster].Address, output)
 	}

@@ -109,7 +109,7 @@ func ackDoubts(st *v1alpha1.RecoveryRunStatus) string {
 func dataLossOf(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64) dataLoss {
 	st, target := c.Committed.Run.Status, d.Status.Primary
 	switch stated, isStated := targets.StatedLoss(c.Snapshot, d, cluster, target); {
-	case c.IsPlanned():
+	case c.IsPlanned(), d.Spec.Stateless:
 		return dataLoss{}
 	case d.Status.PromotingRestore() != nil: // Neither the sync set nor a statement describes the restored database.
 	case isStated && c.StatementAccepts():

@@ -60,7 +60,7 @@ func (f fleet) completeUntil(d *v1alpha1.Dataset, loss v1alpha1.DatasetLoss, o O
 	switch {
 	case loss.Target == "":
 		return time.Time{}, false
-	case d.Spec.Driver == v1alpha1.DriverPlace:
+	case d.Spec.Driver == v1alpha1.DriverPlace, d.Spec.Stateless:
 		return o.StoppedAt, true
 	case loss.Target == loss.Primary:
 		// The lost members may have moved this primary into their region, but only after its lease had expired.

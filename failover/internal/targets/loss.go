@@ -27,6 +27,9 @@ func EstimateLoss(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) v1al
 // estimate also returns the data loss so far in seconds. An approval request that showed at least
 // that much is still valid.
 func estimate(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) (v1alpha1.LossEstimate, int64) {
+	if d.Spec.Stateless {
+		return v1alpha1.LossEstimate{}, 0
+	}
 	if s.TraitsOf(d).FromBackup {
 		return backups.EstimateLoss(s, d, target, "")
 	}

@@ -158,6 +158,10 @@ spec:
                 - Automatic
                 - Never
                 type: string
+              stateless:
+                description: Stateless declares that the replicas are a singleton
+                  service without data, so a failover loses nothing. It is immutable.
+                type: boolean
               tls:
                 description: |-
                   TLS configures the replicas' server certificates. A new Dataset verifies them without this field. Set it to make
@@ -243,6 +247,13 @@ spec:
                 to Asynchronous on the others'
               rule: '!has(self.fencing) || self.fencing != ''Storage'' || self.members.filter(m,
                 m.link == ''Synchronous'').size() <= 2'
+            - message: 'stateless is only for singletons: it requires the driver hook,
+                and a host in every member'
+              rule: '!has(self.stateless) || !self.stateless || self.driver == ''hook''
+                && self.members.all(m, has(m.host))'
+            - message: 'stateless cannot be changed: create a new Dataset'
+              rule: (has(self.stateless) && self.stateless) == (has(oldSelf.stateless)
+                && oldSelf.stateless)
           status:
             description: Status is the observed state of the Dataset.
             properties:

@@ -76,6 +76,8 @@ const (
 // +kubebuilder:validation:XValidation:rule="(has(self.fencing) && self.fencing == 'Storage') == (has(oldSelf.fencing) && oldSelf.fencing == 'Storage')",message="fencing cannot be changed: create a new Dataset"
 // +kubebuilder:validation:XValidation:rule="!has(self.fencing) || self.fencing != 'Storage' || self.protection == 'MaxAvailability'",message="fencing Storage requires the protection MaxAvailability, because the storage system decides whether writes continue with one replica"
 // +kubebuilder:validation:XValidation:rule="!has(self.fencing) || self.fencing != 'Storage' || self.members.filter(m, m.link == 'Synchronous').size() <= 2",message="fencing Storage supports two Synchronous members: set link to Asynchronous on the others"
+// +kubebuilder:validation:XValidation:rule="!has(self.stateless) || !self.stateless || self.driver == 'hook' && self.members.all(m, has(m.host))",message="stateless is only for singletons: it requires the driver hook, and a host in every member"
+// +kubebuilder:validation:XValidation:rule="(has(self.stateless) && self.stateless) == (has(oldSelf.stateless) && oldSelf.stateless)",message="stateless cannot be changed: create a new Dataset"
 type DatasetSpec struct {
 	// Driver is the name of a built-in driver, such as postgresql or mariadb, or of an external driver's socket.
 	// +kubebuilder:validation:MinLength=1
@@ -106,6 +108,8 @@ type DatasetSpec struct {
 	// +listType=map
 	// +listMapKey=cluster
 	Members []DatasetMember `json:"members"`
+	// Stateless declares that the replicas are a singleton service without data, so a failover loses nothing. It is immutable.
+	Stateless bool `json:"stateless,omitempty"`
 	// Verification schedules and throttles the comparison of table contents between the primary and its replicas.
 	Verification *VerificationPolicy `json:"verification,omitempty"`
 	// TLS configures the replicas' server certificates. A new Dataset verifies them without this field. Set it to make

@@ -46,7 +46,7 @@ func releaseScenarios() []Scenario {
 			Passes: "The disruption budget holds, and monitoring finds the canary. Both bad canaries are rolled back. The migration never starts.",
 			Proofs: []Proof{sometimes("TestS216CanariesFailSafe")}},
 		{ID: "S217", Disaster: "One order releases Tomcat on three hosts, and three pods; a host has a full disk, loses SSH or loses power; a checksum is wrong",
-			Passes: "No request fails. Each error names the host, which keeps one complete version. Each side reaches the other by name, and traffic shifts to the pods.",
+			Passes: "No request fails. Each error names the host, which keeps one complete version. Both sides resolve each other, and traffic shifts to the pods.",
 			Proofs: []Proof{sometimes("TestS217HostsTakePartInReleases")}},
 		{ID: "S218", Disaster: "A singleton on hosts is switched over by a plan; then its host loses power, and later its cluster",
 			Passes: "It never runs twice. Each failover waits for two attestations, and the returning host does not start it.",

@@ -100,7 +100,7 @@ func (f releaseFleet) failInstallations(t *testing.T, shop *hostapp.App) {
 	for _, fault := range []struct{ version, cause, start, end string }{
 		{hostapp.CorruptVersion, "SHA-256 checksum", ":", ":"},
 		{"v3", "is full", "fallocate -l $(($(df -Pk /opt | tail -1 | tr -s ' ' | cut -d' ' -f4) + 1024))K /opt/filler || true", ":"},
-		{"v3", "is unreachable", "rm /opt/filler; systemctl stop ssh", "systemctl start ssh"},
+		{"v3", "is unreachable", "rm /opt/filler; systemctl stop ssh.socket ssh.service", "systemctl start ssh"},
 	} {
 		must(t)(last.Run(t.Context(), fault.start))
 		order := releaseOnHosts(t, shop, fault.version, "stages: [{name: all}]")
@@ -114,6 +114,7 @@ func (f releaseFleet) failInstallations(t *testing.T, shop *hostapp.App) {
 	}
 
 	// The host loses power as soon as it has unpacked the new version.
+	shop.Tasks = map[string][]map[string]string{"beforeRestart": {{"shell": "echo left >>registry"}}, "afterRestart": {{"shell": "echo joined >>registry"}}}
 	order := releaseOnHosts(t, shop, "v3", "stages: [{name: all}]")
 	_, digest, err := hostapp.Artifact("v3")
 	noError(t, err)
@@ -122,6 +123,20 @@ func (f releaseFleet) failInstallations(t *testing.T, shop *hostapp.App) {
 	must(t)(last.Run(t.Context(), "test -s "+hostapp.Directory+"/current/conf/server.xml"))
 	awaitOrderPhase(t, order, v1alpha1.ReleaseSucceeded, "")
 	expectHostVersions(t, shop, "v3", "v3", "v3")
+	if got := must(t)(shop.Hosts.VMs[0].Run(t.Context(), "cat /home/deploy/registry")); got != "left\njoined" {
+		t.Errorf("the Ansible tasks wrote %q", got)
+	}
+	shop.Tasks = nil
+
+	// An evicted pod fails no request, and restarts nothing.
+	const started = "systemctl show --property MainPID " + hostapp.Unit
+	before := must(t)(last.Run(t.Context(), started))
+	f.kubectlIn(t, hostCluster, "", "-n", shop.Namespace, "delete", "pod/shop-2")
+	f.kubectlIn(t, hostCluster, "", "-n", shop.Namespace, "wait", "pod/shop-2", "--for=create")
+	f.kubectlIn(t, hostCluster, "", "-n", shop.Namespace, "wait", "pod/shop-2", "--for=condition=Ready", "--timeout=1m")
+	if after := must(t)(last.Run(t.Context(), started)); after != before {
+		t.Errorf("the eviction changed %s to %s", before, after)
+	}
 }
 
 func (f releaseFleet) shiftFromHostsToPods(t *testing.T, shop *hostapp.App, web *webapp.App) {

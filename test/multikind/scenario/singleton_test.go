@@ -1,12 +1,11 @@
 package scenario
 
 import (
-	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -48,6 +47,7 @@ metadata: {name: settlement, namespace: batch}
 spec:
   driver: hook
   protection: Asynchronous
+  stateless: true
   members:
   - {cluster: north-1, link: Asynchronous, host: vm-1, address: "%s:9000", parameters: {hook: settlement}}
   - {cluster: north-2, link: Asynchronous, host: vm-2, address: "%s:9000", parameters: {hook: settlement}}
@@ -117,7 +117,13 @@ func (s singletonFleet) deploy(hosts *hostapp.Hosts) {
 		must(t)(s.agents(t.Context(), cluster, "rollout", "restart", "deployment/tripod-agent"))
 		must(t)(s.agents(t.Context(), cluster, "rollout", "status", "deployment/tripod-agent", "--timeout=90s"))
 	}
-	t.Cleanup(func() { drop(t, s.Fleet, "hub", "recoveryplan/batch", "namespace/batch") })
+	t.Cleanup(func() {
+		drop(t, s.Fleet, "hub", "recoveryplan/batch")
+		dropRegisters(t, s.Fleet, "batch")
+		for cluster := range declared { // The agents' last epoch would refuse the Dataset of the next round.
+			drop(t, s.Fleet, lab.DirectContext(cluster), "-n", v1alpha1.NamespaceSystem, fmt.Sprintf("configmap/tripod-hook-%.10x", sha256.Sum256([]byte("batch/settlement"))))
+		}
+	})
 	objects := fmt.Sprintf(singletonObjects, s.vms[0].Address, s.vms[1].Address)
 	must(t)(s.Kubectl(t.Context(), strings.NewReader(objects), "--context", "hub", "apply", "-f", "-"))
 }
@@ -139,7 +145,7 @@ func (s singletonFleet) watchForTwoInstances() (stop func()) {
 	go func() {
 		defer close(ended)
 		for ticker := time.NewTicker(200 * time.Millisecond); ctx.Err() == nil; <-ticker.C {
-			if len(s.running(ctx)) == 2 && len(s.running(ctx)) == 2 {
+			if first := s.running(ctx); len(first) == 2 && slices.Equal(first, s.running(ctx)) {
 				s.t.Error("the singleton runs on both hosts")
 				return
 			}
@@ -175,7 +181,7 @@ func (s singletonFleet) awaitProtected(cluster string) {
 // failOverUntilAttestation approves the failover, and returns the name of its run when only an attestation can continue it.
 func (s singletonFleet) failOverUntilAttestation(target string) (name string) {
 	t := s.t
-	t.Log(s.Tripodctl(t.Context(), "failover", "batch/settlement", "--to", target, "--wait=false", "--hub", s.address("south-1")))
+	t.Log(must(t)(s.Tripodctl(t.Context(), "failover", "batch/settlement", "--to", target, "--detach", "--hub", s.address("south-1"))))
 	noError(t, s.await(t.Context(), 90*time.Second, "the run asks for an attestation", func(ctx context.Context) (string, error) {
 		run, err := s.approveOpenRun(ctx)
 		if run == nil {
@@ -204,8 +210,7 @@ func (s singletonFleet) approveOpenRun(ctx context.Context) (*v1alpha1.RecoveryR
 		for _, q := range run.Questions() {
 			if q.Step != v1alpha1.StepAttest {
 				s.t.Log(run.Status.Message)
-				seconds := strconv.FormatInt(cmp.Or(q.Loss, &v1alpha1.LossEstimate{}).Seconds, 10)
-				_, err = s.Tripodctl(ctx, "approve", run.Name, q.Step, "--accept-loss", seconds, "--kubeconfig", s.approver, "--hub", s.address("south-1"))
+				_, err = s.Tripodctl(ctx, "approve", run.Name, q.Step, "--kubeconfig", s.approver, "--hub", s.address("south-1"))
 			}
 		}
 		return &run, err
@@ -217,5 +222,5 @@ func (s singletonFleet) attest(run, poweredOff string, people []string) {
 	for _, person := range people {
 		s.t.Log(must(s.t)(s.Tripodctl(s.t.Context(), "attest", run, "--powered-off", poweredOff, "--kubeconfig", person, "--hub", s.address("south-1"))))
 	}
-	noError(s.t, s.awaitRun(s.t.Context(), run, v1alpha1.RunCompleted))
+	must(s.t)(s.Tripodctl(s.t.Context(), "run", run, "--timeout=1m", "--hub", s.address("south-1")))
 }

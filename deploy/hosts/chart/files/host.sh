@@ -5,7 +5,7 @@
 set -eu
 action=$1 directory=$2 unit=$3 digest=$4 pod=$5 attempt=$6 kilobytes=$7
 
-fail() { echo "error: $*"; exit 1; }
+fail() { echo "$*"; exit 1; }
 link() { ln -sfn "$2" ".$1" && mv -T ".$1" "$1" && sync . || fail "cannot write the link $directory/$1"; }
 target() { readlink "$1" || true; }
 
@@ -55,4 +55,4 @@ activate() {
 	done
 }
 
-"$action"
+"$action" </dev/null

@@ -6,8 +6,11 @@ data:
   settings.json: {{dict "unit" .Values.unit "directory" .Values.directory "port" .Values.port "healthPath" .Values.healthPath
     "startTimeoutSeconds" .Values.startTimeoutSeconds "sshUser" .Values.ssh.user "sshPort" .Values.ssh.port | toJson | quote}}
   known_hosts: {{.Values.ssh.knownHosts | quote}}
-  before-restart.yaml: {{toYaml .Values.tasks.beforeRestart | quote}}
-  after-restart.yaml: {{toYaml .Values.tasks.afterRestart | quote}}
+  {{- range $name, $tasks := .Values.tasks}}
+  {{- if $tasks}}
+  {{$name}}.yaml: {{list (dict "hosts" "all" "gather_facts" false "tasks" $tasks) | toYaml | quote}}
+  {{- end}}
+  {{- end}}
   haproxy.cfg: |
     global
       maxconn 4000

@@ -44,8 +44,8 @@ spec:
         - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
         - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
         - {name: HOSTS, valueFrom: {fieldRef: {fieldPath: "metadata.annotations['tripod.dev/represented-hosts']"}}}
-        # The installer opens this port when the host runs the image's artifact, and exits if that changes.
-        startupProbe: {tcpSocket: {port: 8082}, periodSeconds: 1, failureThreshold: 3600}
+        # The installer answers when the host runs the image's artifact, and exits if that changes.
+        readinessProbe: {httpGet: {port: 8082}, periodSeconds: 1, timeoutSeconds: 10}
         resources: {{toJson .Values.resources.installer}}
         securityContext: &restricted {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
         volumeMounts:
@@ -59,6 +59,8 @@ spec:
         env: *env
         ports: [{name: http, containerPort: 8080}]
         readinessProbe: {httpGet: {port: 8081}, periodSeconds: 1, timeoutSeconds: 3, failureThreshold: 2}
+        # An evicted pod serves until the gateways have dropped it. A release drains the pod instead, and does not wait for this.
+        lifecycle: {preStop: {sleep: {seconds: 10}}}
         resources: {{toJson .Values.resources.proxy}}
         securityContext: *restricted
         volumeMounts: [{name: chart, mountPath: /chart}]

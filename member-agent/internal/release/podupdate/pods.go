@@ -120,7 +120,11 @@ func replacePods(ctx context.Context, u *update, pods []*pod, replacements []pla
 		if u.InPlace {
 			err = pod.restart(ctx, u, u.template(r.Version))
 		} else {
-			err = u.config.Client.CoreV1().Pods(u.Key.Namespace).Delete(ctx, pod.object.Name, unchanged(pod.object))
+			options := unchanged(pod.object)
+			if HostOf(pod.object) != "" { // Its successor need not wait for it, because the host refuses a superseded installation.
+				options.GracePeriodSeconds = new(int64(0))
+			}
+			err = u.config.Client.CoreV1().Pods(u.Key.Namespace).Delete(ctx, pod.object.Name, options)
 		}
 		if err != nil {
 			return fmt.Errorf("cannot stop pod %s: %w", pod.object.Name, err)

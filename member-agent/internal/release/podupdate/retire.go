@@ -91,7 +91,8 @@ func (p *pass) observeRetiringPods() (own int) {
 	var others []*corev1.Pod
 	for _, object := range p.runningPods() {
 		owner := controllerUID(object)
-		if owner == p.UID || object.Labels[labelVersion] == p.retiredVersion() || slices.ContainsFunc(sets, func(s *replicaSet) bool { return s.object.UID == owner }) {
+		if owner == p.UID || object.Labels[labelVersion] == p.retiredVersion() ||
+			slices.ContainsFunc(sets, func(s *replicaSet) bool { return s.object.UID == owner }) {
 			p.addPod(object, plan.Pod{Version: p.retiredVersion()})
 		} else if object.Labels[batchv1.JobNameLabel] == "" && object.DeletionTimestamp == nil {
 			others = append(others, object)

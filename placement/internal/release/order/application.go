@@ -59,7 +59,8 @@ func (apps applications) copied() bool {
 
 // keepsCancelledMinimum reports whether the Placement still refuses older revisions because of a withdrawn point of no return.
 func (a *application) keepsCancelledMinimum() bool {
-	return a.status != nil && a.status.InitialMinRevision != nil && a.Placement.Status.Release.MinRevision > max(*a.status.InitialMinRevision, a.status.MinRevision)
+	return a.status != nil && a.status.InitialMinRevision != nil &&
+		a.Placement.Status.Release.MinRevision > max(*a.status.InitialMinRevision, a.status.MinRevision)
 }
 
 func (a *application) key() types.NamespacedName { return releaseorder.PlacementOf(a.order, a.spec) }

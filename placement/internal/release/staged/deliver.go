@@ -83,7 +83,7 @@ func Workload(c *catalog.Catalog, p *v1alpha1.Placement, cluster placement.Clust
 	for _, name := range base.servicesOf(manifest) {
 		service := base.Manifest(name)
 		for _, port := range workload.ServicePorts(service) {
-			if number, _ := workload.ResolvePort(manifest, port); number != 0 && port.Protocol == corev1.ProtocolTCP && !skipsChecks(service) {
+			if number, _ := resolvePort(manifest, port); number != 0 && port.Protocol == corev1.ProtocolTCP && !skipsChecks(service) {
 				described.Ports = append(described.Ports, &agentv1.ServedPort{Service: name.Name, Name: port.Name, TargetPort: port.TargetPort.String()})
 			}
 		}

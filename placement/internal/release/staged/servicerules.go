@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/release/podport"
 	"tripod.dev/tripod/placement/internal/release/workload"
 )
 
@@ -102,11 +103,15 @@ func (s serviceChange) checkPorts() error {
 	return nil
 }
 
+func resolvePort(m *unstructured.Unstructured, port corev1.ServicePort) (number int32, declared bool) {
+	return podport.Resolve(workload.PodSpec(m), port.TargetPort, port.Protocol)
+}
+
 // reaches reports whether a Service's port leads to a port of a workload's pods. Containers need not declare their ports,
 // so the target of own, which is the port in the workload's own revision, counts as declared.
 func reaches(port, own corev1.ServicePort, m *unstructured.Unstructured) bool {
-	number, declared := workload.ResolvePort(m, port)
-	intended, _ := workload.ResolvePort(m, own)
+	number, declared := resolvePort(m, port)
+	intended, _ := resolvePort(m, own)
 	return declared || number != 0 && number == intended
 }
 

@@ -6,7 +6,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/proto/agent/delta"
 )
 
 // autoscalerKind names the fields of an autoscaler's bounds, and their defaults.
@@ -61,16 +60,17 @@ func OmitsReplicas(template *unstructured.Unstructured) bool {
 }
 
 // AutoscalerOf returns the template of the autoscaler that alone sets a workload's replica count, or nil.
-func AutoscalerOf(templates map[delta.ID]*unstructured.Unstructured, id delta.ID) *unstructured.Unstructured {
-	if !OmitsReplicas(templates[id]) {
+func AutoscalerOf[ID comparable](templates map[ID]*unstructured.Unstructured, id ID) *unstructured.Unstructured {
+	scaled := templates[id]
+	if !OmitsReplicas(scaled) {
 		return nil
 	}
-	for other, template := range templates {
-		if _, scales := autoscalerKinds[other.Kind+"."+other.Group]; !scales {
+	for _, template := range templates {
+		if _, scales := Bounds(template); !scales {
 			continue
 		}
 		target, _, _ := unstructured.NestedStringMap(template.Object, "spec", "scaleTargetRef")
-		if cmp.Or(target["kind"], "Deployment") == id.Kind && target["name"] == id.Name { // KEDA has this default.
+		if cmp.Or(target["kind"], "Deployment") == scaled.GetKind() && target["name"] == scaled.GetName() { // KEDA has this default.
 			return template
 		}
 	}

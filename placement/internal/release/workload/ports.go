@@ -10,7 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/release/podport"
 )
 
 // ServicePorts returns the ports of a Service, with Kubernetes' defaults.
@@ -29,10 +28,9 @@ func hasFixedAddress(service *unstructured.Unstructured) bool {
 		slices.ContainsFunc(spec.Ports, func(port corev1.ServicePort) bool { return port.NodePort != 0 })
 }
 
-// ResolvePort is podport.Resolve for the pods of a workload.
-func ResolvePort(m *unstructured.Unstructured, port corev1.ServicePort) (number int32, declared bool) {
-	spec := decode[corev1.PodSpec](field(m, "spec", "template", "spec"))
-	return podport.Resolve(&spec, port.TargetPort, port.Protocol)
+// PodSpec returns the specification of a workload's pods.
+func PodSpec(m *unstructured.Unstructured) *corev1.PodSpec {
+	return new(decode[corev1.PodSpec](field(m, "spec", "template", "spec")))
 }
 
 // decode returns the zero value for an invalid object, which the cluster's API server will reject.

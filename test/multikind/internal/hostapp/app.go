@@ -29,6 +29,8 @@ type App struct {
 	// PodService gets PodPercent of the requests.
 	PodService string
 	PodPercent int
+	// Tasks is the chart's value tasks.
+	Tasks map[string][]map[string]string
 }
 
 // Deploy installs the first version, and waits until all hosts serve it.
@@ -71,6 +73,7 @@ func (a *App) render(ctx context.Context) ([]*unstructured.Unstructured, error) 
 		"image": Image(a.Version), "hosts": object{a.Clusters[0]: a.Hosts.Addresses()}, "unit": Unit, "directory": Directory,
 		"ssh":     object{"secret": "host-key", "knownHosts": a.Hosts.KnownHosts()},
 		"pods":    object{"service": a.PodService, "percent": a.PodPercent},
+		"tasks":   object{"beforeRestart": a.Tasks["beforeRestart"], "afterRestart": a.Tasks["afterRestart"]},
 		"release": object{"debounceSeconds": 1, "minHealthySeconds": 1, "pods": object{"drainSeconds": 1}},
 	})
 	if err := errors.Join(err, os.CopyFS(directory, hosts.Chart)); err != nil {
@@ -92,7 +95,8 @@ func (a *App) CheckVersion(ctx context.Context, host int, version string) error 
 		return err
 	}
 	vm := a.Hosts.VMs[host]
-	got, err := vm.Run(ctx, "cd "+Directory+"; echo $(readlink current running) $(curl -sfo /dev/null -w '%header{server}' localhost:8080); ls -d releases/*/conf >/dev/null")
+	got, err := vm.Run(ctx, "cd "+Directory+"; ls -d releases/*/conf >/dev/null; "+
+		"echo $(readlink current running) $(curl -sfo /dev/null -w '%header{server}' localhost:8080)")
 	if want := fmt.Sprintf("releases/%s %[1]s %s", digest, version); err == nil && got != want {
 		return fmt.Errorf("host %s has the links and the version %q, want %q", vm.Name, got, want)
 	}
