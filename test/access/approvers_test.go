@@ -71,16 +71,16 @@ func (f *fleet) rejectionsBind(t *testing.T) {
 	}
 	f.stageForOrders(t, "vetoed")
 	team.creates(t, order(2, approvalStage))
-	f.holder(t, "vera", "tripod:approver").creates(t, decision(f.awaitApprovalRequest(t, name), v1alpha1.DecisionReject))
+	f.holder(t, "veto", "tripod:approver").creates(t, decision(f.awaitApprovalRequest(t, name), v1alpha1.DecisionReject))
 	f.awaitDeletable(t, name, "Aborted")
 	must(t, team.delete(ctx, name))
 	team.awaits(t, placement, `"reason":"`+v1alpha1.ReasonApprovalRejected)
 	team.awaits(t, "Event vetoed/", `"reason":"`+v1alpha1.ReasonApprovalRejected)
-	contains(t, team.tripodctl(t, 0, "release history vetoed/staged"), "vera")
-	contains(t, team.tripodctl(t, 1, "release start vetoed/staged"), `"vera"`)
-	refused(t, team.patch(ctx, placement, releaseRequest(2)), `"vera"`)
-	refused(t, team.create(ctx, order(2, "")), `"vera"`)
-	refused(t, team.patch(ctx, placement, "{metadata: {annotations: {tripod.dev/deploy-unreleased: 'true'}}, spec: {release: null}}"), `"vera"`)
+	contains(t, team.tripodctl(t, 0, "release history vetoed/staged"), "veto")
+	contains(t, team.tripodctl(t, 1, "release start vetoed/staged"), `"veto"`)
+	refused(t, team.patch(ctx, placement, releaseRequest(2)), `"veto"`)
+	refused(t, team.create(ctx, order(2, "")), `"veto"`)
+	refused(t, team.patch(ctx, placement, "{metadata: {annotations: {tripod.dev/deploy-unreleased: 'true'}}, spec: {release: null}}"), `"veto"`)
 
 	// The same content under a new number stays rejected, also with the trigger Automatic.
 	must(t, team.patch(ctx, template, "data: {a: c}"))
@@ -88,7 +88,7 @@ func (f *fleet) rejectionsBind(t *testing.T) {
 	must(t, team.patch(ctx, template, "data: {a: b}"))
 	team.awaits(t, placement, `"latestRevision":4`)
 	must(t, team.patch(ctx, placement, "spec: {release: {trigger: Automatic}}"))
-	team.awaits(t, placement, `"number":4,"phase":"Failed","rejectedBy":"vera"`)
+	team.awaits(t, placement, `"number":4,"phase":"Failed","rejectedBy":"veto"`)
 	if text := f.north.awaits(t, template, there); strings.Contains(text, `"data"`) {
 		t.Errorf("the cluster has the rejected content: %s", text)
 	}
