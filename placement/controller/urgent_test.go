@@ -65,7 +65,7 @@ func TestUrgentChangesPassAWaitingOrder(t *testing.T) {
 	for _, text := range []string{`"replicas":5`, `"maxReplicas":9`, rotated} {
 		h.delivers(text)
 	}
-	h.orderSays(o, "revoked passwords: staged.")
+	h.orderSays(o, v1alpha1.AnnotationSkipRelease)
 	if got := h.placement("ledger").Status.Release.RestoredSecrets; !slices.Equal(got, []string{"staged"}) {
 		t.Errorf("the Placement names the restored Secrets %v", got)
 	}

@@ -86,7 +86,8 @@ func startHubWithStagedPlacement(t *testing.T) *hub {
 		t.Fatal(err)
 	}
 	h.create(t, `{apiVersion: apps/v1, kind: Deployment, metadata: {namespace: default, name: web}, spec: {replicas: 2,
-  selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: "web:1"}]}}}}`)
+  selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}, annotations: {tripod.dev/represented-hosts: two}},
+  spec: {containers: [{name: web, image: "web:1"}]}}}}`)
 	for i := range 3 {
 		hubprocess.Eventually(t, 30*time.Second, "the agent supports pod updates", func(ctx context.Context) error {
 			var cluster v1alpha1.Cluster

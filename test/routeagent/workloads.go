@@ -1,6 +1,7 @@
 package routeagent
 
 import (
+	"bytes"
 	"context"
 	"testing"
 
@@ -48,6 +49,9 @@ func healthy(o *agentv1.DesiredObject) *agentv1.AppliedObject {
 	}
 	if update := o.GetPodUpdate(); update != nil {
 		applied.PodUpdate = &agentv1.PodUpdateStatus{Replicas: 2, Base: &agentv1.PodSet{Selector: "version=base", Ready: 2}}
+		if bytes.Contains(o.GetManifest(), []byte(v1alpha1.AnnotationRepresentedHosts)) {
+			applied.PodUpdate.Hosts = []string{"vm-1.example.test", "vm-2.example.test"}
+		}
 		if len(update.GetCandidateTemplate()) > 0 {
 			applied.PodUpdate.Candidate = &agentv1.PodSet{Selector: "version=candidate", Ready: 1}
 		}

@@ -15,10 +15,10 @@ func TestASystemdHookNeedsOneDatasetAndKnownHosts(t *testing.T) {
 			"north: {address: one, hostKey: " + key + "}, south: {address: two, hostKey: " + key + "}}}}}"
 	)
 	for want, edit := range map[string][]string{
-		"<nil>":                     nil,
-		"serves one Dataset":        {"[pay]", "['*']"},
-		"is not the name of a unit": {"job.service", "'job; reboot'"},
-		"hosts.south: set address":  {"two, hostKey: " + key, "two"},
+		"<nil>":               nil,
+		"systemd.dataset":     {"[pay]", "['*']"},
+		"systemd.unit":        {"job.service", "'job; reboot'"},
+		"systemd.hosts.south": {"two, hostKey: " + key, "two"},
 	} {
 		path := filepath.Join(t.TempDir(), "hooks.yaml")
 		if err := os.WriteFile(path, []byte(strings.NewReplacer(edit...).Replace(complete)), 0o600); err != nil {

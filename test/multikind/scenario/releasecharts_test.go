@@ -109,7 +109,7 @@ func (f releaseFleet) expectOldPodCanStart(t *testing.T, app *webapp.App, cluste
 
 // testWrongPort releases pods that are ready, but do not listen on the port that they declare.
 func (f releaseFleet) testWrongPort(t *testing.T) {
-	const cluster, cause = "north-2", "does not accept connections on port http"
+	const cluster, cause = "north-2", v1alpha1.AnnotationSkipServiceChecks
 	chart := f.installChart(t, cluster)
 	values := chart.Released
 	values.WrongPort = true

@@ -99,8 +99,8 @@ func (f releaseFleet) failInstallations(t *testing.T, shop *hostapp.App) {
 	last := shop.Hosts.VMs[2]
 	for _, fault := range []struct{ version, cause, start, end string }{
 		{hostapp.CorruptVersion, "SHA-256 checksum", ":", ":"},
-		{"v3", "is full", "fallocate -l $(($(df -Pk /opt | tail -1 | tr -s ' ' | cut -d' ' -f4) + 1024))K /opt/filler || true", ":"},
-		{"v3", "is unreachable", "rm /opt/filler; systemctl stop ssh.socket ssh.service", "systemctl start ssh"},
+		{"v3", "full", "fallocate -l $(($(df -Pk /opt | tail -1 | tr -s ' ' | cut -d' ' -f4) + 1024))K /opt/filler || true", ":"},
+		{"v3", "unreachable", "rm /opt/filler; systemctl stop ssh.socket ssh.service", "systemctl start ssh"},
 	} {
 		must(t)(last.Run(t.Context(), fault.start))
 		order := releaseOnHosts(t, shop, fault.version, "stages: [{name: all}]")

@@ -21,6 +21,8 @@ await play(async () => {
   await user.link("default/first").click();
   await user.sees("Paused: a check has no data");
   await user.sees("<b>CHG-1</b>");
+  await user.heading("Hosts").waitFor();
+  await user.sees("vm-2.example.test");
   await user.inspect("release-order-no-data");
   await user.confirm("Waive the checks");
   await user.sees("Paused: stage completed");
