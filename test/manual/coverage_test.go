@@ -25,6 +25,7 @@ var notRunVerbatim = map[section]string{
 	{"databases", "Read the saved data"}:             "TestRegionLossOnPostgreSQL in member-agent/effector",
 	{"gateway-api", "With OpenSSL"}:                  "member-agent/internal/traffic/gatewayapi",
 	{"gateway-api", "Install Traefik"}:               "S104, with local copies of the CRDs",
+	{"hosts", ""}:                                    "S217, with an image from Debian's packages",
 	{"import", ""}:                                   "S148",
 	{"import-mysql", ""}:                             "S149",
 	{"install", "Try it on one machine"}:             "test/install",

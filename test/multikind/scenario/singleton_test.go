@@ -13,28 +13,23 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/test/manual"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/internal/hostapp"
 	"tripod.dev/tripod/test/multikind/lab"
 )
 
-// singletonSetup prepares a host as docs/singletons.md says. The unit is enabled, so only its condition keeps a boot from starting it.
-const singletonSetup = `
-echo 'deploy ALL=(root) NOPASSWD: /usr/bin/systemctl start settlement.service, /usr/bin/systemctl stop settlement.service' >/etc/sudoers.d/settlement
-printf 'd %s 0755 deploy\n' /run/tripod-singleton /var/lib/tripod-singleton >/etc/tmpfiles.d/tripod-singleton.conf
-systemd-tmpfiles --create tripod-singleton.conf
+// singletonUnit is enabled, so only the manual's condition keeps a boot from starting it.
+const singletonUnit = `
 cat >/etc/systemd/system/settlement.service <<'EOF'
-[Unit]
-ConditionPathExists=/run/tripod-singleton/settlement.service
 [Service]
 User=deploy
 ExecStart=/usr/bin/python3 -m http.server 9000 --directory /home/deploy
 [Install]
 WantedBy=multi-user.target
 EOF
-systemctl daemon-reload
 systemctl --quiet enable settlement.service
-sync -f /`
+`
 
 const singletonObjects = `
 apiVersion: v1
@@ -103,7 +98,7 @@ func TestS218ASingletonOnHostsNeverRunsTwice(t *testing.T) {
 func (s singletonFleet) deploy(hosts *hostapp.Hosts) {
 	t, declared := s.t, map[string]any{}
 	for i, vm := range s.vms {
-		must(t)(vm.Run(t.Context(), singletonSetup))
+		must(t)(vm.Run(t.Context(), singletonUnit+manual.Commands(t, "singletons", "Prepare the hosts")[0]+"\nsync -f /"))
 		declared[fmt.Sprint("north-", i+1)] = map[string]string{"address": vm.Address, "hostKey": hosts.HostKeys[i]}
 	}
 	hostsJSON, err := json.Marshal(declared)

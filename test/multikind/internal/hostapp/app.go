@@ -12,7 +12,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/deploy/hosts"
@@ -53,19 +52,11 @@ func (a *App) Deploy(ctx context.Context) error {
 	return a.AwaitDeployed(ctx)
 }
 
-// Edit applies the chart with the current values, and waits until the hub has stored them as a revision.
+// Edit installs or upgrades the chart with the current values, and waits until the hub has stored them as a revision.
 func (a *App) Edit(ctx context.Context) error {
-	objects, err := a.render(ctx)
-	if err != nil {
-		return err
-	}
-	return a.EditObjects(ctx, objects)
-}
-
-func (a *App) render(ctx context.Context) ([]*unstructured.Unstructured, error) {
 	directory, err := os.MkdirTemp("", "tripod-hosts-")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer os.RemoveAll(directory)
 	type object = map[string]any
@@ -77,15 +68,15 @@ func (a *App) render(ctx context.Context) ([]*unstructured.Unstructured, error) 
 		"release": object{"debounceSeconds": 1, "minHealthySeconds": 1, "pods": object{"drainSeconds": 1}},
 	})
 	if err := errors.Join(err, os.CopyFS(directory, hosts.Chart)); err != nil {
-		return nil, err
+		return err
 	}
-	var manifests, complaint bytes.Buffer
-	helm := exec.CommandContext(ctx, a.Helm, "template", a.Name, filepath.Join(directory, "chart"), "--namespace", a.Namespace, "--values", "-")
-	helm.Stdin, helm.Stdout, helm.Stderr = bytes.NewReader(values), &manifests, &complaint
-	if err := helm.Run(); err != nil {
-		return nil, fmt.Errorf("render the chart: %w: %s", err, &complaint)
+	helm := exec.CommandContext(ctx, a.Helm, "upgrade", "--install", a.Name, filepath.Join(directory, "chart"), "--values", "-",
+		"--kubeconfig", a.Hosts.kubeconfig, "--kube-context", "hub", "--namespace", a.Namespace)
+	helm.Stdin = bytes.NewReader(values)
+	if out, err := helm.CombinedOutput(); err != nil {
+		return fmt.Errorf("install the chart: %w: %s", err, out)
 	}
-	return webapp.Decode(&manifests)
+	return a.EditObjects(ctx, nil)
 }
 
 // CheckVersion returns an error unless a host has exactly one complete current version, and runs it.

@@ -48,11 +48,12 @@ type Hosts struct {
 	// PrivateKey logs in as the user deploy. HostKeys corresponds to VMs.
 	PrivateKey string
 	HostKeys   []string
+	kubeconfig string
 }
 
 // StartHosts boots new hosts. The caller must call Remove, also after an error.
 func StartHosts(ctx context.Context, l *lab.Lab, count int) (*Hosts, error) {
-	h := &Hosts{HostKeys: make([]string, count)}
+	h := &Hosts{HostKeys: make([]string, count), kubeconfig: l.Kubeconfig()}
 	public, private, _ := ed25519.GenerateKey(nil) // It reads from a source that cannot fail.
 	authorized, err := ssh.NewPublicKey(public)
 	block, marshalErr := ssh.MarshalPrivateKey(private, "")
