@@ -17,6 +17,8 @@ const (
 	// A test that takes at least slowTest gets a progress line of its own.
 	slowTest  = 30 * time.Second
 	lineWidth = 150
+	// The output of a failed test ends with its last recapMessages messages if it has more than longOutput lines.
+	longOutput, recapMessages = 40, 10
 )
 
 // report prints the progress of several streams of test events. It is safe for concurrent use.
@@ -59,7 +61,7 @@ func (r *report) Ended(result testevents.Result) {
 	delete(r.running, result.ID)
 	switch result.Status {
 	case testevents.Failed:
-		r.printf("%s", result.Output)
+		r.printf("%s", withRecap(result))
 		r.progressf("FAIL %s", result.ID)
 		if result.Test != "" || !slices.ContainsFunc(r.failed, func(id testevents.ID) bool { return id.Package == result.Package }) {
 			r.failed = append(r.failed, result.ID)
@@ -77,6 +79,17 @@ func (r *report) Ended(result testevents.Result) {
 			r.progressf("ok   %s (%s)", result.ID, result.Elapsed.Round(100*time.Millisecond))
 		}
 	}
+}
+
+// withRecap returns the output of a failed test. Server logs often follow the message that names the cause, and a CI system
+// may keep only the lines before the result. So the last messages of a long output are repeated there.
+func withRecap(result testevents.Result) string {
+	end := strings.LastIndex(result.Output, "--- FAIL: ")
+	if end < 0 || strings.Count(result.Output, "\n") <= longOutput {
+		return result.Output
+	}
+	end = strings.LastIndex(result.Output[:end], "\n") + 1
+	return result.Output[:end] + "The test's last messages were:\n  " + strings.Join(result.LastMessages(recapMessages), "\n  ") + "\n" + result.Output[end:]
 }
 
 func (r *report) printRunning() {

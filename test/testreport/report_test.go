@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"tripod.dev/tripod/test/internal/testevents"
 )
 
 // The commands run the real go test on the sample tests of the qualification.
@@ -46,5 +48,17 @@ func TestEventsArePassedOnWithTheFailure(t *testing.T) {
 	var out bytes.Buffer
 	if runWithEvents(&out, []string{unit + "; false"}) || !strings.Contains(out.String(), `"Action":"skip"`) {
 		t.Errorf("want a failure and the events, got:\n%s", &out)
+	}
+}
+
+func TestTheCauseOfAFailureIsRepeatedAfterALongLog(t *testing.T) {
+	const cause, result = "    rig_test.go:7: the standby has diverged\n", "    --- FAIL: TestX/seed=1 (1.00s)\n"
+	if got := withRecap(testevents.Result{Output: cause + result}); got != cause+result {
+		t.Errorf("a short output was changed:\n%s", got)
+	}
+	long := cause + "    rig_test.go:9: server log:\n" + strings.Repeat("        a warning\n", longOutput)
+	got := withRecap(testevents.Result{Output: long + result})
+	if !strings.HasPrefix(got, long) || !strings.HasSuffix(got, "\n  the standby has diverged\n  server log:\n"+result) {
+		t.Errorf("the cause does not precede the result:\n%s", got)
 	}
 }

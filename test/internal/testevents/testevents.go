@@ -46,14 +46,16 @@ type Result struct {
 
 var logLine = regexp.MustCompile(`(?m)^\s+\S+\.go:\d+: (.+)$`)
 
-// LastMessage returns the first line of the test's last log message. For a skipped test, that is the reason.
-func (r Result) LastMessage() string {
-	messages := logLine.FindAllStringSubmatch(r.Output, -1)
-	if len(messages) == 0 {
-		return ""
+// LastMessages returns the first line of each of the test's last n log messages.
+func (r Result) LastMessages(n int) (messages []string) {
+	for _, match := range logLine.FindAllStringSubmatch(r.Output, -1) {
+		messages = append(messages, match[1])
 	}
-	return messages[len(messages)-1][1]
+	return messages[max(0, len(messages)-n):]
 }
+
+// LastMessage returns the first line of the test's last log message. For a skipped test, that is the reason.
+func (r Result) LastMessage() string { return strings.Join(r.LastMessages(1), "") }
 
 // Observer receives what a stream contains, in the order of the stream.
 type Observer interface {
