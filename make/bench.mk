@@ -30,7 +30,7 @@ bench-%: bin/bench
 	$(RUN_BENCH) $(BENCH)
 
 .PHONY: bench-failover
-bench-failover: bin/bench ## Single failures beside Patroni, failovers and switchovers, then bench-peers; ROUNDS=10 ONLY='standby-.*/0ms' PATRONI=false
+bench-failover: bin/bench ## Single failures beside Patroni, failovers and switchovers, then bench-peers; ROUNDS=3 ONLY='crash|hang' PATRONI=false
 	$(RUN_BENCH) $(if $(PATRONI),--patroni=$(PATRONI)) $(BENCH)
 
 .PHONY: bench-size

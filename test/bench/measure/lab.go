@@ -29,19 +29,19 @@ func benchFailover() *cobra.Command {
 	folder, patroni := "_bench", true
 	command := inLab(&cobra.Command{
 		Use: "failover", Short: "Single failures, failovers and switchovers under traffic",
-		Long: `The rows failure/COMPONENT/0ms and failure/COMPONENT/real-distances report the longest time without an
-acknowledged write. COMPONENT is standby-link, standby-node, standby-center, primary-crash, primary-disk,
-primary-hang, primary-node, primary-center, primary-center-fast (with the Fast profile) or maintenance.
---only failover-and-switchover selects the phases of a failover, and a switchover.
+		Long: `The rows failure/COMPONENT/real-distances report the longest time without an acknowledged write.
+COMPONENT is switchover, maintenance, primary-crash, primary-disk, primary-hang, primary-node, primary-center,
+primary-node-fast and primary-center-fast (with the Fast profile), standby-link, standby-node or standby-center.
+--only failover-and-switchover selects a failover and a switchover without network delays.
 In every second round, the hub's leader is in the affected center.`,
-	}, 1, func(ctx context.Context, m measurement, l lab.Config) error {
+	}, 10, func(ctx context.Context, m measurement, l lab.Config) error {
 		config := scenario.BenchConfig{Lab: l, Only: m.plan.Only, Rounds: m.plan.Rounds, Folder: folder, Out: m.plan.Out, Tell: m.plan.Progress}
 		if patroni {
-			config.Peer = peers.Patroni
+			config.StartPeer = peers.StartPatroni
 		}
 		return scenario.Bench(ctx, config)
 	})
-	command.Flags().BoolVar(&patroni, "patroni", patroni, "also inject each single failure into three Patroni nodes")
+	command.Flags().BoolVar(&patroni, "patroni", patroni, "run three Patroni nodes in the same lab, which get the same faults")
 	command.Flags().StringVar(&folder, "folder", folder, "directory for the clients' journals")
 	return command
 }

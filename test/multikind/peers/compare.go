@@ -17,7 +17,6 @@ import (
 
 	"tripod.dev/tripod/deploy/ledger"
 	"tripod.dev/tripod/test/bench/report"
-	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/lab"
 	"tripod.dev/tripod/test/multikind/traffic"
 )
@@ -63,7 +62,7 @@ func Compare(ctx context.Context, config Config) error {
 func compareDisaster(ctx context.Context, config Config, d disaster, withPeer bool) error {
 	measure := func(system string) ([]report.Row, error) {
 		fmt.Fprintf(config.Tell, "measuring %s/%s\n", d.name, system)
-		result, err := play(ctx, config.Lab, system, d, fault.NoDistances)
+		result, err := play(ctx, config.Lab, system, d)
 		if err != nil {
 			return nil, fmt.Errorf("measure %s/%s: %w", d.name, system, err)
 		}
@@ -84,16 +83,13 @@ func compareDisaster(ctx context.Context, config Config, d disaster, withPeer bo
 	return err
 }
 
-func play(ctx context.Context, config lab.Config, system string, d disaster, distances fault.Preset) (r disasterResult, err error) {
+func play(ctx context.Context, config lab.Config, system string, d disaster) (r disasterResult, err error) {
 	if err := removeLab(ctx, config); err != nil {
 		return r, err
 	}
 	defer func() { err = errors.Join(err, removeLab(ctx, config)) }()
 	i, err := install(ctx, config, system)
 	if err != nil {
-		return r, err
-	}
-	if _, err := i.lab.Inject(ctx, fault.Fault{Kind: fault.Distances, Preset: distances}); err != nil {
 		return r, err
 	}
 	clients := traffic.New(traffic.Config{Copies: i.copies(), User: ledger.ClientUser, Password: password, Database: ledger.Database,

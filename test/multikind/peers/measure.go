@@ -18,8 +18,8 @@ import (
 
 // disasterResult is the result of one disaster on one system.
 type disasterResult struct {
-	// withoutWrites sums the outages of the patient clients, and longest is the longest one.
-	withoutWrites, longest time.Duration
+	// withoutWrites sums the outages of the patient clients.
+	withoutWrites time.Duration
 	// stopped is true if writes had not resumed a minute after the fault.
 	stopped bool
 	audit   validate.Report
@@ -92,7 +92,6 @@ func (r *disasterResult) read(ctx context.Context, clients traffic.Config, began
 	if !r.stopped {
 		survivor = answers[len(answers)-1].Server
 	}
-	_, r.longest = gaps(answers, began, ended)
 	kept, err := validate.ReadCopy(ctx, validate.Endpoint{Name: survivor, Address: survivor}, clients.User, clients.Password, clients.Database)
 	if err != nil {
 		return err

@@ -20,6 +20,8 @@ const (
 	patroni = "patroni"
 	// password is that of deploy/ledger.
 	password = "ledger-demo-only"
+	// peerData holds a peer's data directory (scripts/prelude.sh).
+	peerData = "/tmp/peer"
 )
 
 //go:embed scripts
@@ -32,8 +34,6 @@ type installation struct {
 	port string
 	// move hands the primary role to the standby as planned.
 	move func(context.Context) error
-	// damage kills a peer's primary so that it cannot start again.
-	damage func(context.Context) error
 }
 
 func (i installation) primary() center.Plan { return i.lab.Centers()[0] }
@@ -66,7 +66,7 @@ func installPeer(ctx context.Context, config lab.Config, system string) (install
 		return installation{}, err
 	}
 	p, err := startPeer(ctx, l, system)
-	return installation{lab: l, port: "5432", move: p.action("move"), damage: p.action("damage")}, err
+	return installation{lab: l, port: "5432", move: p.action("move")}, err
 }
 
 // startPeer runs a system in a lab's three centers, and returns when it has the ledger's database.
@@ -92,14 +92,20 @@ type peer struct {
 func newPeer(l *lab.Lab, system string) (peer, error) {
 	p := peer{lab: l, system: system}
 	base, _, _ := strings.Cut(system, "-")
-	for _, name := range slices.Compact([]string{"prelude", base, system}) {
+	err := p.read(slices.Compact([]string{"prelude", base, system})...)
+	return p, err
+}
+
+// read appends files to the script.
+func (p *peer) read(names ...string) error {
+	for _, name := range names {
 		script, err := scripts.ReadFile("scripts/" + name + ".sh")
 		if err != nil {
-			return p, err
+			return err
 		}
 		p.script += string(script)
 	}
-	return p, nil
+	return nil
 }
 
 // start starts the system in each center in which it is not running.
@@ -123,7 +129,11 @@ func (p peer) arguments(at center.Plan, function string) []string {
 
 // call runs a function to its end in the primary's center, and returns its output.
 func (p peer) call(ctx context.Context, function string) (string, error) {
-	at := p.lab.Centers()[0]
+	return p.callOn(ctx, p.lab.Centers()[0], function)
+}
+
+// callOn is call on any node.
+func (p peer) callOn(ctx context.Context, at center.Plan, function string) (string, error) {
 	command, err := p.lab.Command(ctx, at.Name, p.arguments(at, function)...)
 	if err != nil {
 		return "", err

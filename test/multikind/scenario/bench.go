@@ -13,7 +13,6 @@ import (
 	"tripod.dev/tripod/deploy/ledger"
 	"tripod.dev/tripod/test/bench/report"
 	"tripod.dev/tripod/test/bench/report/stats"
-	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/lab"
 	"tripod.dev/tripod/test/multikind/traffic"
 	"tripod.dev/tripod/test/multikind/validate"
@@ -28,19 +27,26 @@ type BenchConfig struct {
 	Rounds int
 	// Only selects rows by name; nil selects all.
 	Only *regexp.Regexp
-	// Peer plays one round of a single failure on another system; nil compares with the goals alone.
-	Peer func(ctx context.Context, config lab.Config, component string, distances fault.Preset) (PeerRound, error)
+	// StartPeer starts another system in Tripod's lab, with quorum commit if that is requested. Nil measures Tripod alone.
+	StartPeer func(ctx context.Context, l *lab.Lab, quorum bool) (Peer, error)
 	// Folder takes the clients' journals.
 	Folder string
 	// Out gets one JSON object a line, Tell what happens meanwhile.
 	Out, Tell io.Writer
 }
 
-// PeerRound is what a single failure did to another system.
-type PeerRound struct {
-	System    string
-	Pause     time.Duration
-	Recovered bool
+// Peer is another PostgreSQL manager with a replica on the node and the volume of each of Tripod's replicas.
+// The lab's faults of links, disks and power therefore reach both systems at the same instant.
+type Peer interface {
+	Name() string
+	// Address returns the HOST:PORT of a center's database, which has the ledger's user and database.
+	Address(center string) string
+	// AwaitRoles starts what has stopped, switches over if necessary, and waits for the synchronous standby.
+	AwaitRoles(ctx context.Context, primary, standby string) error
+	// Inject repeats a row's failure in a center, unless the lab's fault has reached the peer anyway.
+	Inject(ctx context.Context, component, center string) error
+	// Repair undoes Inject.
+	Repair(ctx context.Context, component, center string) error
 }
 
 // samples are what the rounds measured, in seconds.
@@ -61,8 +67,8 @@ func Bench(ctx context.Context, config BenchConfig) error {
 	names := []string{failoverAndSwitchover}
 	var rows []failureRow
 	for _, row := range failureRows() {
-		names = append(names, row.name)
-		if selected(row.name) {
+		names = append(names, row.name())
+		if selected(row.name()) {
 			rows = append(rows, row)
 		}
 	}

@@ -31,8 +31,22 @@ type failure struct {
 	fault func(center, node string, r roles) fault.Fault
 	// cannotStart replaces the fault: the database is damaged and killed.
 	cannotStart bool
-	// planned replaces the fault: a maintenance of the center starts and ends.
-	planned bool
+	// planned replaces the fault: it moves the primary as an operator would.
+	planned func(context.Context, *Fleet, roles) error
+}
+
+func switchOver(ctx context.Context, f *Fleet, r roles) error {
+	_, err := f.Tripodctl(ctx, "switchover", ledger.Namespace+"/ledger", "--to", r.standby)
+	return err
+}
+
+// drainAndRestore starts and ends a maintenance of the primary's center.
+func drainAndRestore(ctx context.Context, f *Fleet, r roles) error {
+	_, err := f.Tripodctl(ctx, "maintenance", "start", r.primary, "--timeout", "3m")
+	if err == nil {
+		_, err = f.Tripodctl(ctx, "maintenance", "end", r.primary, "--timeout", "4m")
+	}
+	return err
 }
 
 func ofCenter(kind fault.Kind) func(string, string, roles) fault.Fault {
@@ -57,13 +71,9 @@ func (x failure) inject(ctx context.Context, f *Fleet, r roles) (fault.Effect, e
 	switch {
 	case x.cannotStart:
 		return f.damageDatabase(ctx, center)
-	case x.planned:
-		began := fault.Effect{Monotonic: time.Duration(traffic.Monotonic())}
-		_, err := f.Tripodctl(ctx, "maintenance", "start", center, "--timeout", "3m")
-		if err == nil {
-			_, err = f.Tripodctl(ctx, "maintenance", "end", center, "--timeout", "4m")
-		}
-		return began, err
+	case x.planned != nil:
+		began := fault.Effect{Monotonic: time.Duration(traffic.Monotonic()), Wall: time.Now()}
+		return began, x.planned(ctx, f, r)
 	}
 	node, err := f.Kubectl(ctx, nil, "--context", lab.DirectContext(center), "--namespace", ledger.Namespace,
 		"get", "pod", "ledger-db-0", "--output", "jsonpath={.spec.nodeName}")

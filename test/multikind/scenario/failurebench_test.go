@@ -10,29 +10,35 @@ import (
 	"tripod.dev/tripod/test/multikind/validate"
 )
 
-func TestAFailureRowIsMetOnlyIfEveryRoundIsFastAndSafe(t *testing.T) {
-	row := failureRow{name: "failure/primary-disk/0ms", goal: 5}
-	good := failureRound{pause: 4 * time.Second, recovered: true, audit: validate.Report{BalanceKept: true, Primaries: 1}}
+func TestAFailureRowIsMetOnlyIfItsMedianIsFastAndEveryRoundIsSafe(t *testing.T) {
+	row := failureRow{component: "primary-disk", goalRatio: 0.75}
+	round := func(ours time.Duration) failureRound {
+		return failureRound{ours: outage{pause: ours, recovered: true}, peer: "peer", theirs: outage{pause: 4 * time.Second, recovered: true},
+			audit: validate.Report{BalanceKept: true, Primaries: 1}}
+	}
 	for name, tc := range map[string]struct {
 		change func(*failureRound)
 		met    bool
 		// counts holds the counts that are not zero.
 		counts map[string]int
 	}{
-		"at the goal": {func(r *failureRound) { r.pause = 5 * time.Second }, true, nil},
-		"too slow":    {func(r *failureRound) { r.pause = 5001 * time.Millisecond }, false, nil},
-		"no recovery": {func(r *failureRound) { r.recovered = false }, false, map[string]int{"unrecovered": 1}},
-		"lost":        {func(r *failureRound) { r.audit.Lost, r.audit.ReadLost = 1, 2 }, false, map[string]int{"lost": 3}},
-		"duplicated":  {func(r *failureRound) { r.audit.Duplicated = 1 }, false, map[string]int{"duplicated": 1}},
-		"two writers": {func(r *failureRound) { r.audit.AcceptedByTwoEpochs = 1 }, false, map[string]int{"twoWriters": 1}},
+		"at the goal":      {func(r *failureRound) { r.phases = map[string]time.Duration{"fence": time.Second} }, true, map[string]int{"fenceMillis": 1000}},
+		"too slow":         {func(r *failureRound) { r.ours.pause += time.Millisecond }, false, nil},
+		"no recovery":      {func(r *failureRound) { r.ours.recovered = false }, false, map[string]int{"unrecovered": 1}},
+		"a peer that hung": {func(r *failureRound) { r.theirs.recovered = false }, false, map[string]int{"peerUnrecovered": 1}},
+		"lost":             {func(r *failureRound) { r.audit.Lost, r.audit.ReadLost = 1, 2 }, false, map[string]int{"lost": 3}},
+		"a lost probe":     {func(r *failureRound) { r.ours.lost = 1 }, false, map[string]int{"lost": 1}},
+		"duplicated":       {func(r *failureRound) { r.audit.Duplicated = 1 }, false, map[string]int{"duplicated": 1}},
+		"two writers":      {func(r *failureRound) { r.audit.AcceptedByTwoEpochs = 1 }, false, map[string]int{"twoWriters": 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			changed := good
+			changed := round(3 * time.Second)
 			tc.change(&changed)
-			got := row.result([]failureRound{changed, good})
-			maps.DeleteFunc(got.Counts, func(_ string, count int) bool { return count == 0 })
-			if got.MeetsGoal() != tc.met || got.Rounds != 2 || !maps.Equal(got.Counts, tc.counts) {
-				t.Errorf("got %+v, want met to be %t and the counts %v", got, tc.met, tc.counts)
+			rows := row.results([]failureRound{round(9 * time.Second), changed, round(time.Second)})
+			median, worst := rows[0], rows[1]
+			maps.DeleteFunc(median.Counts, func(_ string, count int) bool { return count == 0 })
+			if median.MeetsGoal() != tc.met || median.Rounds != 3 || !maps.Equal(median.Counts, tc.counts) || worst.Ours != 9 {
+				t.Errorf("got %+v, want met to be %t, the counts %v and a maximum of 9", rows, tc.met, tc.counts)
 			}
 		})
 	}

@@ -94,6 +94,10 @@ func (f *Fleet) OpenBusiness(ctx context.Context, dir, run string) (*Business, e
 		return nil, err
 	}
 	config.Dir, config.Run = dir, run
+	return f.openBusiness(ctx, config)
+}
+
+func (f *Fleet) openBusiness(ctx context.Context, config traffic.Config) (*Business, error) {
 	b := &Business{fleet: f, ledger: traffic.New(config)}
 	return b, f.await(ctx, time.Minute, "the ledger is open", func(ctx context.Context) (string, error) {
 		return "", b.ledger.Open(ctx)

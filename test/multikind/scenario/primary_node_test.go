@@ -57,9 +57,10 @@ func failsOverAfter(t *testing.T, kind fault.Kind) {
 // A failed start says nothing about the commits before it, so nobody is asked to approve the rewind.
 func TestS92APrimaryThatCouldNotStartRejoinsWithoutApproval(t *testing.T) {
 	f := fleetWithWorkers(t)
-	round, err := failure{ofPrimary: true, cannotStart: true}.measure(t.Context(), f, filepath.Join(f.Lab.Folder(""), "journals"), false)
+	trial := failureTrial{fleet: f, journals: filepath.Join(f.Lab.Folder(""), "journals")}
+	round, err := trial.measure(t.Context(), failureRow{failure: failure{ofPrimary: true, cannotStart: true}}, false)
 	noError(t, errors.Join(err, round.audit.Err()))
-	if !round.recovered {
+	if !round.ours.recovered {
 		t.Error("writes did not resume on the standby")
 	}
 }

@@ -8,9 +8,3 @@ witness() {
 }
 
 ready() { curl -sS --fail-with-body "http://$STANDBY:8008/sync" "http://$WITNESS:8008/replica" --fail-early; }
-
-# damage takes the control file away and kills PostgreSQL, so that it cannot start again.
-damage() {
-	mv $PGDATA/global/pg_control $PGDATA/global/pg_control.lost
-	pkill -KILL -x postgres
-}

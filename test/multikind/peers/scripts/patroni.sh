@@ -31,7 +31,7 @@ postgresql:
   parameters: {ssl: "on", ssl_cert_file: $HOME/server.crt, ssl_key_file: $HOME/server.key, wal_receiver_timeout: 5s, wal_sender_timeout: 5s}
   pg_hba: [local all all trust, host all all samenet scram-sha-256, host replication all samenet scram-sha-256]
 END
-	retry curl -sf "http://$SELF:22379/health"
+	retry curl -sf "http://$WITNESS:22379/health"
 	retry patroni patroni.yml
 }
 

@@ -11,9 +11,11 @@ certificate() {
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=peer -keyout server.key -out server.crt
 }
 
+create_ledger() { psql -c "CREATE ROLE ledger LOGIN PASSWORD '$PASSWORD'" -c "CREATE DATABASE ledger OWNER ledger"; }
+
 # ledger makes the clients' role and database, once a standby is synchronous.
 ledger() {
 	ready
 	psql -Atc "SELECT sync_state FROM pg_stat_replication" | grep -qx -e sync -e quorum
-	psql -c "CREATE ROLE ledger LOGIN PASSWORD '$PASSWORD'" -c "CREATE DATABASE ledger OWNER ledger"
+	create_ledger
 }
