@@ -325,6 +325,16 @@ func (f *fleet) freeze(name string, signal syscall.Signal) {
 	}
 }
 
+// process returns the PID of a center's first process with a name, or 0. A parent is listed before its children.
+func (f *fleet) process(center, name string) int {
+	for _, pid := range below(f.centers[center].guard.Process.Pid) {
+		if command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid)); strings.TrimSpace(string(command)) == name {
+			return pid
+		}
+	}
+	return 0
+}
+
 // below lists the descendants of a process.
 func below(ancestor int) []int {
 	var found []int

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -279,12 +278,5 @@ func (r *workloadRig) poll(what string, try func() error) {
 	}
 }
 
-// serverProcess returns the PID of the database's main process, or 0. A parent is listed before its children.
-func (r *workloadRig) serverProcess(name string) int {
-	for _, pid := range below(r.centers[name].guard.Process.Pid) {
-		if command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid)); strings.TrimSpace(string(command)) == r.family.serverName {
-			return pid
-		}
-	}
-	return 0
-}
+// serverProcess returns the PID of the database's main process, or 0.
+func (r *workloadRig) serverProcess(name string) int { return r.process(name, r.family.serverName) }

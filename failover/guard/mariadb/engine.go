@@ -37,7 +37,7 @@ func newEngine(p *place) *engine {
 }
 
 // Start runs the copy as mode and returns when it accepts connections.
-func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv1.DatabaseSettings, exited func(error)) error {
+func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv1.DatabaseSettings, exited func(error)) (err error) {
 	upgrade, err := e.needsUpgrade(ctx)
 	if err := errors.Join(err, e.checkTrusted()); err != nil {
 		return err
@@ -58,6 +58,9 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	d, err := e.launchAndRecover(ctx, args, primary)
 	if err != nil {
 		return err
+	}
+	if !primary {
+		defer func() { err = d.RememberCrash(ctx, e.Place, err) }()
 	}
 	l := e.Begin(d.Daemon, exited)
 	if err := e.reconcileXA(ctx, l.Client); err != nil {

@@ -51,7 +51,7 @@ type instance struct {
 }
 
 // Start runs the server as mode and returns when it accepts connections.
-func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv1.DatabaseSettings, exited func(error)) error {
+func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv1.DatabaseSettings, exited func(error)) (err error) {
 	own, err := e.prepareFiles(ctx)
 	if err != nil {
 		return err
@@ -69,6 +69,9 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	d, err := e.launch(ctx, e.Data(), options, network, setup...)
 	if err != nil {
 		return err
+	}
+	if mode != agentv1.DatabaseMode_DATABASE_MODE_PRIMARY {
+		defer func() { err = d.RememberCrash(ctx, e.Place, err) }()
 	}
 	in := &instance{Instance: e.Begin(d, exited), stopPasswords: func() {}}
 	in.stopRecordingGTIDs = in.Run(func(ctx context.Context) {

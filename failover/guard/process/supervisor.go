@@ -52,6 +52,9 @@ func (p *Process) Err() error {
 	return nil
 }
 
+// Killed reports whether SIGKILL ended the child. It may be called once Done is closed.
+func (p *Process) Killed() bool { return p.status.Signaled() && p.status.Signal() == syscall.SIGKILL }
+
 // Signal sends s to the child. A child that has been reaped gets nothing.
 func (p *Process) Signal(s syscall.Signal) {
 	select {

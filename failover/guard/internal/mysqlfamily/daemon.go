@@ -75,6 +75,26 @@ func (d *Daemon) Ended() bool {
 	}
 }
 
+// RememberCrash returns the error with which a replica's start has failed after Launch. If the server has crashed, it also
+// records that the replica needs a new clone, because the same data would crash it at every start. InnoDB has done that
+// with a failed assertion on the first read of a table after crash recovery. A kill says nothing about the data.
+func (d *Daemon) RememberCrash(ctx context.Context, p *Place, failure error) error {
+	if failure == nil {
+		return nil
+	}
+	select {
+	case <-d.Child.Done():
+	case <-ctx.Done():
+		return failure
+	case <-time.After(time.Second): // the guard reaps a server just after its connections have closed
+		return failure
+	}
+	if d.Child.Err() == nil || d.Child.Killed() {
+		return failure
+	}
+	return p.RememberApplyFailure(fmt.Errorf("%s crashed while it started (%w): %w", p.Product, d.Child.Err(), failure))
+}
+
 // Kill returns when the process has exited.
 func (d *Daemon) Kill() {
 	d.Child.Signal(syscall.SIGKILL)
