@@ -11,6 +11,11 @@ import (
 // WriteFile replaces a file, and returns when the new one is on the disk. The writers of one
 // path must take turns. A write that is killed leaves path+".new", which the next write replaces.
 func WriteFile(path string, data []byte, mode os.FileMode) error {
+	return WritePrepared(path, data, mode, func(string) error { return nil })
+}
+
+// WritePrepared is WriteFile with a step that changes the new file under its temporary name, for example its owner.
+func WritePrepared(path string, data []byte, mode os.FileMode, prepare func(temporary string) error) error {
 	// O_EXCL follows no symbolic link that another user has put there.
 	const flag = os.O_CREATE | os.O_EXCL | os.O_WRONLY
 	next, err := os.OpenFile(path+".new", flag, mode)
@@ -19,6 +24,9 @@ func WriteFile(path string, data []byte, mode os.FileMode) error {
 	}
 	if err != nil {
 		return err
+	}
+	if err := prepare(next.Name()); err != nil {
+		return errors.Join(err, next.Close(), os.Remove(next.Name()))
 	}
 	return replace(path, next, data)
 }

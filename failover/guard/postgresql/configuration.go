@@ -158,17 +158,18 @@ func (p *place) setStandbySignal(on bool) error {
 	return nil
 }
 
-// writeOwned puts a file in place with its owner: whoever waits for it may take
-// it away in the moment it appears, as PostgreSQL does with a promotion's.
+// writeOwned durably puts a file in place. PostgreSQL never sees it with another owner.
 func (p *place) writeOwned(path string, b []byte, mode os.FileMode) error {
-	fresh := path + ".tripod"
-	if err := durable.WriteFile(fresh, b, mode); err != nil {
+	return durable.WritePrepared(path, b, mode, p.own)
+}
+
+// requestPromotion creates the file for which a standby looks. It is not synced, because a guard that restarts promotes again.
+func (p *place) requestPromotion() error {
+	fresh := p.data("promote.tripod")
+	if err := errors.Join(os.RemoveAll(fresh), nofollow.WriteFile(fresh, nil, 0o600), p.own(fresh)); err != nil {
 		return err
 	}
-	if err := p.own(fresh); err != nil {
-		return err
-	}
-	return durable.Rename(fresh, path)
+	return os.Rename(fresh, p.data("promote"))
 }
 
 func (p *place) own(path string) error {

@@ -270,7 +270,7 @@ func (e *Engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error
 		return err
 	}
 	e.child.Signal(syscall.SIGHUP)
-	if err := e.writeOwned(e.data("promote"), nil, 0o600); err != nil {
+	if err := e.requestPromotion(); err != nil {
 		return err
 	}
 	e.child.Signal(syscall.SIGUSR1)

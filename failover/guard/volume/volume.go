@@ -2,12 +2,14 @@
 package volume
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"syscall"
 
 	"tripod.dev/tripod/failover/guard/internal/dirmode"
@@ -18,6 +20,10 @@ import (
 type Volume struct {
 	dir  string
 	lock *os.File
+
+	mu sync.Mutex
+	// saved is the content of the state file if that is known to be durable.
+	saved []byte
 }
 
 // Open takes the volume, or fails at once when another guard holds it: two
@@ -82,15 +88,22 @@ func (v *Volume) Forget() error {
 	return os.RemoveAll(v.Path("tripod"))
 }
 
-// Save replaces the memory; it is durable on return.
+// Save replaces the memory; it is durable on return. An unchanged memory costs no write, because a promotion saves it several times.
 func (v *Volume) Save(m any) error {
 	b, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
 		return fmt.Errorf("cannot encode tripod-guard's state: %w", err)
 	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if stored, _ := os.ReadFile(v.state()); bytes.Equal(b, v.saved) && bytes.Equal(b, stored) {
+		return nil
+	}
+	v.saved = nil
 	if err := durable.WriteFile(v.state(), b, 0o600); err != nil {
 		return fmt.Errorf("cannot write tripod-guard's state to the volume: %w", err)
 	}
+	v.saved = b
 	return nil
 }
 
