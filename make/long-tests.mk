@@ -43,6 +43,11 @@ scenarios: toolbox build clients $(SCENARIO_PROGRAMS) ## Every disaster in the l
 simulate: ## Run the failover engine's seeded simulation; SEEDS=100000 FIRST=1
 	$(HOST_TEST) ./failover/sim -run 'TheInvariantsHold|GetsWritesBack' -count 1 -timeout 0 -v -seeds $(SEEDS) -days $(SEEDS) -first $(FIRST)
 
+.PHONY: test-model
+test-model: ## Check the protocol of the short lease with the model checker Spin
+	@$(MAKE) --no-print-directory deps PACKAGES='spin gcc libc6-dev'
+	test/model/check.sh
+
 .PHONY: simulate-cells
 simulate-cells: ## Simulate moves of slots during faults, and a KeySpace of 100 cells; MOVES=10000 FIRST=1
 	$(HOST_TEST) ./failover/internal/cells/cellsim -run 'Invariants|Scale' -count 1 -timeout 0 -v -moves $(or $(MOVES),10000) -first $(FIRST)

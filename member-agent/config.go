@@ -12,6 +12,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"tripod.dev/tripod/hub/api/endpoint"
+	"tripod.dev/tripod/internal/thinstream"
 	"tripod.dev/tripod/member-agent/redial"
 )
 
@@ -86,7 +87,7 @@ func (c Config) WithDefaults() Config {
 }
 
 func (c Config) dialHub(ctx context.Context, member string) (net.Conn, error) {
-	return c.HubProxy.Dial(ctx, member, redial.Reach)
+	return thinstream.Tune(c.HubProxy.Dial(ctx, member, redial.Reach))
 }
 
 var clusterName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)

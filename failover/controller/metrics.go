@@ -13,6 +13,7 @@ type metrics struct {
 	classes      *prometheus.GaugeVec
 	breaker      prometheus.Gauge
 	losses       *prometheus.GaugeVec
+	suspensions  *prometheus.GaugeVec
 	failedWrites prometheus.Counter
 	unarchived   prometheus.Gauge
 	ready        *prometheus.GaugeVec
@@ -42,6 +43,9 @@ func newMetrics() *metrics {
 			Help: "Number of clusters in each data center that are lost, or were within the last minute. " +
 				"A simultaneous loss in another data center suspends automatic failover. Reported by the leader."},
 			[]string{"center"}),
+		suspensions: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_failover_primary_suspensions",
+			Help: "Number of times that a cluster's running guards have paused a primary during a stall. " +
+				"Only the profile Fast pauses primaries. Reported by the leader."}, []string{"cluster"}),
 		failedWrites: prometheus.NewCounter(prometheus.CounterOpts{Name: "tripod_failover_failed_writes_total",
 			Help: "Number of failed writes from the failover controller to the hub's API server, not counting update conflicts."}),
 		unarchived: prometheus.NewGauge(prometheus.GaugeOpts{Name: "tripod_failover_evidence_not_archived",
@@ -64,7 +68,7 @@ func newMetrics() *metrics {
 }
 
 func (m *metrics) all() []prometheus.Collector {
-	return []prometheus.Collector{m.turns, m.directives, m.phases, m.classes, m.breaker, m.losses, m.failedWrites,
+	return []prometheus.Collector{m.turns, m.directives, m.phases, m.classes, m.breaker, m.losses, m.suspensions, m.failedWrites,
 		m.unarchived, m.ready, m.objectives, m.preflight, m.planReady, m.planPreflight}
 }
 
@@ -72,6 +76,7 @@ func (m *metrics) all() []prometheus.Collector {
 func (m *metrics) begin() {
 	m.classes.Reset()
 	m.losses.Reset()
+	m.suspensions.Reset()
 	m.breaker.Set(0)
 }
 

@@ -121,7 +121,7 @@ func (c *Controller) fleet(clusters []*v1alpha1.Cluster, now time.Time) failover
 			continue
 		}
 		over, silent := c.cfg.Leases.Fence(cl.Name, 0)
-		if left := c.cfg.Leases.FenceIn(cl.Name, 0); left > 0 {
+		if left := c.cfg.Engine.SilenceRemaining(c.cfg.Leases.FenceIn(cl.Name, 0), silent); left > 0 {
 			c.nextExpiry = min(c.nextExpiry, c.uptime()+left)
 		}
 		youngest = min(youngest, silent)
@@ -129,7 +129,7 @@ func (c *Controller) fleet(clusters []*v1alpha1.Cluster, now time.Time) failover
 		f.Clusters = append(f.Clusters, failover.Cluster{Name: cl.Name, Region: cl.Spec.Region, Center: cl.Spec.Center,
 			AgentAddress: c.agentAddress(cl, sight), HasAgentAddress: len(cl.AgentAddresses()) > 0, GivesPledges: c.givesPledges(sight),
 			SupportsQuorum: sight.Quorums && c.cfg.HubQuorums != nil && c.cfg.HubQuorums(), Hold: hold(cl.Spec.Hold, now)})
-		f.Sightings[cl.Name] = failover.Sighting{LeaseOver: over, Silent: silent, Lapsed: c.cfg.Leases.Lapsed(cl.Name),
+		f.Sightings[cl.Name] = failover.Sighting{LeaseOver: over && silent >= c.cfg.Engine.MinSilence, Silent: silent, Lapsed: c.cfg.Leases.Lapsed(cl.Name),
 			HeardBy: sight.HeardBy, Unobservable: sight.Unobservable, Stable: sight.Stable, StoredHeartbeat: storedHeartbeat(cl)}
 	}
 	c.next = min(c.next, c.nextExpiry)
@@ -200,11 +200,16 @@ func (c *Controller) outage(youngest time.Duration) bool {
 func (c *Controller) observed() map[failover.Copy]failover.Observed {
 	reports := c.cfg.Observations.Reports()
 	out := make(map[failover.Copy]failover.Observed, len(reports))
+	suspensions := map[string]int32{}
 	for _, r := range reports {
+		suspensions[r.Cluster] += r.Dataset.GetSuspensions()
 		name := types.NamespacedName{Namespace: r.Dataset.GetDataset().GetNamespace(), Name: r.Dataset.GetDataset().GetName()}
 		o := fromWire(r.Dataset, r.Age)
 		o.Held, o.Runs, o.SinceReceived = r.Held, r.Runs, r.SinceReceived
 		out[failover.Copy{Dataset: name, Cluster: r.Cluster}] = o
+	}
+	for cluster, count := range suspensions {
+		c.metrics.suspensions.WithLabelValues(cluster).Set(float64(count))
 	}
 	return out
 }
@@ -225,7 +230,7 @@ func fromWire(d *agentv1.DatasetObservation, age time.Duration) failover.Observe
 	o.Staging = stagingFromWire(d.GetStaging())
 	if f := d.GetFault(); f != nil {
 		o.Fault = failover.Fault{Reason: v1alpha1.FaultReason(f.GetReason()), Message: f.GetMessage(),
-			Lasted: time.Duration(f.GetMillis()) * time.Millisecond, Epoch: f.GetEpoch()}
+			Lasted: time.Duration(f.GetMillis()) * time.Millisecond, Epoch: f.GetEpoch(), ShortLease: f.GetShortLease()}
 	}
 	for _, c := range d.GetChecks() {
 		o.Checks = append(o.Checks, failover.CopyCheck{Name: c.GetName(), Problem: c.GetProblem(), Advisory: c.GetAdvisory()})

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 
+	"tripod.dev/tripod/internal/thinstream"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -146,6 +147,9 @@ func (g caller) session(ctx context.Context, address string, hub bool) error {
 	}
 	conn, err := grpc.NewClient("passthrough:///"+address,
 		grpc.WithTransportCredentials(credentials.NewTLS(config)),
+		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+			return thinstream.Tune(new(net.Dialer).DialContext(ctx, "tcp", address))
+		}),
 		grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: 2 * time.Second}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second}))
 	if err != nil {

@@ -101,6 +101,7 @@ func (g worker) do(ctx context.Context, cmd *agentv1.GuardCommand) *agentv1.Guar
 	}
 	err := g.core.Admit(cmd, g.cfg.Clock())
 	g.mu.Unlock()
+	wake(g.rearm) // the command may have a newer epoch
 
 	saved := g.save()
 	var divergence *agentv1.Divergence
@@ -112,7 +113,7 @@ func (g worker) do(ctx context.Context, cmd *agentv1.GuardCommand) *agentv1.Guar
 	}
 	err = errors.Join(err, saved)
 	g.set(func() { g.busy, g.interrupt, g.transfer = "", nil, nil })
-	if !isFence(cmd) {
+	if !isFence(cmd) && (cmd.GetClose() == nil || err != nil) { // a clean shutdown has just read the position
 		g.describe(ctx)
 	}
 	result := failed(cmd, err)

@@ -32,6 +32,8 @@ type Config struct {
 	Margin time.Duration
 	Clock  Clock
 	Log    *slog.Logger
+
+	usesBootClock bool
 }
 
 func (c Config) withDefaults() Config {
@@ -45,7 +47,7 @@ func (c Config) withDefaults() Config {
 		c.Margin = 500 * time.Millisecond
 	}
 	if c.Clock == nil {
-		c.Clock = BootClock
+		c.Clock, c.usesBootClock = BootClock, true
 	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)

@@ -28,8 +28,10 @@ var (
 // not safe for concurrent use.
 type Core struct {
 	margin time.Duration
-	memory Memory
-	mode   agentv1.DatabaseMode
+	// suspension is how long after its deadline a primary is only suspended.
+	suspension time.Duration
+	memory     Memory
+	mode       agentv1.DatabaseMode
 
 	claim    *agentv1.RoleGrant
 	revision int64
@@ -160,9 +162,14 @@ func (c *Core) MayBePrimary(now Instant) bool {
 		c.claim.GetEpoch() == c.memory.Epoch && now < c.Deadline()
 }
 
+// suspends is true while a primary whose short lease has ended must not run, but may continue after the next proof.
+func (c *Core) suspends(now Instant) bool {
+	return c.mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY && !c.MayBePrimary(now) && c.MayBePrimary(now.Add(-c.suspension))
+}
+
 // Check says whether the database must be killed at now, and why.
 func (c *Core) Check(now Instant) (kill bool, reason string) {
-	if c.mode != agentv1.DatabaseMode_DATABASE_MODE_PRIMARY || c.MayBePrimary(now) {
+	if c.mode != agentv1.DatabaseMode_DATABASE_MODE_PRIMARY || c.MayBePrimary(now) || c.suspends(now) {
 		return false, ""
 	}
 	switch {

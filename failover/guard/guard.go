@@ -14,10 +14,6 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// watchInterval is how often the deadline is looked at. It is far below the
-// margin, and does not depend on a timer that a suspended machine holds back.
-const watchInterval = 25 * time.Millisecond
-
 // stopTimeout bounds the orderly stop when the container is told to end.
 const stopTimeout = 20 * time.Second
 
@@ -72,6 +68,12 @@ type Guard struct {
 
 	// saving orders writes of the memory; it is never held with mu.
 	saving sync.Mutex
+	// signalling orders suspensions and resumptions. It is taken before mu.
+	signalling sync.Mutex
+	// rearm tells the watch that the deadline or the mode may have changed.
+	rearm chan struct{}
+	// crashed has the storage tested immediately.
+	crashed chan struct{}
 
 	mu         sync.Mutex
 	core       *Core
@@ -96,6 +98,8 @@ type Guard struct {
 	archiver   []byte // the last result of Parts.ArchiverStatus
 	health     health
 	pledges    pledgeWindow
+	// suspendedSince is zero unless the guard has suspended the primary.
+	suspendedSince time.Time
 	// cancelVerify is set while a snapshot is open, and releases it.
 	cancelVerify context.CancelFunc
 }
@@ -116,6 +120,7 @@ func New(cfg Config, parts Parts) (*Guard, error) {
 	memory.Driver = cfg.Driver
 	return &Guard{
 		cfg: cfg, parts: parts.withDefaults(), work: make(chan job, 16), verifyJobs: make(chan job, 4), cellJobs: make(chan job, 16),
+		rearm: make(chan struct{}, 1), crashed: make(chan struct{}, 1),
 		withholdJobs: make(chan job, 4), pledges: pledgeWindow{guardStarted: cfg.Clock()},
 		core: NewCore(memory, cfg.Margin), askEvery: cfg.Tick, results: map[string]*agentv1.GuardResult{},
 		lastStop: "the database has not run since its container started", changed: make(chan struct{}), ended: make(chan struct{}, 1),
@@ -155,38 +160,6 @@ func (g *Guard) Run(ctx context.Context) error {
 	return group.Wait()
 }
 
-// watch is the enforcement: nothing else has to work for it to kill.
-func (g *Guard) watch(ctx context.Context) {
-	tick := time.NewTicker(watchInterval)
-	defer tick.Stop()
-	g.set(func() { g.enforcing = true })
-	defer g.set(func() { g.enforcing = false })
-	for {
-		select {
-		case <-tick.C:
-			g.enforce()
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-func (g *Guard) enforce() {
-	g.mu.Lock()
-	kill, reason := g.core.Check(g.cfg.Clock())
-	replica := g.core.Mode() == agentv1.DatabaseMode_DATABASE_MODE_REPLICA
-	g.mu.Unlock()
-	if replica {
-		// A replica that someone promoted behind the guard's back is a writer.
-		if writable, err := g.parts.Engine.Writable(); err == nil && writable && g.mode() == agentv1.DatabaseMode_DATABASE_MODE_REPLICA {
-			kill, reason = true, "the standby was stopped because it became writable although the hub had not promoted it"
-		}
-	}
-	if kill {
-		g.kill(reason)
-	}
-}
-
 // kill ends every process of the container but this one.
 func (g *Guard) kill(reason string) (left []int) {
 	g.set(func() { g.lastStop, g.serving, g.following = reason, nil, nil })
@@ -208,15 +181,21 @@ func (g *Guard) exits() func(error) {
 		if g.run == run {
 			if g.serving != nil { // nobody has stopped or killed it
 				g.health.crashed(g.cfg.Clock())
+				wake(g.crashed)
 			}
 			g.endedLocked(err)
 		}
 		g.mu.Unlock()
 		g.notify()
-		select {
-		case g.ended <- struct{}{}:
-		default:
-		}
+		wake(g.ended)
+	}
+}
+
+// wake never blocks. The channel must have a buffer of one.
+func wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
 	}
 }
 
@@ -251,6 +230,7 @@ func (g *Guard) learn(asked Instant, proof *agentv1.Proof, hub bool) error {
 		g.heard = g.cfg.Clock()
 	}
 	g.mu.Unlock()
+	wake(g.rearm)
 	if faster {
 		g.notify()
 	}

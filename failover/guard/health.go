@@ -36,6 +36,7 @@ type health struct {
 	idle, suspended bool
 	starting        bool // an existing primary is starting
 	startBegan      Instant
+	suspensions     int32 // by the guard, since it started
 }
 
 func (h *health) crashed(now Instant) { h.crashes = append(h.crashes, now) }
@@ -50,6 +51,7 @@ func (h *health) report(now Instant, tick time.Duration) *agentv1.DatabaseHealth
 		FailedStarts: h.failedStarts, StartError: h.startError, Crashes: int32(len(h.crashes)),
 		StorageError: h.storageError, StorageStalled: h.slow || h.writing && h.writeBegan.Add(tick) < now,
 		Idle: h.idle, Suspended: h.suspended, StartingMillis: starting.Milliseconds(), WriteMillis: h.writeLatency().Milliseconds(),
+		Suspensions: h.suspensions,
 	}
 }
 
@@ -93,7 +95,7 @@ func (g monitor) watchStorage(ctx context.Context) {
 	if !ok {
 		return
 	}
-	g.everyTick(ctx, func() {
+	g.everyTickOr(ctx, g.crashed, func() { // a database notices an I/O error first, and crashes
 		// A throttled volume grants its budget periodically, so writes at a fixed interval could all find it idle.
 		<-time.After(rand.N(g.cfg.Tick / 10))
 		var due bool
@@ -127,13 +129,13 @@ func (g monitor) watchProcesses(ctx context.Context) {
 	var sampler process.Sampler
 	g.everyTick(ctx, func() {
 		var idle, suspended bool
-		if g.mode() == primary {
+		if g.runsAsPrimary() {
 			idle, suspended = sampler.Sample()
 		}
 		g.report(func(h *health) bool {
 			was := h.suspended
-			h.idle, h.suspended = idle, suspended
-			return was != suspended
+			h.idle, h.suspended = idle, suspended && g.suspendedSince.IsZero()
+			return was != h.suspended
 		})
 	})
 }
@@ -147,13 +149,16 @@ func (g monitor) report(change func(*health) bool) {
 	}
 }
 
-func (g *Guard) everyTick(ctx context.Context, do func()) {
+func (g *Guard) everyTick(ctx context.Context, do func()) { g.everyTickOr(ctx, nil, do) }
+
+func (g *Guard) everyTickOr(ctx context.Context, event <-chan struct{}, do func()) {
 	tick := time.NewTicker(g.cfg.Tick)
 	defer tick.Stop()
 	for {
 		do()
 		select {
 		case <-tick.C:
+		case <-event:
 		case <-ctx.Done():
 			return
 		}

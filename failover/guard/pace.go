@@ -10,10 +10,13 @@ import (
 // followPaceLocked takes the times of a short lease from a proof, or returns to the configured ones
 // if it has none. A proof can only shorten them.
 func (g *Guard) followPaceLocked(pace *agentv1.Pace) {
-	g.askEvery, g.core.margin = g.cfg.Tick, g.cfg.Margin
+	g.askEvery, g.core.margin, g.core.suspension = g.cfg.Tick, g.cfg.Margin, 0
 	if pace.GetTickMillis() > 0 && pace.GetMarginMillis() > 0 {
 		g.askEvery = min(g.askEvery, time.Duration(pace.GetTickMillis())*time.Millisecond)
 		g.core.margin = min(g.core.margin, time.Duration(pace.GetMarginMillis())*time.Millisecond)
+		if _, can := g.parts.Processes.(suspender); can {
+			g.core.suspension = max(0, time.Duration(pace.GetSuspendMillis())*time.Millisecond)
+		}
 	}
 }
 

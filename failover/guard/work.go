@@ -67,6 +67,7 @@ func (g worker) begin(mode agentv1.DatabaseMode, epoch int64, s *agentv1.Databas
 		s.WaitFor, s.Alternates = g.core.Waits(g.cfg.Identity.Cluster, asked), g.core.alternates()
 	}
 	g.core.SetMode(mode)
+	wake(g.rearm)
 	g.lastStop = ""
 	return nil
 }

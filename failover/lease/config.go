@@ -58,13 +58,22 @@ func WAN() Config {
 	return c
 }
 
-// Fast is LAN with short leases, for dedicated links and machines that never stall.
+// Fast is LAN with short leases. A stall of up to FastStall only pauses statements.
 func Fast() Config {
 	c := LAN()
 	c.Short = Short{Tick: 250 * time.Millisecond, TTL: 1500 * time.Millisecond, GuardMargin: 150 * time.Millisecond}
 	c.RaftHeartbeat /= 2
 	c.RaftElection /= 2
 	return c
+}
+
+// FastStall is the longest stall of a link, a machine or a process that moves no role under the profile Fast.
+const FastStall = time.Second
+
+// Suspension is how long a guard keeps a primary suspended after its short lease has ended. It kills the
+// primary when a full lease would have ended.
+func (c Config) Suspension() time.Duration {
+	return c.KillAt(c.TTL) - c.Shortest().KillAt(c.Shortest().TTL)
 }
 
 // Shortest is the configuration with the times of the short lease, if it has one.

@@ -72,24 +72,32 @@ type Issuer struct {
 // Issuers is a leader's record, for one term, of the processes that it has heard. It is not safe
 // for concurrent use.
 type Issuers struct {
-	wait     time.Duration
-	began    time.Duration
-	renewed  int64
-	clusters map[string]map[Issuer]heard
+	wait, shortWait time.Duration
+	began           time.Duration
+	renewed         int64
+	clusters        map[string]map[Issuer]heard
 }
 
 type heard struct {
-	at        time.Duration
+	// expires is when every lease that the process has been granted is over.
+	expires   time.Duration
 	statement Statement
 }
 
 // NewIssuers begins a term at now, after the leader has applied all earlier entries.
 func NewIssuers(c Config, now time.Duration) *Issuers {
-	return &Issuers{wait: c.OverAfter(), began: now, clusters: map[string]map[Issuer]heard{}}
+	return &Issuers{wait: c.OverAfter(), shortWait: c.Shortest().OverAfter(), began: now, clusters: map[string]map[Issuer]heard{}}
 }
 
 // Heard notes a heartbeat, before it is answered.
-func (i *Issuers) Heard(who Issuer, s Statement, now time.Duration) {
+func (i *Issuers) Heard(who Issuer, s Statement, now time.Duration) { i.note(who, s, now, i.wait) }
+
+// HeardShort is Heard for a heartbeat that is answered with the short lease.
+func (i *Issuers) HeardShort(who Issuer, s Statement, now time.Duration) {
+	i.note(who, s, now, i.shortWait)
+}
+
+func (i *Issuers) note(who Issuer, s Statement, now, wait time.Duration) {
 	all := i.clusters[who.Cluster]
 	if all == nil {
 		all = map[Issuer]heard{}
@@ -99,12 +107,12 @@ func (i *Issuers) Heard(who Issuer, s Statement, now time.Duration) {
 	if s.Revision < last.statement.Revision {
 		s = last.statement // heartbeats take several paths, and overtake each other
 	}
-	all[who] = heard{at: now, statement: s}
+	all[who] = heard{expires: max(last.expires, now+wait), statement: s}
 	if known {
 		return
 	}
 	for other, h := range all {
-		if now >= h.at+i.wait {
+		if now >= h.expires {
 			delete(all, other)
 		}
 	}
@@ -121,7 +129,7 @@ func (i *Issuers) Over(cluster, dataset string, revision int64, now time.Duratio
 		return false
 	}
 	for who, h := range i.clusters[cluster] {
-		irrelevant := who.Dataset != "" && who.Dataset != dataset || now >= h.at+i.wait
+		irrelevant := who.Dataset != "" && who.Dataset != dataset || now >= h.expires
 		if !irrelevant && (h.statement.Revision < revision || h.statement.Outstanding[dataset]) {
 			return false
 		}

@@ -219,3 +219,20 @@ func TestOnlyARenewalThatWasShortEndsEarly(t *testing.T) {
 	book.Restored(20 * time.Second)
 	want("a lease in a snapshot", book.OverAt("new"), 20*time.Second+full)
 }
+
+func TestASilentIssuerCountsForItsLongestLease(t *testing.T) {
+	fast, who := Fast(), Issuer{Cluster: "north-1", Process: "agent"}
+	issuers := NewIssuers(fast, 0)
+	issuers.Renewed(5)
+	endsAt := func(want time.Duration) {
+		t.Helper()
+		if issuers.Over("north-1", "ledger", 5, want-1) || !issuers.Over("north-1", "ledger", 5, want) {
+			t.Errorf("the issuer's proofs do not end at %v", want)
+		}
+	}
+	issuers.HeardShort(who, Statement{}, 10*time.Second)
+	endsAt(10*time.Second + fast.Shortest().OverAfter())
+	issuers.Heard(who, Statement{}, 20*time.Second)
+	issuers.HeardShort(who, Statement{}, 21*time.Second)
+	endsAt(20*time.Second + fast.OverAfter())
+}

@@ -146,6 +146,9 @@ func (b Bug) String() string {
 	if b == SwitchoverOpensAlone {
 		return "SwitchoverOpensAlone"
 	}
+	if b > firstOfStalls {
+		return [...]string{"ResumedWithoutProof", "KilledWithTheLease", "SuspectedWithTheLease"}[b-firstOfStalls-1]
+	}
 	if b > firstOfRTOs {
 		return [...]string{"CommitsIgnored", "CommitsAssumed"}[b-firstOfRTOs-1]
 	}

@@ -63,7 +63,7 @@ func (c *checker) violate(invariant, format string, args ...any) {
 // writing is called whenever a copy starts to accept writes: I1.
 func (c *checker) writing(s *site) {
 	for _, t := range c.lane.sites {
-		if t != s && t.db.running && t.db.primary && !s.blocked() && !t.blocked() {
+		if t != s && t.db.serves() && !s.blocked() && !t.blocked() {
 			c.violate("I1", "%s (epoch %d) and %s (epoch %d) both accept writes", s.name(), s.db.epoch, t.name(), t.db.epoch)
 		}
 	}
@@ -318,7 +318,7 @@ func (c *checker) planned(a, b v1alpha1.DatasetStatus) {
 	}
 	switch {
 	case a.Phase == v1alpha1.DatasetClosing:
-		if source := c.lane.sites[siteOf(a.Primary)]; source.db.running && source.db.primary {
+		if source := c.lane.sites[siteOf(a.Primary)]; source.db.serves() {
 			c.violate("ban", "epoch %d is committed while %s accepts writes", b.Epoch, a.Primary)
 		}
 		c.lost(c.lane.sites[siteOf(b.Primary)], fmt.Sprintf("when epoch %d was committed for it", b.Epoch))

@@ -22,6 +22,8 @@ type database struct {
 	running, primary bool
 	boot             int
 	formed, fenced   bool
+	// suspended is true while the guard pauses a running primary.
+	suspended bool
 	// closing takes no more sessions; orderly: it has stopped by itself, and its
 	// log ends where it says.
 	closing, orderly bool
@@ -54,7 +56,7 @@ type pending struct {
 }
 
 func (d *database) stop() {
-	d.running, d.closing, d.orderly = false, false, false
+	d.running, d.closing, d.orderly, d.suspended = false, false, false, false
 	d.boot++
 	d.pending = nil
 }
@@ -64,6 +66,9 @@ func (d *database) start() {
 	d.boot++
 	d.heard, d.flushed = [centers]time.Duration{}, [centers]int{}
 }
+
+// serves is true for a primary that answers reads and writes.
+func (d *database) serves() bool { return d.running && d.primary && !d.suspended }
 
 // accept appends a write; done is called when it is acknowledged.
 func (s *site) accept(id int, done func(write)) {
@@ -79,7 +84,7 @@ func (s *site) accept(id int, done func(write)) {
 // acknowledge answers the writes that every awaited standby has.
 func (s *site) acknowledge() {
 	db := &s.db
-	if !db.running || !db.primary {
+	if !db.serves() {
 		return
 	}
 	for have := db.acknowledgedUpTo(); len(db.pending) > 0 && db.pending[0].at <= have; {
@@ -98,7 +103,7 @@ func (s *site) replicate() {
 // ship sends the log to every replica that follows this primary.
 func (s *site) ship() {
 	db := &s.db
-	if !db.running || !db.primary {
+	if !db.serves() {
 		return
 	}
 	log, epoch, boot := db.log, db.epoch, db.boot

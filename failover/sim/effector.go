@@ -288,7 +288,7 @@ func (s *site) setSyncSet(c failover.Command) failover.Result {
 }
 
 func (s *site) probe(c failover.Command) failover.Result {
-	if s.db.running && s.db.primary && s.db.epoch == c.Epoch && !s.blocked() {
+	if s.db.serves() && s.db.epoch == c.Epoch && !s.blocked() {
 		return failover.Result{Outcome: failover.Done, Message: "a write was accepted"}
 	}
 	return failover.Result{Outcome: failover.Failed, Message: "no write was accepted"}

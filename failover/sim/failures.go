@@ -157,7 +157,7 @@ func (s *site) distort(o failover.Observed) failover.Observed {
 		o.Guarded, o.GuardSilent = v1alpha1.Unguarded, s.guarded
 	}
 	if f.reason != "" {
-		o.Fault = failover.Fault{Reason: f.reason, Lasted: s.w.now - f.since, Epoch: s.role.epoch}
+		o.Fault = failover.Fault{Reason: f.reason, Lasted: s.w.now - f.since, Epoch: s.role.epoch, ShortLease: s.w.opt.Fast}
 	}
 	return o
 }

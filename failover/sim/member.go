@@ -199,7 +199,7 @@ func (m *member) heartbeat(b beat, o failover.Observed) {
 		l.reported[m.id], l.spoke[m.id] = l.now(), true
 		l.note(failover.Copy{Dataset: b.lane.dataset(), Cluster: name}, o)
 		l.trace(b.lane.id, name, o)
-		l.issuers.Heard(b.issuer, b.statement, l.now())
+		l.issuers.HeardShort(b.issuer, b.statement, l.now())
 		l.waiting = append(l.waiting, b)
 	})
 }
@@ -296,7 +296,7 @@ func (m *member) fleet() failover.Fleet {
 		}
 		over, silent := m.fence(name, 0)
 		youngest = min(youngest, silent)
-		s := failover.Sighting{LeaseOver: over, Silent: silent, HeardBy: map[string]time.Duration{}}
+		s := failover.Sighting{LeaseOver: over && silent >= m.w.engine.MinSilence, Silent: silent, HeardBy: map[string]time.Duration{}}
 		newest := time.Duration(math.MaxInt64)
 		for by, at := range m.heard[name] {
 			s.HeardBy[by] = m.now() - at

@@ -28,6 +28,10 @@ func (w *world) schedule() {
 	if w.opt.APIOutage {
 		w.scheduleAPIOutage()
 	}
+	if w.opt.Stalls {
+		w.scheduleStalls()
+		return
+	}
 	if w.opt.Flap {
 		w.flaps()
 		return
@@ -165,7 +169,7 @@ func (w *world) client(l *lane, center, id int) {
 			id++
 			n := id
 			w.send(center, s.id, func() {
-				if s.db.running && s.db.primary && !s.db.closing && !s.blocked() {
+				if s.db.serves() && !s.db.closing && !s.blocked() {
 					s.accept(n, func(a write) { l.check.ack(a) })
 				}
 			})

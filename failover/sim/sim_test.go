@@ -28,6 +28,7 @@ var (
 	onStorage  = flag.Bool("storage", false, "with -seed: a volume on a metro pair")
 	inDisaster = flag.Bool("disaster", false, "with -seed: centers are destroyed, and an operator responds")
 	fast       = flag.Bool("fast", false, "with -seed: the Fast profile")
+	withStalls = flag.Bool("stalls", false, "with -seed and -fast: only tolerated stalls")
 	onPledges  = flag.Bool("pledges", false, "with -seed: agents live on pledges")
 )
 
@@ -67,6 +68,9 @@ func judge(t *testing.T, n uint64, opt Options, add func(Result)) (failed int) {
 	}
 	if opt.Fast {
 		flags += " -fast"
+	}
+	if opt.Stalls {
+		flags += " -stalls"
 	}
 	if opt.Pledges {
 		flags += " -pledges"
@@ -209,7 +213,8 @@ func TestReplay(t *testing.T) {
 		t.Skip("give -seed N to replay one schedule")
 	}
 	r := Run(Options{Seed: *seed, Bug: Bug(*bug), Pledges: *onPledges, Rollout: *inRollout, Failures: *failures, APIOutage: *apiOutage,
-		Quorum: *inQuorum, Storage: *onStorage, Disaster: *inDisaster, Fast: *fast, Plans: *withPlans, People: *withPeople, Trace: func(l string) { t.Log(l) }})
+		Quorum: *inQuorum, Storage: *onStorage, Disaster: *inDisaster, Fast: *fast, Stalls: *withStalls,
+		Plans: *withPlans, People: *withPeople, Trace: func(l string) { t.Log(l) }})
 	for _, v := range r.Violations {
 		t.Error(v)
 	}

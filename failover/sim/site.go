@@ -194,7 +194,9 @@ func (s *site) enforce() {
 	}
 	db := &s.db
 	switch {
+	case s.suspendOrResume():
 	case db.running && db.primary && !s.proven(db.epoch) && s.guarded && s.w.opt.Bug != GuardDoesNotKill:
+		s.w.result.Kills++
 		s.w.trace("guard of %s kills the primary of epoch %d", s.name(), db.epoch)
 		db.stop()
 		s.lane.check.stopped(s)

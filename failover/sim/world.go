@@ -58,6 +58,8 @@ type Options struct {
 	Disaster bool
 	// Fast: every cluster has the short lease of the Fast profile.
 	Fast bool
+	// Stalls: with Fast, the only faults are stalls within that profile's bound.
+	Stalls bool
 	// Quiet: no fault, and one switchover.
 	Quiet bool
 	// Flap: links that flap every 20 s for 10 minutes, and nobody who approves.
@@ -112,6 +114,8 @@ type Result struct {
 	Resumed int
 	// StorageFences counts the fences of a metro pair, and Unsynchronized the targets that its storage did not confirm.
 	StorageFences, Unsynchronized int
+	// Kills counts the primaries that a guard has killed, and Continued those that it has suspended and resumed.
+	Kills, Continued int
 	// Pause is the longest time without an acknowledged write once there was one.
 	Pause time.Duration
 	Phase v1alpha1.DatasetPhase
@@ -285,6 +289,9 @@ func newWorld(opt Options) *world {
 	if w.profile = w.lease; opt.Fast {
 		w.profile, w.lease = lease.Fast(), lease.Fast().Shortest()
 		w.engine = w.engine.WithShortLease(w.lease.Tick, w.lease.TTL)
+	}
+	if opt.Bug == SuspectedWithTheLease {
+		w.engine.MinSilence = 0
 	}
 	w.engine.Directive = 10 * time.Second
 	w.engine.Pledges = opt.Pledges

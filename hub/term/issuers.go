@@ -19,7 +19,11 @@ func (l *Leaser) noteIssuerLocked(h *hubv1.RelayedHeartbeat) {
 	case account.GetIncarnation() == l.config.Incarnation():
 		statement = lease.Statement{Revision: account.GetRevision(), Outstanding: datasetSet(account.GetOutstanding())}
 	}
-	l.issuers.Heard(who, statement, l.config.Clock())
+	if l.short(h) {
+		l.issuers.HeardShort(who, statement, l.config.Clock())
+	} else {
+		l.issuers.Heard(who, statement, l.config.Clock())
+	}
 }
 
 func datasetSet(keys []*agentv1.DatasetKey) map[string]bool {

@@ -174,7 +174,8 @@ func (l *Leaser) grant(r *round, h *hubv1.RelayedHeartbeat) *agentv1.Grant {
 	}
 	if short := l.config.Lease.Short; l.short(h) {
 		g.TtlMillis = short.TTL.Milliseconds()
-		g.Pace = &agentv1.Pace{TickMillis: short.Tick.Milliseconds(), MarginMillis: short.GuardMargin.Milliseconds()}
+		g.Pace = &agentv1.Pace{TickMillis: short.Tick.Milliseconds(), MarginMillis: short.GuardMargin.Milliseconds(),
+			SuspendMillis: l.config.Lease.Suspension().Milliseconds()}
 	}
 	if !h.GetHeartbeat().GetGuard() {
 		l.config.Observations.Appoint(g, h.GetCluster(), h.GetHeartbeat().GetReplica())

@@ -107,7 +107,7 @@ func (e examiner) examineSince(ctx context.Context, s *replica, role *agentv1.Ro
 	found := symptoms{
 		status: status, silent: status != nil && age > overdue, previous: s.faults.reason,
 		established: role.GetRole() == agentv1.Role_ROLE_PRIMARY && len(role.GetSyncSet()) > 0,
-		queriesFail: e.manages(role) && (observation.GetState() == string(driver.StateUnknown) || now.Sub(observedAt) > overdue),
+		queriesFail: e.manages(role) && (observation.GetState() == string(driver.StateUnknown) || now.Sub(observedAt) > e.cfg.Tick*3/2),
 	}
 	switch {
 	case status == nil:
@@ -116,7 +116,11 @@ func (e examiner) examineSince(ctx context.Context, s *replica, role *agentv1.Ro
 		started = now.Add(-age)
 	}
 	onset := now.Add(-min(now.Sub(started), 2*e.cfg.Tick))
-	reason, message := diagnose(found, func() bool { return answersConnection(ctx, address, e.cfg.Tick*3/4) })
+	timeout := e.cfg.Tick * 3 / 4
+	if found.silent { // the end of a stall must be noticed before the fault reaches its threshold
+		timeout = min(timeout, overdue)
+	}
+	reason, message := diagnose(found, func() bool { return answersConnection(ctx, address, timeout) })
 	lasted := s.faults.record(reason, role.GetEpoch(), onset, time.Now(), 3*e.cfg.Tick)
 	if reason == v1alpha1.FaultRecovering { // the guard knows when the recovery began, and an earlier fault does not count
 		lasted = time.Duration(status.GetHealth().GetStartingMillis()) * time.Millisecond
@@ -125,7 +129,8 @@ func (e examiner) examineSince(ctx context.Context, s *replica, role *agentv1.Ro
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.fault, s.faultExamined, s.faultLasted = nil, time.Now(), lasted; reason != "" {
-		s.fault = &agentv1.CopyFault{Reason: string(reason), Message: fmt.Sprintf("%.512s", message), Millis: lasted.Milliseconds(), Epoch: role.GetEpoch()}
+		s.fault = &agentv1.CopyFault{Reason: string(reason), Message: fmt.Sprintf("%.512s", message), Millis: lasted.Milliseconds(), Epoch: role.GetEpoch(),
+			ShortLease: e.grants.pace() != nil}
 	}
 }
 

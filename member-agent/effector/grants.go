@@ -85,6 +85,13 @@ func (s *grants) roles() []*agentv1.RoleGrant {
 	return s.latest.GetRoles()
 }
 
+// pace returns the times of the latest grant's short lease, or nil.
+func (s *grants) pace() *agentv1.Pace {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.latest.GetPace()
+}
+
 // role returns a dataset's role in the latest grant, or nil.
 func (s *grants) role(k key) *agentv1.RoleGrant {
 	s.mu.Lock()

@@ -78,4 +78,12 @@ func showsSymptoms(status *agentv1.GuardStatus, silent bool) bool {
 }
 
 // overdue is the age at which a report that is due each tick counts as missing.
-func (e *Effector) overdue() time.Duration { return e.cfg.Tick + e.cfg.Tick/2 }
+func (e *Effector) overdue() time.Duration { return e.guardTick() * 3 / 2 }
+
+// guardTick is the interval between a guard's reports, which a short lease reduces.
+func (e *Effector) guardTick() time.Duration {
+	if paced := time.Duration(e.grants.pace().GetTickMillis()) * time.Millisecond; paced > 0 {
+		return min(paced, e.cfg.Tick)
+	}
+	return e.cfg.Tick
+}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"tripod.dev/tripod/failover/lease"
 )
 
 // Config holds the engine's timeouts and intervals. All durations are monotonic.
@@ -15,6 +17,9 @@ type Config struct {
 	Suspect time.Duration
 	// Lease is the longest lease that any cluster is granted. Zero means twice Suspect.
 	Lease time.Duration
+	// MinSilence is the shortest silence of a cluster or a node that may start a failover, even if a short lease
+	// has expired before. It is zero without short leases.
+	MinSilence time.Duration
 	// Grace is how long a leader waits after an outage of the hub before it classifies a cluster as lost,
 	// because the agents are still reconnecting.
 	Grace time.Duration
@@ -74,7 +79,16 @@ func DefaultConfig(tick, ttl time.Duration) Config {
 func (c Config) WithShortLease(tick, ttl time.Duration) Config {
 	short := DefaultConfig(tick, ttl)
 	c.Lease, c.Suspect, c.VantageAge = c.Transit(), short.Suspect, short.VantageAge
+	// A stall begins up to a tick after a heartbeat. When it ends, TCP retransmits within about a tick, and the
+	// renewal must then be batched and committed.
+	c.MinSilence = lease.FastStall + 13*tick/4
 	return c
+}
+
+// SilenceRemaining is how much longer a cluster must stay silent before it can count as lost. leaseRemaining is the
+// time until its lease has surely expired.
+func (c Config) SilenceRemaining(leaseRemaining, silent time.Duration) time.Duration {
+	return max(0, leaseRemaining, c.MinSilence-silent)
 }
 
 // LeaseBound is how long after its last renewal a primary may still write.
@@ -150,7 +164,7 @@ type HubVoter struct {
 
 // Sighting is what the leader knows of one cluster's liveness, on its own monotonic clock.
 type Sighting struct {
-	// LeaseOver is true if the lease table guarantees that the lease has expired.
+	// LeaseOver is true if the lease table guarantees that the lease has expired, and Config.MinSilence has passed.
 	LeaseOver bool
 	// Silent is the time since the last renewal was applied.
 	Silent time.Duration

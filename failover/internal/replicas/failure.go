@@ -69,7 +69,7 @@ func Failure(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) (snapsho
 	case v1alpha1.FaultUnresponsive:
 		return f, threshold(policy.UnresponsiveSeconds, defaultUnresponsiveTimeout)
 	case v1alpha1.FaultUnreachable:
-		return f, threshold(policy.UnreachableSeconds, s.Config.Transit())
+		return f, threshold(policy.UnreachableSeconds, defaultUnreachableTimeout(s.Config, f))
 	case v1alpha1.FaultStandbysDisconnected:
 		return f, threshold(policy.StandbysDisconnectedSeconds, defaultDisconnectedTimeout)
 	case v1alpha1.FaultRecovering:
@@ -78,6 +78,14 @@ func Failure(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) (snapsho
 		return f, threshold(policy.RestartSeconds, defaultRestartTimeout) && (cluster != d.Status.Primary || !feedsReplica(s, d))
 	}
 	return f, false // the reason is newer than this hub
+}
+
+// defaultUnreachableTimeout treats a silent node like a silent cluster.
+func defaultUnreachableTimeout(c detection.Config, f snapshot.Fault) time.Duration {
+	if f.ShortLease && c.MinSilence > 0 {
+		return c.MinSilence
+	}
+	return c.Transit()
 }
 
 // standbyReady is true if a failover would lose nothing, and would need less time to replay WAL than the

@@ -108,6 +108,8 @@ type Fault struct {
 	// Lasted is how long the agent has seen a fault without a break, at Epoch.
 	Lasted time.Duration
 	Epoch  int64
+	// ShortLease is true if the agent has watched the database at the pace of a short lease.
+	ShortLease bool
 }
 
 // Gone is true when neither the guard nor the database answers.

@@ -1186,7 +1186,9 @@ type DatabaseHealth struct {
 	// starting_millis is how long an existing primary has been starting, which includes its crash recovery.
 	StartingMillis int64 `protobuf:"varint,8,opt,name=starting_millis,json=startingMillis,proto3" json:"starting_millis,omitempty"`
 	// write_millis is the median duration of a primary's last 30 test writes. It is 0 below 10 ms, or before there are as many.
-	WriteMillis   int64 `protobuf:"varint,9,opt,name=write_millis,json=writeMillis,proto3" json:"write_millis,omitempty"`
+	WriteMillis int64 `protobuf:"varint,9,opt,name=write_millis,json=writeMillis,proto3" json:"write_millis,omitempty"`
+	// suspensions counts how often the guard has suspended the primary because a short lease had ended.
+	Suspensions   int32 `protobuf:"varint,10,opt,name=suspensions,proto3" json:"suspensions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1280,6 +1282,13 @@ func (x *DatabaseHealth) GetStartingMillis() int64 {
 func (x *DatabaseHealth) GetWriteMillis() int64 {
 	if x != nil {
 		return x.WriteMillis
+	}
+	return 0
+}
+
+func (x *DatabaseHealth) GetSuspensions() int32 {
+	if x != nil {
+		return x.Suspensions
 	}
 	return 0
 }
@@ -3266,7 +3275,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"difference\x18\x03 \x01(\tR\n" +
 	"difference\x12\x14\n" +
 	"\x05error\x18\x04 \x01(\tR\x05error\x12%\n" +
-	"\x0ereplay_stopped\x18\x05 \x01(\bR\rreplayStopped\"\xbc\x02\n" +
+	"\x0ereplay_stopped\x18\x05 \x01(\bR\rreplayStopped\"\xde\x02\n" +
 	"\x0eDatabaseHealth\x12#\n" +
 	"\rfailed_starts\x18\x01 \x01(\x05R\ffailedStarts\x12\x1f\n" +
 	"\vstart_error\x18\x02 \x01(\tR\n" +
@@ -3277,7 +3286,9 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x04idle\x18\x06 \x01(\bR\x04idle\x12\x1c\n" +
 	"\tsuspended\x18\a \x01(\bR\tsuspended\x12'\n" +
 	"\x0fstarting_millis\x18\b \x01(\x03R\x0estartingMillis\x12!\n" +
-	"\fwrite_millis\x18\t \x01(\x03R\vwriteMillis\"N\n" +
+	"\fwrite_millis\x18\t \x01(\x03R\vwriteMillis\x12 \n" +
+	"\vsuspensions\x18\n" +
+	" \x01(\x05R\vsuspensions\"N\n" +
 	"\fWorkProgress\x12\x1d\n" +
 	"\n" +
 	"done_bytes\x18\x01 \x01(\x03R\tdoneBytes\x12\x1f\n" +

@@ -1292,8 +1292,10 @@ type Pace struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// tick_millis is the time between two questions.
 	TickMillis int64 `protobuf:"varint,1,opt,name=tick_millis,json=tickMillis,proto3" json:"tick_millis,omitempty"`
-	// margin_millis is how long before its deadline a guard kills.
-	MarginMillis  int64 `protobuf:"varint,2,opt,name=margin_millis,json=marginMillis,proto3" json:"margin_millis,omitempty"`
+	// margin_millis is how long before its deadline a guard stops its primary.
+	MarginMillis int64 `protobuf:"varint,2,opt,name=margin_millis,json=marginMillis,proto3" json:"margin_millis,omitempty"`
+	// suspend_millis is how long a guard that can do so keeps that primary suspended before it kills it.
+	SuspendMillis int64 `protobuf:"varint,3,opt,name=suspend_millis,json=suspendMillis,proto3" json:"suspend_millis,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1338,6 +1340,13 @@ func (x *Pace) GetTickMillis() int64 {
 func (x *Pace) GetMarginMillis() int64 {
 	if x != nil {
 		return x.MarginMillis
+	}
+	return 0
+}
+
+func (x *Pace) GetSuspendMillis() int64 {
+	if x != nil {
+		return x.SuspendMillis
 	}
 	return 0
 }
@@ -2363,7 +2372,9 @@ type DatasetObservation struct {
 	// archiver is absent if the pod has no archiver and needs none, and from older agents.
 	Archiver *ArchiverReport `protobuf:"bytes,91,opt,name=archiver,proto3" json:"archiver,omitempty"`
 	// staging is GuardStatus.staging.
-	Staging       *RestoreStaging `protobuf:"bytes,92,opt,name=staging,proto3" json:"staging,omitempty"`
+	Staging *RestoreStaging `protobuf:"bytes,92,opt,name=staging,proto3" json:"staging,omitempty"`
+	// suspensions is that of DatabaseHealth.
+	Suspensions   int32 `protobuf:"varint,93,opt,name=suspensions,proto3" json:"suspensions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2734,6 +2745,13 @@ func (x *DatasetObservation) GetStaging() *RestoreStaging {
 	return nil
 }
 
+func (x *DatasetObservation) GetSuspensions() int32 {
+	if x != nil {
+		return x.Suspensions
+	}
+	return 0
+}
+
 // CopyFault says why a database does not work.
 type CopyFault struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2741,8 +2759,10 @@ type CopyFault struct {
 	Reason  string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// millis is how long the agent has seen a fault without a break, at the grant's epoch.
-	Millis        int64 `protobuf:"varint,3,opt,name=millis,proto3" json:"millis,omitempty"`
-	Epoch         int64 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Millis int64 `protobuf:"varint,3,opt,name=millis,proto3" json:"millis,omitempty"`
+	Epoch  int64 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// short_lease is true if the agent has watched the database at the pace of a short lease.
+	ShortLease    bool `protobuf:"varint,5,opt,name=short_lease,json=shortLease,proto3" json:"short_lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2803,6 +2823,13 @@ func (x *CopyFault) GetEpoch() int64 {
 		return x.Epoch
 	}
 	return 0
+}
+
+func (x *CopyFault) GetShortLease() bool {
+	if x != nil {
+		return x.ShortLease
+	}
+	return false
 }
 
 // CopyCheck is one question about a copy. Its text has no number that jitters.
@@ -4905,11 +4932,12 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\aprocess\x18\x01 \x01(\tR\aprocess\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x03R\brevision\x12=\n" +
-	"\voutstanding\x18\x04 \x03(\v2\x1b.tripod.agent.v1.DatasetKeyR\voutstanding\"L\n" +
+	"\voutstanding\x18\x04 \x03(\v2\x1b.tripod.agent.v1.DatasetKeyR\voutstanding\"s\n" +
 	"\x04Pace\x12\x1f\n" +
 	"\vtick_millis\x18\x01 \x01(\x03R\n" +
 	"tickMillis\x12#\n" +
-	"\rmargin_millis\x18\x02 \x01(\x03R\fmarginMillis\"[\n" +
+	"\rmargin_millis\x18\x02 \x01(\x03R\fmarginMillis\x12%\n" +
+	"\x0esuspend_millis\x18\x03 \x01(\x03R\rsuspendMillis\"[\n" +
 	"\tRolesHeld\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x18\n" +
@@ -4996,7 +5024,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05early\x18\x02 \x01(\x03R\x05early\x12\x1b\n" +
 	"\tlast_unix\x18\x03 \x01(\x03R\blastUnix\x12\x18\n" +
 	"\alowered\x18\x04 \x03(\tR\alowered\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xc5\x0f\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xe7\x0f\n" +
 	"\x12DatasetObservation\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.tripod.agent.v1.RoleR\x04role\x12\x14\n" +
@@ -5052,7 +5080,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x0enode_addresses\x18? \x03(\tR\rnodeAddresses\x12D\n" +
 	"\vcertificate\x18Z \x01(\v2\".tripod.agent.v1.ServerCertificateR\vcertificate\x12;\n" +
 	"\barchiver\x18[ \x01(\v2\x1f.tripod.agent.v1.ArchiverReportR\barchiver\x129\n" +
-	"\astaging\x18\\ \x01(\v2\x1f.tripod.agent.v1.RestoreStagingR\astaging\x1a=\n" +
+	"\astaging\x18\\ \x01(\v2\x1f.tripod.agent.v1.RestoreStagingR\astaging\x12 \n" +
+	"\vsuspensions\x18] \x01(\x05R\vsuspensions\x1a=\n" +
 	"\x0fSendMillisEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a?\n" +
@@ -5062,12 +5091,14 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
 	"_lag_bytesB\x0e\n" +
 	"\f_lag_secondsB\x10\n" +
-	"\x0e_replay_millis\"k\n" +
+	"\x0e_replay_millis\"\x8c\x01\n" +
 	"\tCopyFault\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06millis\x18\x03 \x01(\x03R\x06millis\x12\x14\n" +
-	"\x05epoch\x18\x04 \x01(\x03R\x05epoch\"U\n" +
+	"\x05epoch\x18\x04 \x01(\x03R\x05epoch\x12\x1f\n" +
+	"\vshort_lease\x18\x05 \x01(\bR\n" +
+	"shortLease\"U\n" +
 	"\tCopyCheck\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aproblem\x18\x02 \x01(\tR\aproblem\x12\x1a\n" +

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"strings"
 	"time"
 
+	"tripod.dev/tripod/failover/lease"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/bench/report"
 	"tripod.dev/tripod/test/multikind/fault"
@@ -29,7 +31,7 @@ type NoiseConfig struct {
 
 // Noise disturbs a healthy fleet with what must never move a role: any one path cut
 // for four leases, all of them for part of one, lost packets, agents that are killed, processes that
-// stand still for less than a lease. It fails when a role moved, anything was isolated, or the ledger's audit
+// stand still for less than a lease. It fails when a role moved, the primary restarted, anything was isolated, or the ledger's audit
 // finds a violation.
 func Noise(ctx context.Context, config NoiseConfig) error {
 	start := time.Now()
@@ -61,6 +63,10 @@ func Noise(ctx context.Context, config NoiseConfig) error {
 	if err != nil {
 		return err
 	}
+	started, err := fleet.databaseStart(ctx, before.Status.Primary)
+	if err != nil {
+		return err
+	}
 	n := noise{fleet: fleet, random: rand.New(rand.NewPCG(config.Seed, 0)), lease: leaseOf(config.Lab.Profile)}
 	tell(fmt.Sprintf("the seed is %d", config.Seed))
 	began, disturbances := time.Now(), 0
@@ -77,7 +83,30 @@ func Noise(ctx context.Context, config NoiseConfig) error {
 	row := report.Row{Rounds: disturbances, Counts: map[string]int{"seconds": int(time.Since(began).Seconds())}}
 	failovers, isolations := row, row
 	failovers.Bench, isolations.Bench = "noise/false-failovers", "isolation/noise"
-	return errors.Join(business.checkNoFailover(ctx, before, failovers, config.Out), fleet.checkNoIsolation(ctx, start, isolations, config.Out))
+	if strings.EqualFold(config.Lab.Profile, "Fast") {
+		row.Bench, failovers.Bench, isolations.Bench = "noise/primary-restarted-fast", failovers.Bench+"-fast", isolations.Bench+"-fast"
+	} else {
+		row.Bench = "noise/primary-restarted"
+	}
+	return errors.Join(business.checkNoFailover(ctx, before, failovers, config.Out), fleet.checkNoIsolation(ctx, start, isolations, config.Out),
+		fleet.checkNoRestart(ctx, before.Status.Primary, started, row, config.Out))
+}
+
+// databaseStart returns the process ID and the start time of a center's PostgreSQL.
+func (f *Fleet) databaseStart(ctx context.Context, center string) (string, error) {
+	return f.execInDatabase(ctx, center, "sed", "-n", "1p;3p", path.Join(path.Dir(controlFile), "../postmaster.pid"))
+}
+
+// checkNoRestart completes and prints a row that is 1 if the primary has restarted, and then fails.
+func (f *Fleet) checkNoRestart(ctx context.Context, center, started string, row report.Row, out io.Writer) error {
+	now, err := f.databaseStart(ctx, center)
+	if err != nil {
+		return err
+	}
+	if row.Unit, row.Better, row.Goal = "primaries", report.Lower, new(0.0); now != started {
+		row.Ours, err = 1, fmt.Errorf("the healthy primary in %s was restarted", center)
+	}
+	return errors.Join(err, emit(out, row))
 }
 
 // checkNoFailover completes and prints a row with the number of failovers, followed by the rows of the audit. It fails unless all are zero.
@@ -124,10 +153,10 @@ func leaseOf(profile string) time.Duration {
 	return leaseSeconds * time.Second
 }
 
-// The disturbances are scaled to the lease. With 5 s they last 20, 2 and 3 s.
+// The disturbances are scaled to the lease. With 5 s they last 20, 2 and 3 s. A stall lasts at least as long as the profile Fast tolerates.
 func (n noise) long() time.Duration       { return 4 * n.lease }
-func (n noise) blackout() time.Duration   { return n.lease * 2 / 5 }
-func (n noise) standstill() time.Duration { return n.lease * 3 / 5 }
+func (n noise) blackout() time.Duration   { return max(lease.FastStall, n.lease*2/5) }
+func (n noise) standstill() time.Duration { return max(lease.FastStall, n.lease*3/5) }
 
 // disturb does one thing and undoes it.
 func (n noise) disturb(ctx context.Context) (string, error) {
@@ -137,6 +166,7 @@ func (n noise) disturb(ctx context.Context) (string, error) {
 	}{
 		{fmt.Sprintf("path cut for %g s", n.long().Seconds()), n.cutOne},
 		{fmt.Sprintf("all paths cut for %g s", n.blackout().Seconds()), n.cutAll},
+		{fmt.Sprintf("center isolated for %g s", n.blackout().Seconds()), n.isolate},
 		{fmt.Sprintf("5 %% of packets lost for %g s", n.long().Seconds()), n.lose},
 		{"agents killed", n.killAgents},
 		{fmt.Sprintf("process stands still for %g s", n.standstill().Seconds()), n.pause},
@@ -169,6 +199,11 @@ func (n noise) cutAll(ctx context.Context) error {
 		}
 	}
 	return n.heal(ctx, n.blackout(), nil)
+}
+
+func (n noise) isolate(ctx context.Context) error {
+	_, err := n.fleet.Inject(ctx, fault.Fault{Kind: fault.Isolate, Center: n.center()})
+	return n.heal(ctx, n.blackout(), err)
 }
 
 func (n noise) heal(ctx context.Context, after time.Duration, err error) error {
