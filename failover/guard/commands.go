@@ -93,6 +93,10 @@ func (g worker) do(ctx context.Context, cmd *agentv1.GuardCommand) *agentv1.Guar
 		return done
 	}
 	g.busy, g.interrupt = name, cancel
+	if cmd.GetStartReplica() != nil && g.core.Mode() == replica {
+		// Drivers report a starting replica as stopped, and the hub does not choose such a replica as a new primary's standby.
+		g.busy = "ChangeSource"
+	}
 	if g.cancelVerify != nil && cmd.GetWaitFor() == nil && cmd.GetSetOptions() == nil {
 		g.cancelVerify()
 	}
