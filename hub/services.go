@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net"
+	"time"
 
 	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -86,11 +87,13 @@ func (m *Member) openServices(context.Context) (err error) {
 		HubQuorums: func() bool { return m.store.Level() >= hubstore.LevelQuorum },
 		Signer:     m.identity.EvidenceKey(),
 		Engine:     engine,
+		IdleTick:   time.Second,
 		Log:        m.logger,
 	})
 	if err != nil {
 		return err
 	}
+	m.senses.observations.OnChange(s.engine.EndIdle)
 	for _, c := range s.engine.Collectors() {
 		if err := m.metrics.Register(c); err != nil {
 			return fmt.Errorf("cannot register the failover metrics: %w", err)

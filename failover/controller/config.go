@@ -165,6 +165,8 @@ type Config struct {
 	Engine failover.Config
 	// Tick is the interval between turns when nothing wakes the engine and no lease expires.
 	Tick time.Duration
+	// IdleTick replaces Tick while the engine has nothing to do. Whoever sets it must call EndIdle when an observation changes.
+	IdleTick time.Duration
 	// WriteTimeout limits one write.
 	WriteTimeout time.Duration
 	Log          *slog.Logger

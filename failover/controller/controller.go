@@ -53,8 +53,11 @@ type Controller struct {
 	clients     clientprobe.Prober
 	metrics     *metrics
 
-	started   time.Time
-	woken     chan struct{}
+	started time.Time
+	woken   chan struct{}
+	// idle is true if the last turn found nothing to do, and idleEnded says that an input may have changed since.
+	idle      bool
+	idleEnded chan struct{}
 	detection failover.Detection
 	// next is the uptime of the next turn if nothing wakes the engine: after a tick, or when a lease
 	// expires, because a failover waits for that.
@@ -110,7 +113,8 @@ func newController(cfg Config, cl client.Client, cached client.Reader) *Controll
 	cfg.defaults()
 	c := &Controller{cfg: cfg, log: cfg.Log, client: cl, objects: newObjects(cached, cl), started: time.Now(),
 		concurrency: newConcurrency(), announced: map[string]v1alpha1.RunPhase{},
-		woken: make(chan struct{}, 1), events: make(chan struct{}, maxConcurrentEvents), metrics: newMetrics()}
+		woken: make(chan struct{}, 1), idleEnded: make(chan struct{}, 1),
+		events: make(chan struct{}, maxConcurrentEvents), metrics: newMetrics()}
 	c.sender = newSender(cfg.Directives, c.uptime, c.Wake, c.metrics)
 	c.readiness = &readiness{metrics: c.metrics, announce: c.recordAbout, known: map[types.NamespacedName]published{}, plans: map[string]string{}}
 	c.keySpaces = newKeySpaceReporter()
@@ -151,14 +155,6 @@ func (c *Controller) Collectors() []prometheus.Collector {
 // uptime is this process's monotonic clock.
 func (c *Controller) uptime() time.Duration { return time.Since(c.started) }
 
-// Wake triggers the next turn immediately. It never blocks.
-func (c *Controller) Wake() {
-	select {
-	case c.woken <- struct{}{}:
-	default:
-	}
-}
-
 // Warm keeps the caches filled on every member, leader or not, until ctx ends.
 func (c *Controller) Warm(ctx context.Context) error {
 	for _, obj := range []client.Object{&v1alpha1.Cluster{}, &v1alpha1.Application{}, &v1alpha1.Dataset{}, &v1alpha1.GlobalService{},
@@ -175,19 +171,11 @@ func (c *Controller) Warm(ctx context.Context) error {
 func (c *Controller) watch(ctx context.Context, obj client.Object) error {
 	for {
 		informer, err := c.cache.GetInformer(ctx, obj, cache.BlockUntilSynced(false))
-		// No failover waits for placements or release orders, and they change far more often than the rest, so they wait
-		// for the tick.
-		_, placement := obj.(*v1alpha1.Placement)
-		if _, order := obj.(*v1alpha1.ReleaseOrder); err == nil && !placement && !order {
-			wake := func(changed any) {
-				if approval, ok := changed.(*v1alpha1.Approval); !ok || !isForRelease(approval) {
-					c.Wake()
-				}
-			}
+		if err == nil {
 			_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{
-				AddFunc:    wake,
-				UpdateFunc: func(_, changed any) { wake(changed) },
-				DeleteFunc: wake,
+				AddFunc:    c.objectChanged,
+				UpdateFunc: func(_, changed any) { c.objectChanged(changed) },
+				DeleteFunc: c.objectChanged,
 			})
 		}
 		if err == nil {
@@ -231,7 +219,8 @@ func (c *Controller) Run(ctx context.Context) error {
 			case <-time.After(rest):
 			}
 		}
-		c.next, c.nextExpiry = c.uptime()+c.cfg.Tick, math.MaxInt64
+		began := c.uptime()
+		c.next, c.nextExpiry, c.idle = began+c.cfg.Tick, math.MaxInt64, false
 		again, err := c.turn(ctx)
 		if err != nil && ctx.Err() == nil {
 			c.log.Error("the failover controller could not evaluate the clusters and applications, and will retry", "error", err)
@@ -242,11 +231,8 @@ func (c *Controller) Run(ctx context.Context) error {
 			}
 			continue
 		}
-		select {
-		case <-ctx.Done():
+		if !c.awaitNextTurn(ctx, began) {
 			return nil
-		case <-time.After(c.next - c.uptime()):
-		case <-c.woken:
 		}
 	}
 }
@@ -310,7 +296,7 @@ func (c *Controller) turn(ctx context.Context) (again bool, err error) {
 	if round := c.archive.due(s.Runs); len(round) > 0 {
 		c.sender.running.Go(func() { c.archive.round(ctx, round) })
 	}
-	c.detection = e.Detection
+	c.detection, c.idle = e.Detection, isIdle(s, e)
 	c.command(ctx, s.Datasets, e.Commands)
 	for _, b := range e.Besides {
 		c.restoreBeside(ctx, b)

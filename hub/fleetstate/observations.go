@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/protobuf/proto"
 	"k8s.io/apimachinery/pkg/types"
 
 	"tripod.dev/tripod/failover/trail"
@@ -49,6 +50,14 @@ type Observations struct {
 	progress map[types.NamespacedName]*trail.Progress
 	agents   replicas
 	contacts map[string]contact
+	onChange func()
+}
+
+// OnChange registers a function that is called when a replica's observation has changed. It must not block or use o.
+func (o *Observations) OnChange(notify func()) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.onChange = notify
 }
 
 type noted struct {
@@ -103,6 +112,9 @@ func (o *Observations) note(cluster string, heartbeat *agentv1.Heartbeat, own bo
 		}
 		if ok && old.runs() {
 			next.since = old.since
+		}
+		if o.onChange != nil && d != old.observation && !proto.Equal(d, old.observation) {
+			o.onChange()
 		}
 		o.copies[key] = next
 		o.follow(key, next)

@@ -159,10 +159,7 @@ func (l *Leaser) join(request *hubv1.RelayRequest, admitted []bool) (*round, err
 		l.config.Observations.Note(h.GetCluster(), h.GetHeartbeat())
 	}
 	if joined != nil {
-		select {
-		case l.wake <- struct{}{}:
-		default:
-		}
+		l.signal()
 	}
 	return joined, nil
 }
@@ -226,19 +223,33 @@ func (l *Leaser) Run(ctx context.Context, term uint64) error {
 // and the roles have changed since the last grant, because a promotion or a fence waits for that.
 func (l *Leaser) gather(ctx context.Context, deadline time.Duration, granted fleetstate.RoleTable) {
 	over := time.After(deadline - l.config.Clock())
+	select {
+	case <-ctx.Done():
+		return
+	case <-over:
+		return
+	case <-l.wake:
+		defer l.signal()
+	}
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-over:
 			return
-		case <-time.After(l.config.Batch / 10):
+		case <-time.After(l.config.Batch / 25):
 		}
-		if len(l.wake) > 0 {
-			if roles, err := l.config.Roster.Roles(ctx); err == nil && !roles.SameRoles(granted) {
-				return
-			}
+		if roles, err := l.config.Roster.Roles(ctx); err == nil && !roles.SameRoles(granted) {
+			return
 		}
+	}
+}
+
+// signal tells Run that a heartbeat waits.
+func (l *Leaser) signal() {
+	select {
+	case l.wake <- struct{}{}:
+	default:
 	}
 }
 

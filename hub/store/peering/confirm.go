@@ -50,39 +50,22 @@ type pipeline struct {
 
 	// sending serializes Raft's requests and the commit notifications, and guards the fields below.
 	sending sync.Mutex
-	// last is the newest append that was sent, and repeats counts its copies since.
-	last    raft.AppendFuture
-	repeats int
+	// last is the newest append that was sent.
+	last raft.AppendFuture
 }
 
-// repeatEvery is which of the copies of an empty append is sent. Raft makes one after
-// each commit time-out, also when the commit index has not moved. With fewer copies the
-// followers' last contacts would lie further apart than their turns in an election do.
-const repeatEvery = 3
-
-// AppendEntries implements raft.AppendPipeline; Raft calls it from one goroutine. A copy
-// that is left out has the future of its original, and no answer of its own.
+// AppendEntries implements raft.AppendPipeline; Raft calls it from one goroutine.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	defer p.wakeNotifier() // The entries may have been committed since Raft built the request.
 	p.sending.Lock()
 	defer p.sending.Unlock()
-	if p.last != nil && sameEmptyAppend(p.last.Request(), args) {
-		if p.repeats++; p.repeats < repeatEvery {
-			return p.last, nil
-		}
-	}
 	return p.sendLocked(args, resp)
 }
 
 func (p *pipeline) sendLocked(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	future, err := p.AppendPipeline.AppendEntries(args, resp)
-	p.last, p.repeats = future, 0
+	p.last = future
 	return future, err
-}
-
-func sameEmptyAppend(a, b *raft.AppendEntriesRequest) bool {
-	return len(a.Entries) == 0 && len(b.Entries) == 0 &&
-		a.Term == b.Term && a.PrevLogEntry == b.PrevLogEntry && a.LeaderCommitIndex == b.LeaderCommitIndex
 }
 
 // Consumer implements raft.AppendPipeline.

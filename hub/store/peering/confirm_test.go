@@ -119,38 +119,3 @@ func TestAFullPipelineEndsWithTheLeadership(t *testing.T) {
 		})
 	}
 }
-
-// countingPipeline counts the appends that reach the network.
-type countingPipeline struct {
-	raft.AppendPipeline
-	sent int
-}
-
-type sentAppend struct {
-	raft.AppendFuture
-	request *raft.AppendEntriesRequest
-}
-
-func (s sentAppend) Request() *raft.AppendEntriesRequest { return s.request }
-
-func (c *countingPipeline) AppendEntries(args *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	c.sent++
-	return sentAppend{request: args}, nil
-}
-
-func TestOnlyAppendsWithoutNewsAreLeftOut(t *testing.T) {
-	network := &countingPipeline{}
-	p := &pipeline{AppendPipeline: network}
-	for i, step := range []struct {
-		previous, commit uint64
-		entries, sent    int
-	}{
-		{5, 5, 0, 1}, {5, 5, 0, 1}, {5, 5, 0, 1}, {5, 5, 0, 2}, // at rest
-		{5, 5, 1, 3}, {6, 5, 0, 4}, {6, 6, 0, 5}, {6, 6, 0, 5}, // an entry and its commit
-	} {
-		request := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: step.previous, LeaderCommitIndex: step.commit, Entries: make([]*raft.Log, step.entries)}
-		if _, err := p.AppendEntries(request, nil); err != nil || network.sent != step.sent {
-			t.Fatalf("after append %d the network has %d, want %d: %v", i, network.sent, step.sent, err)
-		}
-	}
-}

@@ -44,7 +44,8 @@ type Timing struct {
 	// busy machine is late by as much (decision 0017).
 	LeaderLease time.Duration
 	// Commit bounds how late an idle follower learns that an entry is committed, if the leader
-	// has not notified it immediately.
+	// has not notified it immediately. An idle leader sends an empty append this often. With fewer, the
+	// followers' last contacts would lie further apart than their turns in an election do.
 	Commit time.Duration
 }
 
@@ -54,7 +55,7 @@ func LAN() Timing {
 		Heartbeat:   500 * time.Millisecond,
 		Election:    500 * time.Millisecond,
 		LeaderLease: 500 * time.Millisecond,
-		Commit:      10 * time.Millisecond,
+		Commit:      30 * time.Millisecond,
 	}
 }
 
