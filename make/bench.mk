@@ -56,6 +56,7 @@ bench-mirror-lab: ## The etcd mirror's switchover in the lab (S24)
 bench-noise: ## False failovers and isolations during disturbances; DURATION=2h
 bench-peers: ## Six disasters beside Patroni, pgbench beside plain PostgreSQL, and MySQL beside Group Replication; ONLY='cut/' or ONLY=mysql/
 bench-placement: ## Objects through hub and agent beside direct writes; ONLY=burst BENCH="--unit 100"
+bench-pooler: ## Switchovers while HikariCP and pgbench write through the pooler; ROUNDS=100
 bench-region: ## The loss and the evacuation of a region at real distances
 bench-release: ## Release orders beside Deployments, Argo Rollouts and Ansible; ONLY='overhead|one-cluster|bad-image|lossless|in-place|chart|hosts' BENCH="--releases 20"
 bench-restore: ## Archiving and restores beside plain PostgreSQL with pgBackRest; needs micromamba and 40 GB of disk; ONLY='journal|lag|size|cells' or ONLY=mysql

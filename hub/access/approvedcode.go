@@ -71,11 +71,14 @@ func standbyCode(app *v1alpha1.Application) (fields []codeField) {
 	return fields
 }
 
-func proxyCode(service *v1alpha1.GlobalService) []codeField {
+func proxyCode(service *v1alpha1.GlobalService) (fields []codeField) {
 	if proxy := service.Spec.Proxy; proxy != nil && proxy.Image != v1alpha1.DefaultProxyImage {
-		return []codeField{{path: "spec.proxy.image", value: proxy.Image}}
+		fields = append(fields, codeField{path: "spec.proxy.image", value: proxy.Image})
 	}
-	return nil
+	if pooler := service.Pooler(); pooler != nil && pooler.Image != v1alpha1.DefaultPoolerImage {
+		fields = append(fields, codeField{path: "spec.proxy.pooler.image", value: pooler.Image})
+	}
+	return fields
 }
 
 func backupCode(policy *v1alpha1.BackupPolicy) []codeField {

@@ -39,6 +39,8 @@ var benchmarks = []benchmark{
 		build: "toolbox build patroni", sets: "peers", command: measure("failover"), where: asRoot, lab: true, followedBy: []string{"peers"}},
 	{name: "peers", summary: "Six disasters beside Patroni, pgbench beside plain PostgreSQL, and MySQL beside Group Replication",
 		build: "toolbox build patroni", sets: "peers", command: measure("peers"), where: asRoot, lab: true, mysql: true},
+	{name: "pooler", summary: "100 switchovers while HikariCP and pgbench write through the pooler (S219)",
+		build: "toolbox build", command: scenarios("219", "-switchovers=100").withRounds("-switchovers"), where: inToolbox, lab: true},
 	{name: "noise", summary: "False failovers and isolations during disturbances", command: makeTarget("test-no-false-failover")},
 	{name: "engine", summary: "The failover engine in one process, with 1,000 applications",
 		command: goTest("failover/controller", "^TestACenterWithManyApplicationsIsLost$", "-applications=1000", "-driver=1s", "-write=5ms")},

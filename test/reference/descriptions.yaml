@@ -225,6 +225,7 @@ reasons:
   NotAccepted: The cluster has not been admitted to the fleet, so it gets no lease.
   NotAsWritten: The placement has a notice, for example that a cluster is not evacuated yet.
   NotClosed: The source of a switchover did not shut down cleanly.
+  NotDrained: A planned move was cancelled before any change, because a pooler did not finish its open transactions in time.
   NotEnforced: A client that cancels a commit or lowers its settings can get an acknowledgement for a write that the sync set lacks.
   NotJoined: The cluster is registered, but its agent has not joined yet.
   NotKnown: The guard or driver does not report whether writes were acknowledged before the sync set had them.

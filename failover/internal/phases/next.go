@@ -54,6 +54,7 @@ func Next(c *runstate.Case, verdict *runstate.Blocker) *runstate.Step {
 		paused{x}.advance()
 	}
 	hooks.Gate(x)
+	awaitDrain(x)
 	return x
 }
 

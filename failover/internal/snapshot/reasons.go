@@ -106,6 +106,9 @@ const (
 	ReasonWaitsForOther = "WaitsForDependency"
 )
 
+// ReasonNotDrained means that a planned move was cancelled, because a pooler still had an open transaction.
+const ReasonNotDrained = "NotDrained"
+
 // ReasonConfirmingStandbys means that a requested failover waits for a report from each standby before it stops a working primary.
 const ReasonConfirmingStandbys = "ConfirmingStandbys"
 

@@ -78,6 +78,9 @@ const (
 	StepReopen      = "reopen"
 )
 
+// StepDrain waits until the poolers hold new transactions, before a planned move changes anything.
+const StepDrain = "drain"
+
 // StepLoss records that the data loss exceeds what was accepted.
 const StepLoss = "loss"
 

@@ -11,8 +11,8 @@ import (
 
 const defaultMaxLagSeconds = 10
 
-// Refresh updates what Services and gateways need to know beside the destination: status.suspended, status.keys and
-// status.sites. It returns a copy of the GlobalService, or nil if nothing changes. It never moves the route,
+// Refresh updates what Services and gateways need to know beside the destination: status.suspended, status.poolerPause,
+// status.keys and status.sites. It returns a copy of the GlobalService, or nil if nothing changes. It never moves the route,
 // so it also applies while a run holds the route back.
 func Refresh(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1.Dataset, g *v1alpha1.GlobalService) *v1alpha1.GlobalService {
 	var sites []v1alpha1.RouteSite
@@ -26,12 +26,13 @@ func Refresh(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1
 	}
 	suspended := len(sites) > 0 && !g.Spec.Mode.ServesEverywhere() && len(g.Status.Active) > 0 &&
 		slices.ContainsFunc(datasets, func(d *v1alpha1.Dataset) bool { return primaryHasLeft(d, g.Status.Active) })
-	keys := keysOf(s, datasets, g)
-	if suspended == g.Status.Suspended && keys == g.Status.Keys && slices.Equal(sites, g.Status.Sites) {
+	keys, pause := keysOf(s, datasets, g), poolerPause(s, datasets, g, suspended)
+	if suspended == g.Status.Suspended && pause == g.Status.PoolerPause && keys == g.Status.Keys && slices.Equal(sites, g.Status.Sites) {
 		return nil
 	}
 	next := g.DeepCopy()
 	next.Status.Suspended, next.Status.Keys, next.Status.Sites = suspended, keys.DeepCopy(), sites
+	next.Status.PoolerPause = pause
 	return next
 }
 

@@ -341,6 +341,63 @@ spec:
                     - Shared
                     - PerNode
                     type: string
+                  pooler:
+                    description: |-
+                      Pooler puts a PgBouncer in front of the primary of a PostgreSQL. Planned moves then delay transactions instead of
+                      failing them. Adding, changing or removing it replaces the pods, which closes their connections.
+                    properties:
+                      drainSeconds:
+                        default: 3
+                        description: |-
+                          DrainSeconds is how long a planned move waits until all poolers have paused and their open transactions have ended.
+                          That time counts towards the move's pause limit.
+                        format: int32
+                        maximum: 30
+                        minimum: 1
+                        type: integer
+                      image:
+                        default: ghcr.io/cloudnative-pg/pgbouncer:1.24.1
+                        description: Image has pgbouncer 1.21 or later on its PATH.
+                        maxLength: 512
+                        minLength: 1
+                        type: string
+                      onDrainTimeout:
+                        default: Abort
+                        description: OnDrainTimeout is Abort to cancel the move after
+                          drainSeconds, or Continue to let the remaining transactions
+                          fail.
+                        enum:
+                        - Abort
+                        - Continue
+                        type: string
+                      poolSize:
+                        default: 20
+                        description: PoolSize limits each pod's connections to the
+                          primary, for each pair of user and database.
+                        format: int32
+                        maximum: 1000
+                        minimum: 1
+                        type: integer
+                      secretName:
+                        description: |-
+                          SecretName names a Secret in the GlobalService's namespace in each cluster. Its key userlist.txt is PgBouncer's auth_file,
+                          tls.crt and tls.key are the certificate that clients see, and database-ca.crt is the CA of the database.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      serverTLS:
+                        default: VerifyCA
+                        description: ServerTLS is VerifyCA, or Require to encrypt
+                          without checking the database's certificate. Require needs
+                          no database-ca.crt.
+                        enum:
+                        - VerifyCA
+                        - Require
+                        type: string
+                    required:
+                    - secretName
+                    type: object
                   port:
                     default: 5432
                     description: |-
@@ -357,6 +414,10 @@ spec:
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                     type: string
                 type: object
+                x-kubernetes-validations:
+                - message: a pooler also uses the third port after port, so port must
+                    be at most 65532
+                  rule: '!has(self.pooler) || self.port <= 65532'
               ttlSeconds:
                 default: 1
                 description: TTLSeconds is how long resolvers may cache a DNS answer.
@@ -443,6 +504,18 @@ spec:
                           description: Pods is the number of the proxy's pods.
                           format: int32
                           type: integer
+                        pooler:
+                          description: Pooler is the state of spec.proxy.pooler. An
+                            agent that does not support poolers omits it.
+                          properties:
+                            message:
+                              description: Message says why a pod has not paused yet.
+                              type: string
+                            pausedFor:
+                              description: PausedFor repeats status.poolerPause once
+                                every ready pod has paused, and has no open transaction.
+                              type: string
+                          type: object
                         readyPods:
                           description: ReadyPods is the number of pods that receive
                             connections. While it is 0, the Services connect directly
@@ -676,6 +749,11 @@ spec:
                   status reflects.
                 format: int64
                 type: integer
+              poolerPause:
+                description: PoolerPause is the UID of the planned move for which
+                  the poolers hold new transactions, or is empty.
+                maxLength: 64
+                type: string
               silent:
                 description: Silent lists the endpoints that do not respond to the
                   hub's probes, as ADDRESS:PORT.

@@ -151,6 +151,9 @@ type GlobalServiceStatus struct {
 	// Suspended is true from the moment that the active cluster loses the primary role until the route points to the new
 	// primary. Services and gateways refuse new clients meanwhile, so that none stays connected to a standby.
 	Suspended bool `json:"suspended,omitempty"`
+	// PoolerPause is the UID of the planned move for which the poolers hold new transactions, or is empty.
+	// +kubebuilder:validation:MaxLength=64
+	PoolerPause string `json:"poolerPause,omitempty"`
 	// Keys is set for the GlobalService of a cell. It selects the requests that the cell receives from its KeySpace's host.
 	Keys *KeyRoute `json:"keys,omitempty"`
 	// Sites holds the hub's assessment of each cluster that receives Services or routes.

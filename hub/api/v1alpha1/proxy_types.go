@@ -9,6 +9,9 @@ const AnnotationProxyTargets = "tripod.dev/proxy-targets"
 // DefaultProxyImage is the default of spec.proxy.image.
 const DefaultProxyImage = "docker.io/library/haproxy:3.0"
 
+// DefaultPoolerImage is the default of spec.proxy.pooler.image.
+const DefaultPoolerImage = "ghcr.io/cloudnative-pg/pgbouncer:1.24.1"
+
 // ProxyMode says where the pods of a database proxy run.
 // +kubebuilder:validation:Enum=Shared;PerNode
 type ProxyMode string
@@ -21,6 +24,7 @@ const (
 
 // ServiceProxy is an HAProxy behind the Services in each cluster. It passes TCP through, and closes the connections to a
 // former primary.
+// +kubebuilder:validation:XValidation:rule="!has(self.pooler) || self.port <= 65532",message="a pooler also uses the third port after port, so port must be at most 65532"
 type ServiceProxy struct {
 	// Mode is Shared for two pods in each cluster, or PerNode for one pod on each node. With PerNode and Kubernetes 1.34 or
 	// later, clients use their own node's pod, so the loss of another node does not affect their connections.
@@ -46,6 +50,69 @@ type ServiceProxy struct {
 	// +kubebuilder:validation:MaxLength=15
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	PortName string `json:"portName,omitempty"`
+	// Pooler puts a PgBouncer in front of the primary of a PostgreSQL. Planned moves then delay transactions instead of
+	// failing them. Adding, changing or removing it replaces the pods, which closes their connections.
+	Pooler *ProxyPooler `json:"pooler,omitempty"`
+}
+
+// PoolerServerTLS says how a pooler checks the database's certificate.
+// +kubebuilder:validation:Enum=VerifyCA;Require
+type PoolerServerTLS string
+
+// The values of PoolerServerTLS.
+const (
+	PoolerVerifiesCA  PoolerServerTLS = "VerifyCA"
+	PoolerRequiresTLS PoolerServerTLS = "Require"
+)
+
+// DrainTimeoutAction says what a planned move does if transactions outlast a pooler's drain.
+// +kubebuilder:validation:Enum=Abort;Continue
+type DrainTimeoutAction string
+
+// The values of DrainTimeoutAction.
+const (
+	AbortAfterDrainTimeout    DrainTimeoutAction = "Abort"
+	ContinueAfterDrainTimeout DrainTimeoutAction = "Continue"
+)
+
+// ProxyPooler is a PgBouncer in transaction mode in each pod of a proxy.
+type ProxyPooler struct {
+	// SecretName names a Secret in the GlobalService's namespace in each cluster. Its key userlist.txt is PgBouncer's auth_file,
+	// tls.crt and tls.key are the certificate that clients see, and database-ca.crt is the CA of the database.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$`
+	SecretName string `json:"secretName"`
+	// Image has pgbouncer 1.21 or later on its PATH.
+	// +kubebuilder:default="ghcr.io/cloudnative-pg/pgbouncer:1.24.1"
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=512
+	Image string `json:"image,omitempty"`
+	// PoolSize limits each pod's connections to the primary, for each pair of user and database.
+	// +kubebuilder:default=20
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=1000
+	PoolSize int32 `json:"poolSize,omitempty"`
+	// ServerTLS is VerifyCA, or Require to encrypt without checking the database's certificate. Require needs no database-ca.crt.
+	// +kubebuilder:default=VerifyCA
+	ServerTLS PoolerServerTLS `json:"serverTLS,omitempty"`
+	// DrainSeconds is how long a planned move waits until all poolers have paused and their open transactions have ended.
+	// That time counts towards the move's pause limit.
+	// +kubebuilder:default=3
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=30
+	DrainSeconds int32 `json:"drainSeconds,omitempty"`
+	// OnDrainTimeout is Abort to cancel the move after drainSeconds, or Continue to let the remaining transactions fail.
+	// +kubebuilder:default=Abort
+	OnDrainTimeout DrainTimeoutAction `json:"onDrainTimeout,omitempty"`
+}
+
+// Pooler returns spec.proxy.pooler, or nil.
+func (g *GlobalService) Pooler() *ProxyPooler {
+	if g.Spec.Proxy == nil {
+		return nil
+	}
+	return g.Spec.Proxy.Pooler
 }
 
 // ProxyStatus is the state of a database proxy in one cluster.
@@ -55,5 +122,15 @@ type ProxyStatus struct {
 	// ReadyPods is the number of pods that receive connections. While it is 0, the Services connect directly to the database.
 	ReadyPods int32 `json:"readyPods"`
 	// Message says what is wrong with the proxy, and is empty if nothing is.
+	Message string `json:"message,omitempty"`
+	// Pooler is the state of spec.proxy.pooler. An agent that does not support poolers omits it.
+	Pooler *PoolerStatus `json:"pooler,omitempty"`
+}
+
+// PoolerStatus is the state of a proxy's poolers in one cluster.
+type PoolerStatus struct {
+	// PausedFor repeats status.poolerPause once every ready pod has paused, and has no open transaction.
+	PausedFor string `json:"pausedFor,omitempty"`
+	// Message says why a pod has not paused yet.
 	Message string `json:"message,omitempty"`
 }

@@ -131,7 +131,8 @@ func forAgents(g *v1alpha1.GlobalService) *v1alpha1.GlobalService {
 	out := &v1alpha1.GlobalService{
 		ObjectMeta: metav1.ObjectMeta{Namespace: g.Namespace, Name: g.Name, UID: g.UID, Generation: g.Generation},
 		Spec:       g.Spec,
-		Status:     v1alpha1.GlobalServiceStatus{Active: st.Active, Silent: st.Silent, Epoch: st.Epoch, Suspended: st.Suspended, Keys: st.Keys},
+		Status: v1alpha1.GlobalServiceStatus{Active: st.Active, Silent: st.Silent, Epoch: st.Epoch, Suspended: st.Suspended,
+			PoolerPause: st.PoolerPause, Keys: st.Keys},
 	}
 	for _, site := range st.Sites {
 		// The loss of a center must not make agents store every route again while a failover waits for their API server.

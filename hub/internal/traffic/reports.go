@@ -56,6 +56,9 @@ func sanitize(r *v1alpha1.ClusterRoute) {
 	})
 	if r.Proxy != nil {
 		r.Proxy.Message = fmt.Sprintf("%.1000s", r.Proxy.Message)
+		if p := r.Proxy.Pooler; p != nil {
+			p.PausedFor, p.Message = fmt.Sprintf("%.64s", p.PausedFor), fmt.Sprintf("%.1000s", p.Message)
+		}
 	}
 	r.Targets = r.Targets[:min(len(r.Targets), 16)]
 	for i, t := range r.Targets {

@@ -28,6 +28,8 @@ func ProxyProblem(g *v1alpha1.GlobalService, cluster string) string {
 		return fmt.Sprintf(bypassed, cluster, "the agent does not support proxies. Upgrade it")
 	case proxy.ReadyPods == 0:
 		return fmt.Sprintf(bypassed, cluster, proxy.Message)
+	case g.Pooler() != nil && proxy.Pooler == nil:
+		return fmt.Sprintf("the proxy in cluster %s has no pooler, so its clients get errors in a switchover. Upgrade the agent", cluster)
 	case proxy.Message != "":
 		return fmt.Sprintf("the proxy in cluster %s has %d of %d pods ready: %s", cluster, proxy.ReadyPods, proxy.Pods, proxy.Message)
 	}

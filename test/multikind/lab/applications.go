@@ -20,6 +20,7 @@ var applicationImages = map[string]func(ctx context.Context, b image.Builder, bi
 	"miniflux": func(_ context.Context, b image.Builder, binDir string) (image.Archive, error) {
 		return image.Static(b.Cache, "example.test/miniflux:2", filepath.Join(binDir, "miniflux.app"))
 	},
+	"pgbouncer": func(ctx context.Context, b image.Builder, _ string) (image.Archive, error) { return b.PgBouncer(ctx) },
 }
 
 // Applications returns the names that LoadApplication accepts.

@@ -33,6 +33,13 @@ func takeovers() []Scenario {
 				{"The proxy is `Shared`, and the node of one pod loses power", "New connections avoid that node before Kubernetes notices the loss."},
 			},
 			Proofs: []Proof{sometimes("TestS194AConnectionPoolWithoutTimeoutsRecovers"), sometimes("TestS194ASharedProxySurvivesTheLossOfANode")}},
+		{ID: "S219", Disaster: "The primary moves back and forth while HikariCP and pgbench write through [the pooler](services.md#the-pooler)",
+			Passes: "No client gets an error.",
+			variants: []variant{
+				{"A transaction outlasts the drain", "The switchover is cancelled, and that transaction succeeds."},
+				{"The primary's center loses power", "The pool writes again. No acknowledged row is lost, and no write is sent twice."},
+			},
+			Proofs: []Proof{sometimes("TestS219NoClientOfAPoolerNoticesASwitchover")}},
 		{ID: "S195", Disaster: "Miniflux is restarted, switches over with a stale password and with the right one, and loses its center",
 			Passes: "The Secret follows the active cluster. Preflight names a stale one, and a rule that rejects Miniflux. " +
 				"The failed switchover exits with code 5 and returns. Each [reported outage](compliance.md#application-rto) is within 2 s of a client's.",

@@ -31,7 +31,7 @@ var topics = []struct{ title, feature, scenarios string }{
 	{"MariaDB", "mariadb", "S70 S71 S72 S79"},
 	{"MySQL", "mysql", "S140 S141 S142 S143 S144"},
 	{"etcd", "etcd", "S24"},
-	{"DNS, Services and gateways", "traffic", "S68 S100 S101 S102 S103 S104 S105 S106 S194"},
+	{"DNS, Services and gateways", "traffic", "S68 S100 S101 S102 S103 S104 S105 S106 S194 S219"},
 	{"Console, search and monitoring", "console", "S60 S62 S69 S93 S195"},
 	{"Access to clusters", "access", "S61 TestGateway"},
 	{"Releases", "releases", "S109 S110 S111 S112 S113 S114 S115 S116 S117 S118 S119 S214 S215 S216 S217 S218"},

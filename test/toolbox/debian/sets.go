@@ -31,6 +31,8 @@ const (
 	// NetworkToolsImage has the clients and servers that the MCS conformance suite runs.
 	NetworkToolsImage Set = "network-tools-image"
 	HAProxyImage      Set = "haproxy-image"
+	// PgBouncerImage has a version that supports prepared statements.
+	PgBouncerImage Set = "pgbouncer-image"
 	// JavaImage has a JVM, HikariCP and pgJDBC.
 	JavaImage Set = "java-image"
 	// MediaWikiImage has MediaWiki, PHP and Apache.
@@ -98,6 +100,7 @@ var recipes = map[Set]recipe{
 
 	NetworkToolsImage: {release: debian12, packages: shell + "bind9-dnsutils mawk netcat-openbsd socat"},
 	HAProxyImage:      {release: debian13, packages: "haproxy"},
+	PgBouncerImage:    {release: debian13, packages: "pgbouncer", without: "postgresql-common python3 python3-psycopg2"},
 	JavaImage:         {release: debian12, packages: "libhikaricp-java libpostgresql-jdbc-java openjdk-17-jre-headless"},
 	MediaWikiImage: {release: debian12, packages: shell + "libapache2-mod-php8.2 media-types mediawiki php8.2-cli php8.2-intl php8.2-mbstring " +
 		"php8.2-mysql php8.2-xml", without: "apache2 php php-cli php-common php-intl php-mbstring php-mysql php-xml"},

@@ -73,7 +73,7 @@ func derivePolicies(g *v1alpha1.GlobalService, agentNamespace string, all []*net
 	case len(netpolicy.Isolating(all, proxyLabels, networkingv1.PolicyTypeIngress)) > 0:
 		own.PolicyTypes, own.Ingress = []networkingv1.PolicyType{networkingv1.PolicyTypeIngress}, []networkingv1.NetworkPolicyIngressRule{{Ports: listening}}
 	}
-	if len(own.PolicyTypes) > 0 && spec.Mode != v1alpha1.ProxyPerNode { // The Prober connects to the port for health checks.
+	if len(own.PolicyTypes) > 0 && (spec.Mode != v1alpha1.ProxyPerNode || spec.Pooler != nil) { // The agent probes these pods, and asks poolers.
 		agents := &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: agentNamespace}}
 		own.Ingress = append(own.Ingress, networkingv1.NetworkPolicyIngressRule{
 			From: []networkingv1.NetworkPolicyPeer{{NamespaceSelector: agents}}, Ports: tcpPorts(healthPort(spec))})

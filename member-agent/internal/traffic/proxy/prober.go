@@ -35,18 +35,19 @@ func Dial(ctx context.Context, address netip.AddrPort) error {
 	return connection.Close()
 }
 
+func healthAddress(spec *v1alpha1.ServiceProxy, pod *corev1.Pod) netip.AddrPort {
+	ip, _ := netip.ParseAddr(pod.Status.PodIP) // A ready pod has an address.
+	return netip.AddrPortFrom(ip, uint16(healthPort(spec)))
+}
+
 // withoutUnreachable removes a pod only while another one answers, because a firewall may block all of the agent's
 // probes. A proxy on each node needs no probes, because it is lost with its clients.
 func (r Prober) withoutUnreachable(p *reconcile.Pass, pods []*corev1.Pod) (_ []*corev1.Pod, problem string) {
 	spec := p.Service.Spec.Proxy
-	addressOf := func(pod *corev1.Pod) netip.AddrPort {
-		ip, _ := netip.ParseAddr(pod.Status.PodIP) // A ready pod has an address.
-		return netip.AddrPortFrom(ip, uint16(healthPort(spec)))
-	}
 	var addresses []netip.AddrPort
 	if spec.Mode != v1alpha1.ProxyPerNode && len(pods) > 1 {
 		for _, pod := range pods {
-			addresses = append(addresses, addressOf(pod))
+			addresses = append(addresses, healthAddress(spec, pod))
 		}
 	}
 	r.Subscribe(p.Key, addresses, func() { p.Requeue(0) })
@@ -58,7 +59,7 @@ func (r Prober) withoutUnreachable(p *reconcile.Pass, pods []*corev1.Pod) (_ []*
 		return pods, problem
 	}
 	return slices.DeleteFunc(pods, func(pod *corev1.Pod) bool {
-		down := r.Get(addressOf(pod)).Down
+		down := r.Get(healthAddress(spec, pod)).Down
 		if down {
 			problem = fmt.Sprintf("pod %s does not answer, so it gets no new connections. Its open connections can hang. Check node %s", pod.Name, pod.Spec.NodeName)
 		}

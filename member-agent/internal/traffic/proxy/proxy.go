@@ -70,17 +70,18 @@ func Apply(ctx context.Context, p *reconcile.Pass, prober Prober, targets Target
 		return pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
 	})
 	// A failover waits only for this step.
-	current, publishErr := publish(ctx, p.Cluster.Client, pods, targets.String())
+	current, publishErr := publish(ctx, p.Cluster.Client, pods, annotation(targets, pauseID(p)))
 	ready := slices.DeleteFunc(current, notReady)
 	reachable, unreachable := prober.withoutUnreachable(p, slices.Clone(ready))
 	state := State{pods: reachable, Selectable: publishErr == nil && len(reachable) == len(ready)}
-	configErr := p.Apply(ctx, &corev1.ConfigMap{ObjectMeta: objectMeta(p.Service), Data: configFiles(targets)})
+	configErr := p.Apply(ctx, &corev1.ConfigMap{ObjectMeta: objectMeta(p.Service), Data: podFiles(p.Service.Spec.Proxy, targets)})
 	if policyErr := applyPolicies(ctx, p, local); policyErr != nil {
 		state, err = State{}, policyErr
 	} else if configErr == nil {
 		err = cmp.Or(err, applyWorkload(ctx, p))
 	}
 	p.Status.Proxy = &v1alpha1.ProxyStatus{Pods: int32(len(pods)), ReadyPods: int32(len(state.pods)), Message: cmp.Or(unreachable, podProblem(p.Service, pods))}
+	p.Status.Proxy.Pooler = poolerStatus(ctx, p, state.pods, publishErr)
 	if err := cmp.Or(publishErr, configErr, err); err != nil {
 		p.Status.Proxy.Message = fmt.Sprintf("%.1000s", err)
 		p.Requeue(retryInterval)
@@ -139,9 +140,12 @@ func podProblem(g *v1alpha1.GlobalService, pods []*corev1.Pod) string {
 	for _, c := range pod.Status.ContainerStatuses {
 		if w := c.State.Waiting; w != nil {
 			why = strings.TrimSpace(w.Reason + " " + w.Message)
-		} else if c.State.Running != nil && !c.Ready {
+		} else if c.State.Running != nil && !c.Ready && c.Name != poolerContainer {
 			why = "it has not reached the primary yet. Check that no network policy blocks it"
 		}
+	}
+	if pooler := g.Pooler(); pooler != nil && pod.Status.Phase == corev1.PodPending {
+		why += ". Check that the cluster has the Secret " + pooler.SecretName + " with all of the pooler's keys"
 	}
 	return fmt.Sprintf("pod %s is not ready: %.800s", pod.Name, why)
 }

@@ -8,6 +8,8 @@ import (
 )
 
 func TestTheProxysPodIsRestricted(t *testing.T) {
-	template := podTemplate(&v1alpha1.GlobalService{Spec: v1alpha1.GlobalServiceSpec{Proxy: &v1alpha1.ServiceProxy{}}}, false)
-	restricted.Require(t, "the proxy", &template.Spec)
+	for _, pooler := range []*v1alpha1.ProxyPooler{nil, {SecretName: "users"}} {
+		template := podTemplate(&v1alpha1.GlobalService{Spec: v1alpha1.GlobalServiceSpec{Proxy: &v1alpha1.ServiceProxy{Pooler: pooler}}}, false)
+		restricted.Require(t, "the proxy", &template.Spec)
+	}
 }

@@ -98,6 +98,9 @@ func podTemplate(g *v1alpha1.GlobalService, ipv6 bool) corev1.PodTemplateSpec {
 				FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.annotations['" + v1alpha1.AnnotationProxyTargets + "']"}}}}},
 		}}}}},
 	}
+	if spec.Pooler != nil {
+		addPooler(&pod, spec)
+	}
 	for _, name := range spec.ImagePullSecrets {
 		pod.ImagePullSecrets = append(pod.ImagePullSecrets, corev1.LocalObjectReference{Name: name})
 	}

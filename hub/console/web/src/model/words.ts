@@ -61,6 +61,7 @@ export const phaseName = dictionary({
 
 export const stepName = dictionary({
   close: ["Stop writes on the primary", "原主库停止写入"],
+  drain: ["Pause the connection poolers", "暂停连接池"],
   "catch-up": ["Let the target catch up", "目标副本追平数据"],
   fence: ["Fence the old primary", "确认原主库已停止"],
   "fence-earlier": ["Fence an earlier primary", "确认更早的主库已停止"],
