@@ -62,6 +62,7 @@ func targets() []check {
 		target("test-machines", 90, "install"),
 		target("test-manifests", 10, "placement"),
 		target("test-mariadb", 40, "mariadb"),
+		target("test-model", 2, "failover"),
 		target("test-mysql", 60, "mysql"),
 		target("test-no-false-failover", 13, "failover", "isolation"),
 		target("test-oldest-kubernetes", 25, "install"),
