@@ -52,13 +52,13 @@ func TestEventsArePassedOnWithTheFailure(t *testing.T) {
 }
 
 func TestTheCauseOfAFailureIsRepeatedAfterALongLog(t *testing.T) {
-	const cause, result = "    rig_test.go:7: the standby has diverged\n", "    --- FAIL: TestX/seed=1 (1.00s)\n"
+	const cause, result = "    rig_test.go:7: Diverged\n", "    --- FAIL: TestX/seed=1 (1.00s)\n"
 	if got := withRecap(testevents.Result{Output: cause + result}); got != cause+result {
 		t.Errorf("a short output was changed:\n%s", got)
 	}
-	long := cause + "    rig_test.go:9: server log:\n" + strings.Repeat("        a warning\n", longOutput)
+	long := cause + "    rig_test.go:9: log:\n" + strings.Repeat("        a warning\n", longOutput)
 	got := withRecap(testevents.Result{Output: long + result})
-	if !strings.HasPrefix(got, long) || !strings.HasSuffix(got, "\n  the standby has diverged\n  server log:\n"+result) {
+	if !strings.HasPrefix(got, long) || !strings.HasSuffix(got, "\n  Diverged\n  log:\n"+result) {
 		t.Errorf("the cause does not precede the result:\n%s", got)
 	}
 }

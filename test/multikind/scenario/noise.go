@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"tripod.dev/tripod/failover/lease"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/bench/report"
 	"tripod.dev/tripod/test/multikind/fault"
@@ -153,10 +152,13 @@ func leaseOf(profile string) time.Duration {
 	return leaseSeconds * time.Second
 }
 
-// The disturbances are scaled to the lease. With 5 s they last 20, 2 and 3 s. A stall lasts at least as long as the profile Fast tolerates.
+// toleratedStall is what docs/failures.md promises for the profile Fast.
+const toleratedStall = time.Second
+
+// The disturbances are scaled to the lease. With 5 s they last 20, 2 and 3 s.
 func (n noise) long() time.Duration       { return 4 * n.lease }
-func (n noise) blackout() time.Duration   { return max(lease.FastStall, n.lease*2/5) }
-func (n noise) standstill() time.Duration { return max(lease.FastStall, n.lease*3/5) }
+func (n noise) blackout() time.Duration   { return max(toleratedStall, n.lease*2/5) }
+func (n noise) standstill() time.Duration { return max(toleratedStall, n.lease*3/5) }
 
 // disturb does one thing and undoes it.
 func (n noise) disturb(ctx context.Context) (string, error) {

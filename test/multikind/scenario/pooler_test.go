@@ -11,7 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"tripod.dev/tripod/internal/dbtls"
+	"k8s.io/client-go/util/cert"
+
 	"tripod.dev/tripod/test/bench/report"
 	"tripod.dev/tripod/test/bench/report/stats"
 	"tripod.dev/tripod/test/multikind/fault"
@@ -39,7 +40,7 @@ spec:
 // addPooler returns when the proxy of every cluster has a pooler, and the Java client uses it.
 func (s *shop) addPooler(t *testing.T) {
 	noError(t, s.Lab.LoadApplication(t.Context(), "pgbouncer"))
-	certificate, key, err := dbtls.NewCA("pooler", time.Now())
+	certificate, key, err := cert.GenerateSelfSignedCertKey("postgres", nil, nil)
 	noError(t, err)
 	data, err := json.Marshal(map[string]string{"userlist.txt": `"shop" "shop-demo-only"` + "\n", "tls.crt": string(certificate), "tls.key": string(key),
 		"database-ca.crt": s.kubectl(t, "hub", "get dataset/postgres -o jsonpath={.status.tls.caBundle}")})
@@ -173,7 +174,7 @@ func (s *shop) wantPooledWritesOnceAfterAFailover(t *testing.T) {
 			t.Errorf("the acknowledged row %s is lost", w.key)
 		}
 	}
-	if strings.Contains(s.kubectl(t, "direct-north-1", "logs postgres-0 -c postgres"), "duplicate key") {
+	if strings.Contains(s.kubectl(t, "direct-north-1", "logs postgres-0 -c postgres"), "orders_pkey") {
 		t.Error("the new primary has received a write twice")
 	}
 }
