@@ -138,6 +138,25 @@ func TestTheOtherStandbyFollowsTheTargetDuringItsPromotion(t *testing.T) {
 	}
 }
 
+func TestANewPrimaryWaitsForAComparedStandbyRatherThanForTheFailedPrimary(t *testing.T) {
+	w := quorumWorld(t, new(true))
+	w.s.Traits = map[string]traits.Set{w.db().Spec.Driver: {QuickAttach: true}}
+	w.db().Spec.MinimumReplicas = 2
+	answer := w.answer
+	w.answer = func(c Command) (Result, bool) {
+		if c.Verb == VerbDetach {
+			w.alter("south-1", func(o *Observed) { o.State = v1alpha1.StateUnknown })
+		}
+		return answer(c)
+	}
+	w.lose("north-1")
+	w.beats(10, "north-1")
+	promote := slices.IndexFunc(w.sent, func(c Command) bool { return c.Verb == VerbPromote && c.Epoch == 2 })
+	if promote < 0 || !slices.Contains(w.sent[promote].SyncSet, "south-1") {
+		t.Errorf("the commands are %+v", w.sent)
+	}
+}
+
 func TestAFailoverThatTheBreakerHasPausedContinuesWhenTheBreakerCloses(t *testing.T) {
 	answers := false
 	w := quorumWorld(t, &answers)

@@ -43,6 +43,22 @@ func ChooseFirstStandby(s *snapshot.Snapshot, det detection.Detection, d *v1alph
 			return &v1alpha1.FirstStandby{Cluster: m.Cluster, Epoch: st.Epoch}
 		}
 	}
+	return comparedStandby(s, det, d)
+}
+
+// comparedStandby returns a standby that a failover has just compared, if the alternative is to wait for the failed primary.
+// The comparison has shown that it runs and is not ahead, even if its latest heartbeat was sent while it stopped replicating.
+func comparedStandby(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset) *v1alpha1.FirstStandby {
+	st := d.Status
+	if st.CatchUp != nil || !snapshot.Compared(d) || !snapshot.RequiresTwoReplicas(d) {
+		return nil
+	}
+	for _, m := range d.Spec.Members {
+		if m.Cluster != st.Primary && m.Cluster != st.PreviousPrimary && slices.Contains(st.Quorum.Standbys, m.Cluster) &&
+			!det.Unreachable(m.Cluster) && MayBeAwaited(s, d, m) && !st.HasReplacedData(m.Cluster) {
+			return &v1alpha1.FirstStandby{Cluster: m.Cluster, Epoch: st.Epoch}
+		}
+	}
 	return nil
 }
 
