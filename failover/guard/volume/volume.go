@@ -2,7 +2,6 @@
 package volume
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,7 +22,7 @@ type Volume struct {
 
 	mu sync.Mutex
 	// saved is the content of the state file if that is known to be durable.
-	saved []byte
+	saved string
 }
 
 // Open takes the volume, or fails at once when another guard holds it: two
@@ -96,14 +95,14 @@ func (v *Volume) Save(m any) error {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if stored, _ := os.ReadFile(v.state()); bytes.Equal(b, v.saved) && bytes.Equal(b, stored) {
+	if stored, _ := os.ReadFile(v.state()); string(b) == v.saved && string(stored) == v.saved {
 		return nil
 	}
-	v.saved = nil
+	v.saved = ""
 	if err := durable.WriteFile(v.state(), b, 0o600); err != nil {
 		return fmt.Errorf("cannot write tripod-guard's state to the volume: %w", err)
 	}
-	v.saved = b
+	v.saved = string(b)
 	return nil
 }
 
