@@ -116,7 +116,10 @@ func TestS219NoClientOfAPoolerNoticesASwitchover(t *testing.T) {
 func (s *shop) switchOverShop(t *testing.T, to string) (began time.Time) {
 	s.awaitShopStandby(t, to)
 	began = time.Now()
-	must(t)(s.Tripodctl(t.Context(), "switchover", s.namespace+"/postgres", "--to", to))
+	out := must(t)(s.Tripodctl(t.Context(), "switchover", s.namespace+"/postgres", "--to", to))
+	if primary := s.kubectl(t, "hub", "get dataset/postgres -o jsonpath={.status.primary}"); primary != to {
+		t.Fatalf("the primary is still in %s:\n%s", primary, out)
+	}
 	return began
 }
 
