@@ -141,11 +141,11 @@ func (p *page) Machines() string {
 	return text
 }
 
-// result is Tripod's value, followed by the counts that are not zero.
+// result is Tripod's value, followed by the counts that are not zero. The times of phases stay in the data file.
 func result(row report.Row) string {
 	text := quantity(row.Ours, row.Unit)
 	for _, name := range slices.Sorted(maps.Keys(row.Counts)) {
-		if count := row.Counts[name]; count != 0 {
+		if count := row.Counts[name]; count != 0 && !strings.HasSuffix(name, "Millis") {
 			text += fmt.Sprintf("; %s: %s", name, grouped(float64(count)))
 		}
 	}
