@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -14,6 +15,8 @@ import (
 	"tripod.dev/tripod/member-agent/internal/release/podupdate/plan"
 	"tripod.dev/tripod/member-agent/internal/release/split"
 )
+
+const parallelMarks = 16
 
 // pod is what a pass has observed at its start, and the object after the last write.
 type pod struct {
@@ -103,10 +106,18 @@ func (p *pod) mark(ctx context.Context, u *update, marks plan.Marks) error {
 	return p.patch(ctx, u, labels, annotations, nil)
 }
 
+// markPods writes the marks of the serving pods first, and then the others. The writes of each group are concurrent.
 func markPods(ctx context.Context, u *update, pods []*pod, all []plan.PodMarks) error {
 	byUID := podsByUID(pods)
-	for _, marks := range all {
-		if err := byUID[marks.UID].mark(ctx, u, marks.Marks); err != nil {
+	for _, serving := range []bool{true, false} {
+		var group errgroup.Group
+		group.SetLimit(parallelMarks)
+		for _, marks := range all {
+			if (marks.Serving == plan.Serving) == serving {
+				group.Go(func() error { return byUID[marks.UID].mark(ctx, u, marks.Marks) })
+			}
+		}
+		if err := group.Wait(); err != nil {
 			return err
 		}
 	}

@@ -37,10 +37,12 @@ func (p *pass) gateServices(ctx context.Context, podLabels map[string]string) er
 			return err
 		}
 	}
+	var marks []plan.PodMarks
 	for _, pod := range pods {
-		if err := pod.mark(ctx, p.update, plan.Marks{Serving: plan.Serving}); err != nil {
-			return err
-		}
+		marks = append(marks, plan.PodMarks{UID: pod.UID, Marks: plan.Marks{Serving: plan.Serving}})
+	}
+	if err := markPods(ctx, p.update, pods, marks); err != nil {
+		return err
 	}
 	if p.LabelsPending && len(p.services.toGate) > 0 {
 		if seen, err := p.awaitLabels(ctx, pods, podLabels); !seen {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"sync"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -21,7 +22,9 @@ type update struct {
 	config Config
 	store  recordStore
 	// written holds the resource version of the last write to each type. A pass waits until the cache has them.
-	written   map[reflect.Type]string
+	written map[reflect.Type]string
+	// writtenMu guards written while a pass marks pods.
+	writtenMu sync.Mutex
 	idleSince map[string]time.Time
 	// revisions maps the names of a StatefulSet's ControllerRevisions to versions.
 	revisions map[string]string
@@ -46,6 +49,8 @@ func newUpdate(config Config, r record) *update {
 func (u *update) save(ctx context.Context) error { return u.store.save(ctx, &u.record) }
 
 func (u *update) wrote(object client.Object) {
+	u.writtenMu.Lock()
+	defer u.writtenMu.Unlock()
 	if kind := reflect.TypeOf(object); !older(object.GetResourceVersion(), u.written[kind]) {
 		u.written[kind] = object.GetResourceVersion()
 	}

@@ -64,6 +64,8 @@ func (m *model) runAgent(writes int) Plan {
 		}
 	}
 	write(plan.State != m.State, func() { m.publish(plan.State) })
+	m.random.Shuffle(len(plan.Marks), func(i, j int) { plan.Marks[i], plan.Marks[j] = plan.Marks[j], plan.Marks[i] })
+	slices.SortStableFunc(plan.Marks, func(a, b PodMarks) int { return trueFirst(a.Serving == Serving, b.Serving == Serving) })
 	for _, marks := range plan.Marks {
 		p := m.pod(marks.UID)
 		write(p.Serving != marks.Serving || p.Draining != marks.Draining || !slices.Equal(p.Pools, marks.Pools), func() { m.mark(p, marks.Marks) })

@@ -126,6 +126,7 @@ type Replacement struct{ UID, Version string }
 // Plan lists the writes in the order in which they must happen. It is safe to stop after any of them.
 type Plan struct {
 	State State
+	// Marks has the serving pods first. The pods of each of the two groups may be written in any order.
 	Marks []PodMarks
 	// Template is the version that the workload's own pod template must have.
 	Template string
