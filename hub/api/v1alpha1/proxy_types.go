@@ -6,6 +6,10 @@ const LabelProxy = "tripod.dev/proxy"
 // AnnotationProxyTargets on a database proxy's pod lists the addresses to which the proxy forwards. The agent writes it.
 const AnnotationProxyTargets = "tripod.dev/proxy-targets"
 
+// AnnotationProxyTargetsChangedAt is on a database proxy's pod for half a second after its targets have changed.
+// Its removal makes the kubelet update the pod's files again.
+const AnnotationProxyTargetsChangedAt = "tripod.dev/proxy-targets-changed-at"
+
 // DefaultProxyImage is the default of spec.proxy.image.
 const DefaultProxyImage = "docker.io/library/haproxy:3.0"
 

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	_ "embed"
@@ -149,14 +150,17 @@ func poolerStatus(ctx context.Context, p *reconcile.Pass, pods []*corev1.Pod, pu
 }
 
 func awaitPause(ctx context.Context, pod, address, id string) error {
-	for answered := false; ; answered = true {
-		paused, err := pausedFor(ctx, address)
+	var last *pauseState
+	for {
+		state, err := readPause(ctx, address)
 		switch {
-		case err == nil && paused == id:
+		case err == nil && state.pausedFor == id:
 			return nil
-		case answered && ctx.Err() != nil:
-			return fmt.Errorf("pod %s still has an open transaction", pod)
-		case err != nil:
+		case err == nil:
+			last = &state
+		case last != nil && ctx.Err() != nil:
+			return fmt.Errorf("pod %s %s", pod, cmp.Or(last.obstacle, "has not received the request from its kubelet"))
+		default:
 			return fmt.Errorf("the agent cannot reach pod %s at %s. Check that no firewall or network policy blocks it", pod, address)
 		}
 		select {
@@ -166,17 +170,19 @@ func awaitPause(ctx context.Context, pod, address, id string) error {
 	}
 }
 
-// pausedFor returns the ID of the pause for which a pod has drained, or an empty string.
-func pausedFor(ctx context.Context, address string) (string, error) {
+// pauseState is a pod's answer. pausedFor is the ID of the pause for which it has drained, and obstacle says why a drain is not over.
+type pauseState struct{ pausedFor, obstacle string }
+
+func readPause(ctx context.Context, address string) (pauseState, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/paused", nil)
 	if err != nil {
-		return "", err
+		return pauseState{}, err
 	}
 	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
-		return "", err
+		return pauseState{}, err
 	}
 	defer response.Body.Close()
 	id, err := io.ReadAll(io.LimitReader(response.Body, 128))
-	return string(id), err
+	return pauseState{string(id), response.Header.Get("Obstacle")}, err
 }

@@ -8,6 +8,8 @@ local reload_seconds = 600
 
 -- paused_for is the ID of the pause while PgBouncer holds new transactions and has no connection to the database.
 local paused_for = ""
+-- obstacle says why a requested pause has not taken effect. It continues a sentence about the pod.
+local obstacle = ""
 
 -- answer reads messages up to ReadyForQuery, and returns their contents.
 local function answer(socket)
@@ -62,10 +64,12 @@ local function reconcile()
     may_be_paused = true
     local paused = is_paused()
     if not paused then command("PAUSE") end
-    paused_for = paused and core.backends.primary:get_stats().scur == 0 and requested or ""
+    local open = core.backends.primary:get_stats().scur
+    paused_for = paused and open == 0 and requested or ""
+    obstacle = paused and "is closing its connections to the database: " .. open or "waits for open transactions: " .. open
     return paused_for == ""
   end
-  paused_for = ""
+  paused_for, obstacle = "", requested and "has ended the pause after its time limit" or ""
   if may_be_paused and (has_applied(text) or not within_limit) then
     if is_paused() then command("RESUME") end
     may_be_paused = false
@@ -82,7 +86,7 @@ core.register_task(function()
   while true do
     local ok, urgent = pcall(reconcile)
     if not ok then
-      paused_for = ""
+      paused_for, obstacle = "", "cannot control PgBouncer. See the log of its container haproxy"
       if urgent ~= reported then core.Warning("cannot control PgBouncer: " .. tostring(urgent)) end
     end
     reported = urgent
@@ -93,6 +97,7 @@ end)
 core.register_service("paused", "http", function(applet)
   applet:set_status(200)
   applet:add_header("content-length", #paused_for)
+  applet:add_header("obstacle", obstacle)
   applet:start_response()
   applet:send(paused_for)
 end)

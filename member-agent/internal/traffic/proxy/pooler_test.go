@@ -87,8 +87,8 @@ func TestAPoolerHoldsTransactionsWhileThePrimaryMoves(t *testing.T) {
 	}
 
 	h.write(t, annotationFile, annotation(to(old), "run-1"))
-	if pause(time.Second) == nil {
-		t.Fatal("the pooler reports a drain while a transaction is open")
+	if err := pause(time.Second); err == nil || !strings.HasSuffix(err.Error(), ": 1") {
+		t.Fatalf("the pooler reports %v while one transaction is open", err)
 	}
 	must(t, errors.Join(open.Commit(ctx), pause(time.Minute)))
 	held := make(chan error, 1)
@@ -96,8 +96,8 @@ func TestAPoolerHoldsTransactionsWhileThePrimaryMoves(t *testing.T) {
 	old.Stop()
 	h.write(t, annotationFile, Targets{}.String()) // the pause has ended, but the pod knows no primary yet
 	hubprocess.Eventually(t, time.Minute, "the pod has read its annotation", func(ctx context.Context) error {
-		if id, err := pausedFor(ctx, h.health); err != nil || id != "" {
-			return errors.Join(err, errors.New("it has paused for "+id))
+		if state, err := readPause(ctx, h.health); err != nil || state != (pauseState{}) {
+			return errors.Join(err, fmt.Errorf("its state is %+v", state))
 		}
 		return nil
 	})

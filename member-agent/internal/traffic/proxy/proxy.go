@@ -5,19 +5,15 @@ package proxy
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
-	"k8s.io/apimachinery/pkg/types"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/internal/traffic/reconcile"
@@ -70,7 +66,7 @@ func Apply(ctx context.Context, p *reconcile.Pass, prober Prober, targets Target
 		return pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
 	})
 	// A failover waits only for this step.
-	current, publishErr := publish(ctx, p.Cluster.Client, pods, annotation(targets, pauseID(p)))
+	current, publishErr := publish(ctx, p, pods, annotation(targets, pauseID(p)))
 	ready := slices.DeleteFunc(current, notReady)
 	reachable, unreachable := prober.withoutUnreachable(p, slices.Clone(ready))
 	state := State{pods: reachable, Selectable: publishErr == nil && len(reachable) == len(ready)}
@@ -92,35 +88,6 @@ func Apply(ctx context.Context, p *reconcile.Pass, prober Prober, targets Target
 // Remove deletes the proxy. Call it after the Services have stopped using the proxy.
 func Remove(ctx context.Context, p *reconcile.Pass) error {
 	return p.Prune(ctx, &appsv1.Deployment{}, &appsv1.DaemonSet{}, &corev1.ConfigMap{}, &networkingv1.NetworkPolicy{})
-}
-
-// publish annotates the pods, and returns those that have the targets. The kubelet updates a pod's files at once when an
-// annotation changes, but takes up to a minute for a ConfigMap.
-func publish(ctx context.Context, api client.Client, pods []*corev1.Pod, targets string) (current []*corev1.Pod, _ error) {
-	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"annotations": map[string]string{v1alpha1.AnnotationProxyTargets: targets}}})
-	if err != nil {
-		return nil, err
-	}
-	var group errgroup.Group
-	group.SetLimit(parallelPatches)
-	errs := make([]error, len(pods))
-	for i, pod := range pods {
-		if pod.Annotations[v1alpha1.AnnotationProxyTargets] != targets {
-			group.Go(func() error {
-				errs[i] = api.Patch(ctx, pod, client.RawPatch(types.MergePatchType, patch))
-				return client.IgnoreNotFound(errs[i])
-			})
-		}
-	}
-	if err = group.Wait(); err != nil {
-		err = fmt.Errorf("cannot give a proxy pod the primary's address: %w", err)
-	}
-	for i, pod := range pods {
-		if errs[i] == nil {
-			current = append(current, pod)
-		}
-	}
-	return current, err
 }
 
 func notReady(pod *corev1.Pod) bool {

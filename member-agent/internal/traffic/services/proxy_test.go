@@ -170,7 +170,8 @@ func TestServicesUseTheProxyOnlyWhileItIsReady(t *testing.T) {
 	targets := func(ctx context.Context) string {
 		var config corev1.ConfigMap
 		r.must(errors.Join(r.Get(ctx, client.ObjectKeyFromObject(pod), pod), r.Get(ctx, proxyKey, &config)))
-		return pod.Annotations[v1alpha1.AnnotationProxyTargets] + config.Data["targets"]
+		// A second update, which removes the time of the change, must follow each change. The kubelet may have missed the first.
+		return pod.Annotations[v1alpha1.AnnotationProxyTargets] + pod.Annotations[v1alpha1.AnnotationProxyTargetsChangedAt] + config.Data["targets"]
 	}
 	r.converges(targets, strings.Repeat("# targets\nprimary 192.0.2.1 30001\nread 192.0.2.1 30001\n", 2))
 	r.converges(r.services, direct)
