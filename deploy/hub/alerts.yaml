@@ -488,6 +488,14 @@ groups:
       summary: The proxy of GlobalService {{ $labels.namespace }}/{{ $labels.service }} has no ready pod in cluster {{ $labels.cluster }}.
       description: Clients connect directly to the database, so their connections can hang after a failover.
       runbook: docs/services.md#troubleshooting
+  - alert: TripodRequestsShed
+    expr: max by (namespace, service) (tripod_service_shedding) == 1
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: GlobalService {{ $labels.namespace }}/{{ $labels.service }} refuses some paths, because a center is lost.
+      description: The gateways serve these paths again when the center returns, or when it is removed from the endpoints.
+      runbook: docs/overload.md#shed-paths-while-a-center-is-lost
 - name: tripod-cells
   rules:
   - alert: TripodSlotsClosedTooLong

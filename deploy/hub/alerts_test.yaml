@@ -381,6 +381,14 @@ tests:
     exp_samples: [{labels: '{namespace="pay",service="db",cluster="a"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_service_shedding{namespace="pay",service="api",cluster="a"}', values: '1+0x3'}
+  promql_expr_test:
+  - {eval_time: 1m, expr: 'ALERTS{alertname="TripodRequestsShed", alertstate="firing"}', exp_samples: []}
+  - eval_time: 3m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodRequestsShed", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",service="api"}', value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'tripod_archive_lag_seconds{namespace="pay",application="ledger",policy="p",dataset="db",store="s"}', values: '10+0x9 60+60x10'}
   - {series: 'tripod_archive_max_lag_seconds{namespace="pay",application="ledger",policy="p"}', values: '30+0x20'}
   promql_expr_test:

@@ -1,6 +1,8 @@
 package monitor
 
 import (
+	"slices"
+
 	"k8s.io/utils/ptr"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -17,6 +19,8 @@ var (
 	proxyPods = gauge("tripod_service_proxy_ready_pods", "Number of ready pods of a GlobalService's database proxy in each reachable cluster. "+
 		"At 0, the cluster's Services connect directly to the database.",
 		"namespace", "service", "cluster")
+	shedding = gauge("tripod_service_shedding", "Is 1 while a cluster's gateway refuses the paths in a GlobalService's spec.http.shedWhenCenterLost.",
+		"namespace", "service", "cluster")
 	trafficRatio = gauge("tripod_service_traffic_ratio", "Fraction of a GlobalService's traffic that each entry point (a cluster's gateway, "+
 		"or DNS) sends to each cluster. Header and cookie rules are not counted.",
 		"namespace", "service", "entry", "destination")
@@ -28,6 +32,9 @@ func (s scrape) route(g *v1alpha1.GlobalService) {
 		s.tell(routeState, 1, g.Namespace, g.Name, c.Cluster, string(c.State))
 		if g.Spec.Proxy != nil && c.State != routestatus.Lost {
 			s.tell(proxyPods, float64(ptr.Deref(c.Proxy, v1alpha1.ProxyStatus{}).ReadyPods), g.Namespace, g.Name, c.Cluster)
+		}
+		if !c.Outdated && slices.ContainsFunc(g.RouteIn(c.Cluster).Targets, func(t v1alpha1.RouteTarget) bool { return t.Reason == v1alpha1.TargetShed }) {
+			s.tell(shedding, 1, g.Namespace, g.Name, c.Cluster)
 		}
 		if c.Outdated {
 			c.ProvenPods = 0

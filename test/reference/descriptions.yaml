@@ -189,6 +189,7 @@ reasons:
   KindUnknown: The placement selects a kind that the hub does not know.
   LagUnknown: No replica is known to be within the lag limit, so reads go to the primary.
   LeaderStarted: The new hub leader has not renewed the lease yet. A lease from an earlier leader may still be valid.
+  LimitsUnsupported: The cluster's gateway cannot apply the limits, the circuit breaker or the shed paths of a GlobalService.
   ListenerMissing: The Gateway has no listener for the host.
   LocalTrafficPolicy: The Service's traffic policy keeps it from reaching another cluster.
   LockExpired: The object lock of a store's oldest volume data has ended.
@@ -333,6 +334,7 @@ reasons:
   ServiceMissing: A GlobalService that the application names does not exist.
   Serving: The cluster's API server works, and it has ready nodes.
   SettingsLetOff: A database setting exempts some writes from waiting for the sync set.
+  Shed: The gateway refuses these paths, because a center is lost.
   Silent: The cluster is disconnected from the hub, or an endpoint of the GlobalService does not respond.
   SingleCenter: The application would not survive the loss of one center.
   Slow: The application's run is taking so long that the next wave no longer waits for it.

@@ -195,6 +195,27 @@ spec:
                     - name
                     - port
                     type: object
+                  circuitBreaker:
+                    description: CircuitBreaker makes the gateways refuse requests
+                      while the backend fails.
+                    properties:
+                      errorPercent:
+                        default: 50
+                        description: |-
+                          ErrorPercent is the share of responses with a 5xx status in 10 seconds above which Traefik opens the breaker.
+                          Istio has a breaker for each pod, which opens after five consecutive errors.
+                        format: int32
+                        maximum: 99
+                        minimum: 1
+                        type: integer
+                      openSeconds:
+                        default: 5
+                        description: OpenSeconds is how long the breaker stays open.
+                        format: int32
+                        maximum: 300
+                        minimum: 1
+                        type: integer
+                    type: object
                   gateway:
                     description: Gateway accepts the requests. It has the same namespace
                       and name in every cluster.
@@ -218,6 +239,28 @@ spec:
                     required:
                     - name
                     - namespace
+                    type: object
+                  limits:
+                    description: Limits make the gateways refuse the requests that
+                      exceed the capacity of the backend's ready pods.
+                    minProperties: 1
+                    properties:
+                      concurrentRequestsPerPod:
+                        description: ConcurrentRequestsPerPod is the number of requests
+                          that one pod may be processing. An open stream counts as
+                          one.
+                        format: int32
+                        maximum: 100000
+                        minimum: 1
+                        type: integer
+                      requestsPerSecondPerPod:
+                        description: RequestsPerSecondPerPod is the average rate of
+                          requests for one pod. The driver Istio does not support
+                          it.
+                        format: int32
+                        maximum: 100000
+                        minimum: 1
+                        type: integer
                     type: object
                   protocol:
                     default: HTTP
@@ -272,10 +315,33 @@ spec:
                     maxItems: 12
                     type: array
                     x-kubernetes-list-type: atomic
+                  shedWhenCenterLost:
+                    description: ShedWhenCenterLost lists the paths that the gateways
+                      refuse while a center with endpoints is lost.
+                    items:
+                      description: ShedPath selects requests that gateways refuse
+                        while a center is lost.
+                      properties:
+                        pathPrefix:
+                          description: 'PathPrefix matches whole path segments: /statements
+                            matches /statements/2026, but not /statements-archive.'
+                          maxLength: 128
+                          pattern: ^(/[-A-Za-z0-9_~][-A-Za-z0-9_.~]*)+/?$
+                          type: string
+                      required:
+                      - pathPrefix
+                      type: object
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: atomic
                 required:
                 - backend
                 - gateway
                 type: object
+                x-kubernetes-validations:
+                - message: a route with shedWhenCenterLost can have at most 11 rules
+                  rule: '!has(self.shedWhenCenterLost) || !has(self.rules) || size(self.rules)
+                    <= 11'
               maxAddresses:
                 description: |-
                   MaxAddresses limits the number of addresses in a DNS answer. They are chosen by weight. By default an answer
@@ -479,6 +545,29 @@ spec:
                         report is about.
                       format: int64
                       type: integer
+                    limits:
+                      description: Limits shows what spec.http.limits amounts to in
+                        this cluster. An agent that does not support limits omits
+                        it.
+                      properties:
+                        concurrentRequests:
+                          description: ConcurrentRequests is the limit of each gateway
+                            pod.
+                          format: int64
+                          type: integer
+                        readyPods:
+                          description: ReadyPods is the number of backend pods from
+                            which the limits were computed.
+                          format: int32
+                          type: integer
+                        requestsPerSecond:
+                          description: RequestsPerSecond is the limit of each gateway
+                            pod.
+                          format: int64
+                          type: integer
+                      required:
+                      - readyPods
+                      type: object
                     message:
                       description: Message says what is wrong and how to fix it.
                       type: string
@@ -574,7 +663,7 @@ spec:
                             type: string
                           reason:
                             description: Reason is Active, Weighted, Nearest, Rule,
-                              WithinLag, LagUnknown, Suspended or NoDestination.
+                              WithinLag, LagUnknown, Suspended, Shed or NoDestination.
                             type: string
                         required:
                         - match

@@ -64,6 +64,8 @@ const (
 )
 
 // HTTPRouting says how each cluster's gateway routes the requests for a host.
+//
+// +kubebuilder:validation:XValidation:rule="!has(self.shedWhenCenterLost) || !has(self.rules) || size(self.rules) <= 11",message="a route with shedWhenCenterLost can have at most 11 rules"
 type HTTPRouting struct {
 	// Protocol is HTTP, which includes HTTP/2 and WebSocket, or GRPC.
 	// +kubebuilder:default=HTTP
@@ -77,6 +79,14 @@ type HTTPRouting struct {
 	// +kubebuilder:validation:MaxItems=12
 	// +listType=atomic
 	Rules []RoutingRule `json:"rules,omitempty"`
+	// Limits make the gateways refuse the requests that exceed the capacity of the backend's ready pods.
+	Limits *RequestLimits `json:"limits,omitempty"`
+	// CircuitBreaker makes the gateways refuse requests while the backend fails.
+	CircuitBreaker *CircuitBreaker `json:"circuitBreaker,omitempty"`
+	// ShedWhenCenterLost lists the paths that the gateways refuse while a center with endpoints is lost.
+	// +kubebuilder:validation:MaxItems=16
+	// +listType=atomic
+	ShedWhenCenterLost []ShedPath `json:"shedWhenCenterLost,omitempty"`
 }
 
 // GatewayReference names a Gateway of Gateway API or of Istio.
@@ -190,13 +200,15 @@ type ClusterRoute struct {
 	Targets []RouteTarget `json:"targets,omitempty"`
 	// Proxy is the state of spec.proxy. An agent that does not support proxies omits it.
 	Proxy *ProxyStatus `json:"proxy,omitempty"`
+	// Limits shows what spec.http.limits amounts to in this cluster. An agent that does not support limits omits it.
+	Limits *AppliedLimits `json:"limits,omitempty"`
 }
 
 // RouteTarget says where one class of traffic goes, and why.
 type RouteTarget struct {
 	// Match describes the traffic: "default", "read", or a rule such as "header x-beta=true".
 	Match string `json:"match"`
-	// Reason is Active, Weighted, Nearest, Rule, WithinLag, LagUnknown, Suspended or NoDestination.
+	// Reason is Active, Weighted, Nearest, Rule, WithinLag, LagUnknown, Suspended, Shed or NoDestination.
 	Reason TargetReason `json:"reason"`
 	// Destinations share the traffic. If there are none, clients are refused.
 	// +kubebuilder:validation:MaxItems=64
@@ -216,6 +228,7 @@ const (
 	TargetWithinLag     TargetReason = "WithinLag"
 	TargetLagUnknown    TargetReason = "LagUnknown"
 	TargetSuspended     TargetReason = "Suspended"
+	TargetShed          TargetReason = "Shed"
 	TargetNoDestination TargetReason = "NoDestination"
 )
 

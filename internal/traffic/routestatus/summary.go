@@ -57,6 +57,8 @@ type ClusterProof struct {
 	ProvenPods  int32  `json:"provenPods"`
 	// Proxy is nil unless the GlobalService has a proxy and the cluster's agent has reported on it.
 	Proxy *v1alpha1.ProxyStatus `json:"proxy,omitempty"`
+	// Limits is nil unless the cluster's backend has limits.
+	Limits *v1alpha1.AppliedLimits `json:"limits,omitempty"`
 }
 
 // Share is a cluster's part of a flow, rounded to a tenth of a percent.
@@ -102,16 +104,27 @@ func Summarize(g *v1alpha1.GlobalService) Summary {
 		report := g.RouteIn(cluster)
 		outdated := report.Cluster != "" && (g.Site(cluster).Lost || !g.IsCurrent(report))
 		s.Clusters = append(s.Clusters, ClusterProof{Cluster: cluster, State: ClusterState(g, cluster), Outdated: outdated, Epoch: report.Epoch,
-			GatewayPods: report.GatewayPods, ProvenPods: report.ProvenPods, Proxy: report.Proxy})
+			GatewayPods: report.GatewayPods, ProvenPods: report.ProvenPods, Proxy: report.Proxy, Limits: report.Limits})
 		for _, target := range report.Targets {
 			s.Flows = append(s.Flows, clusterFlow(g, cluster, target, outdated))
 		}
 	}
-	s.Problems = slices.Concat(s.Problems, flowProblems(g, s.Flows), ProxyProblems(g))
+	s.Problems = slices.Concat(s.Problems, flowProblems(g, s.Flows), ProxyProblems(g), ignoredLimits(g))
 	if c := meta.FindStatusCondition(g.Status.Conditions, v1alpha1.ConditionSwitched); c != nil && c.Status == metav1.ConditionUnknown {
 		s.Problems = append(s.Problems, c.Message)
 	}
 	return s
+}
+
+// ignoredLimits finds the agents of an earlier release, which prove a route without its limits.
+func ignoredLimits(g *v1alpha1.GlobalService) (problems []string) {
+	for _, cluster := range EndpointClusters(g) {
+		r := g.RouteIn(cluster)
+		if g.Spec.HTTP != nil && g.Spec.HTTP.Limits != nil && r.Limits == nil && r.BackendReady && ClusterState(g, cluster) == Proven {
+			problems = append(problems, fmt.Sprintf("the agent in cluster %s ignores spec.http.limits. Upgrade it", cluster))
+		}
+	}
+	return problems
 }
 
 // UsesDNS is true if a driver in the hub, usually DNS, hands out the addresses in status.answers.
@@ -147,7 +160,7 @@ func clusterFlow(g *v1alpha1.GlobalService, entry string, target v1alpha1.RouteT
 		weights[d.Cluster] = float64(d.Weight)
 	}
 	flow := Flow{Entry: entry, Match: target.Match, Reason: target.Reason, Outdated: outdated, Destinations: SharesOf(weights)}
-	if !outdated && target.Reason != v1alpha1.TargetRule && target.Reason != v1alpha1.TargetSuspended {
+	if !outdated && !slices.Contains([]v1alpha1.TargetReason{v1alpha1.TargetRule, v1alpha1.TargetSuspended, v1alpha1.TargetShed}, target.Reason) {
 		flow.exclude(g, func(cluster string) Exclusion { return excludedFrom(g, target, cluster) })
 	}
 	return flow

@@ -326,7 +326,7 @@ spec:
 - {apiGroups: [""], resources: [endpoints], verbs: [delete]}
 - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: *write}
 - {apiGroups: [gateway.networking.k8s.io], resources: [backendtlspolicies, grpcroutes, httproutes], verbs: *write}
-- {apiGroups: [traefik.io], resources: [traefikservices], verbs: *write}
+- {apiGroups: [traefik.io], resources: [middlewares, traefikservices], verbs: *write}
 - {apiGroups: [networking.istio.io], resources: [destinationrules, serviceentries, virtualservices], verbs: *write}
 # Multi-cluster Services.
 - {apiGroups: [multicluster.x-k8s.io], resources: [serviceimports], verbs: *write}

@@ -80,6 +80,9 @@ func validateHTTP(driver string, g *v1alpha1.GlobalService) (faults []string) {
 	if g.Spec.HTTP == nil {
 		return append(faults, fmt.Sprintf("spec.drivers contains %q, which needs spec.http. In that field, name the gateway and the backend Service", driver))
 	}
+	if limits := g.Spec.HTTP.Limits; driver == v1alpha1.TrafficIstio && limits != nil && limits.RequestsPerSecondPerPod > 0 {
+		faults = append(faults, "spec.http.limits.requestsPerSecondPerPod is set, but Istio's routing API has no rate limits. Use concurrentRequestsPerPod")
+	}
 	for _, rule := range g.Spec.HTTP.Rules {
 		for _, cluster := range rule.Clusters {
 			if !slices.ContainsFunc(g.Spec.Endpoints, func(e v1alpha1.ServiceEndpoint) bool { return e.Cluster == cluster }) {

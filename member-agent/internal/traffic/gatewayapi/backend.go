@@ -30,6 +30,8 @@ type localBackend struct {
 	split     split.Split
 	canaryRef fields
 	poolRefs  map[string]fields
+	// limiters exist for the copy and the pools if the backend has limits or a circuit breaker.
+	limiters []limiter
 }
 
 func (u *update) applyBackend(ctx context.Context) (b localBackend, _ error) {
@@ -65,6 +67,8 @@ func (u *update) applyBackend(ctx context.Context) (b localBackend, _ error) {
 		b.ref = b.poolRefs[b.split.Main]
 	}
 	b.canaryRef = b.poolRefs[b.split.Canary]
+	limitsErr := u.applyLimiters(ctx, backend, &b)
+	b.problem = reconcile.MostSevere(b.problem, limitsErr)
 	return b, err
 }
 

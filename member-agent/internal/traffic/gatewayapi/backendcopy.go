@@ -119,7 +119,8 @@ func (u *update) previousRef(ctx context.Context, backend httproute.Backend, cop
 			return nil, err
 		}
 		for name, port := range ports {
-			if stored.sendsTo(name) && stored.attachedTo(u.gateway, u.Service.Namespace, u.gateway.Spec.Listeners) {
+			used := stored.sendsTo(name) || stored.sendsTo(limiterName(u.Service, name))
+			if used && stored.attachedTo(u.gateway, u.Service.Namespace, u.gateway.Spec.Listeners) {
 				return fields{"name": name, "port": port}, nil
 			}
 		}

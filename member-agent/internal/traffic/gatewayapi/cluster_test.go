@@ -61,6 +61,8 @@ type cluster struct {
 	sliceController *os.Process
 	// cut makes the load balancer accept connections and never respond.
 	cut atomic.Bool
+	// hook runs in the backend for each request for /hook.
+	hook atomic.Pointer[func()]
 }
 
 func traefikBinary(t *testing.T) string {
@@ -234,6 +236,7 @@ func (c *cluster) startBackend(t *testing.T) {
 	grpc_health_v1.RegisterHealthServer(rpc, status)
 	mux.Handle("/grpc.health.v1.Health/", rpc)
 	mux.Handle("/echo", websocket.Handler(func(conn *websocket.Conn) { io.Copy(conn, conn) }))
+	mux.HandleFunc("/hook", c.serveHook)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		r.Header.Del("X-Forwarded-Server")
 		w.Header().Set("Received", fmt.Sprint(r.Host, r.URL, r.Header))
@@ -249,6 +252,13 @@ func (c *cluster) startBackend(t *testing.T) {
 	t.Cleanup(func() { server.Close() })
 	c.addPod(t, "pay", "api", backendHost, "app: api")
 	c.exposeBackend(t, "api")
+}
+
+func (c *cluster) serveHook(w http.ResponseWriter, _ *http.Request) {
+	if hook := c.hook.Load(); hook != nil {
+		(*hook)()
+	}
+	io.WriteString(w, c.name)
 }
 
 // addPod creates a ready pod. labels is the content of a YAML map.

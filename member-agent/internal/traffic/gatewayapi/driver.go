@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/types"
 
 	"tripod.dev/tripod/member-agent/internal/traffic/certificates"
 	"tripod.dev/tripod/member-agent/internal/traffic/httproute"
@@ -43,6 +44,8 @@ type routeState struct {
 	removingSince time.Time
 	preloading    httproute.ChangeTimer
 	copy          copyState
+	// loadedLimiters are the limiters that every gateway pod has.
+	loadedLimiters []types.UID
 }
 
 // update is one pass, with the objects that all its steps need.

@@ -29,8 +29,9 @@ func (u *update) applyEntryRoute(ctx context.Context, listeners []listener, peer
 	u.dropLostPeers()
 	r.rules = u.entryRules(peers)
 	keysErr := u.applyKeyRoute(ctx, r.rules[0])
-	if u.gateway.traefik && len(peers) > 0 {
-		r.addBackendsToken(peers)
+	shedErr := u.addShedRule(r)
+	if u.gateway.traefik {
+		r.addBackendsToken(u.backend.limiters, peers)
 	}
 	if slices.Contains(targets.View{Service: u.Service, Cluster: u.Cluster.Name}.Candidates(), u.Cluster.Name) {
 		r.addHeaderRule(u.backend)
@@ -45,7 +46,11 @@ func (u *update) applyEntryRoute(ctx context.Context, listeners []listener, peer
 	if u.entryServed = proofErr == nil; u.entryServed && u.state.markLoaded() {
 		u.Requeue(0)
 	}
-	return reconcile.MostSevere(proofErr, keysErr, destinationErr, u.checkConflicts(ctx, r, listeners...))
+	if u.entryServed && u.markLimitersLoaded() {
+		u.Requeue(0)
+		proofErr = reconcile.Pending("NotServed", "the gateway pods have loaded the limits, and the routes will use them next")
+	}
+	return reconcile.MostSevere(proofErr, keysErr, shedErr, destinationErr, u.checkConflicts(ctx, r, listeners...))
 }
 
 // entryRules renders Status.Targets. The gateway answers a rule without backends with an error.

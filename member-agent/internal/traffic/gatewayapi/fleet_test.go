@@ -240,7 +240,7 @@ func (f *fleet) expect(t *testing.T, want string, headers ...string) {
 // objects returns the kinds of the objects that the driver has created for a GlobalService.
 func (c *cluster) objects(t *testing.T, name string) string {
 	var kinds []string
-	for _, kind := range []schema.GroupVersionKind{httpRouteKind, grpcRouteKind, traefikServiceKind, tlsPolicyKind,
+	for _, kind := range []schema.GroupVersionKind{httpRouteKind, grpcRouteKind, traefikServiceKind, middlewareKind, tlsPolicyKind,
 		{Version: "v1", Kind: "ConfigMap"}, {Version: "v1", Kind: "Service"}, {Group: "discovery.k8s.io", Version: "v1", Kind: "EndpointSlice"}} {
 		list := &unstructured.UnstructuredList{}
 		list.SetGroupVersionKind(kind)

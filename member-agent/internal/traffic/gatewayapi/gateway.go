@@ -69,9 +69,10 @@ func readGateway(ctx context.Context, p *reconcile.Pass) (*gateway, error) {
 }
 
 // routeKind returns the kind of the route with a role. A GRPCRoute of Traefik cannot present a client certificate
-// to a backend, so an HTTPRoute forwards gRPC calls to other clusters there.
+// to a backend or refer to a limiter, so an HTTPRoute carries the gRPC calls that need either.
 func (g *gateway) routeKind(service *v1alpha1.GlobalService, role string) schema.GroupVersionKind {
-	if service.Spec.HTTP.Protocol == v1alpha1.RouteGRPC && (role == peerRole || role == peerKeysRole || !g.traefik) {
+	plainPeer := (role == peerRole || role == peerKeysRole) && !service.Spec.HTTP.ProtectsBackend()
+	if service.Spec.HTTP.Protocol == v1alpha1.RouteGRPC && (plainPeer || !g.traefik) {
 		return grpcRouteKind
 	}
 	return httpRouteKind

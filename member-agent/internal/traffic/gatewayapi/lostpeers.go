@@ -1,10 +1,10 @@
 package gatewayapi
 
 import (
-	"net/netip"
 	"slices"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/traffic/peerhealth"
 )
 
 // dropLostPeers makes an ActiveOnly route refuse requests while the active cluster does not respond. A client can safely
@@ -15,9 +15,7 @@ func (u *update) dropLostPeers() {
 		return
 	}
 	mayRespond := func(d v1alpha1.RouteDestination) bool {
-		return d.Cluster == u.Cluster.Name || slices.ContainsFunc(u.PeerAddresses(d.Cluster), func(address netip.AddrPort) bool {
-			return !u.driver.health.Get(peerTarget{address: address, secret: u.peerSecret()}).Lost
-		})
+		return d.Cluster == u.Cluster.Name || slices.ContainsFunc(u.healthOf(d.Cluster), func(h peerhealth.Health) bool { return !h.Lost })
 	}
 	for i := range u.Status.Targets {
 		if target := &u.Status.Targets[i]; len(target.Destinations) > 0 && !slices.ContainsFunc(target.Destinations, mayRespond) {

@@ -16,10 +16,15 @@ var (
 	grpcRouteKind      = gatewayAPI.WithKind("GRPCRoute")
 	tlsPolicyKind      = gatewayAPI.WithKind("BackendTLSPolicy")
 	traefikServiceKind = schema.GroupVersionKind{Group: "traefik.io", Version: "v1alpha1", Kind: "TraefikService"}
+	middlewareKind     = traefikServiceKind.GroupVersion().WithKind("Middleware")
 )
 
 // fields is a JSON object in a manifest.
 type fields = map[string]any
+
+func traefikServiceRef(name string) fields {
+	return fields{"group": traefikServiceKind.Group, "kind": traefikServiceKind.Kind, "name": name}
+}
 
 // reference names an object. An empty namespace is that of the object that holds the reference.
 type reference struct{ Namespace, Name string }

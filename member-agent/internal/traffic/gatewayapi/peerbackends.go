@@ -46,7 +46,7 @@ func (u *update) applyPeerBackends(ctx context.Context) (peers []peer, problem e
 		name := reconcile.ObjectName(u.Service.Name, cluster, u.Service.Namespace)
 		ref := fields{"name": name, "port": peerServicePort}
 		if u.gateway.traefik {
-			ref = fields{"group": traefikServiceKind.Group, "kind": traefikServiceKind.Kind, "name": name}
+			ref = traefikServiceRef(name)
 		}
 		peers = append(peers, peer{cluster: cluster, name: name, ref: ref})
 		for _, address := range addresses {
@@ -125,6 +125,9 @@ func pruneBackends(ctx context.Context, p *reconcile.Pass) error {
 		err = p.Prune(ctx, &corev1.ConfigMap{}, reconcile.Empty(tlsPolicyKind))
 	}
 	if err != nil && !meta.IsNoMatchError(err) {
+		return err
+	}
+	if err := pruneMiddlewares(ctx, p); err != nil {
 		return err
 	}
 	return p.Prune(ctx, reconcile.Empty(traefikServiceKind), &discoveryv1.EndpointSlice{}, &corev1.Service{})

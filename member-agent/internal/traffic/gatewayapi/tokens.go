@@ -63,10 +63,16 @@ func (u *update) addToken(r *route, version string) {
 
 // addBackendsToken proves that a Traefik pod has the TraefikServices, which it loads independently of routes.
 // Traefik drops a rule if one of its TraefikServices is unknown, even at weight 0.
-func (r *route) addBackendsToken(peers []peer) {
+func (r *route) addBackendsToken(limiters []limiter, peers []peer) {
 	var refs []fields
-	for _, p := range peers[:min(len(peers), maxBackendRefs)] {
+	for _, l := range limiters {
+		refs = append(refs, withWeight(l.ref, 0))
+	}
+	for _, p := range peers {
 		refs = append(refs, withWeight(p.ref, 0))
+	}
+	if refs = refs[:min(len(refs), maxBackendRefs)]; len(refs) == 0 {
+		return
 	}
 	token := digest(refs)
 	r.rules = append(r.rules, fields{"matches": exactPath(backendsPath), "backendRefs": refs, "filters": setResponseHeader(tokenHeader, token)})

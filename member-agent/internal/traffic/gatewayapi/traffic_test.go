@@ -60,6 +60,11 @@ func TestTraefik(t *testing.T) {
 	run("a weight change fails no request and writes one object", f.testWeightChanges)
 	run("a cluster joins and leaves under load", f.testMembership)
 	run("a canary pool gets its header and its share", f.testPools)
+	run("limits follow the ready pods, and cover clients and peers together", f.testLimits)
+	run("limits come and go under load", f.testLimitChanges)
+	run("pools have limits", f.testLimitedPools)
+	run("a circuit breaker opens and closes", f.testCircuitBreaker)
+	run("paths are shed without the hub", f.testShedding)
 	run("gRPC crosses clusters", f.testGRPC)
 	run("requests reach the cell of their key", f.testKeys)
 	run("the proof needs every pod", f.testEveryPod)
@@ -195,9 +200,16 @@ func (f *fleet) testMembership(t *testing.T) {
 func (f *fleet) testGRPC(t *testing.T) {
 	f.route(t, withGRPC)
 	must(t, equal(f.north.objects(t, "api"), "HTTPRoute GRPCRoute TraefikService Service Service EndpointSlice"))
+	rpc := f.callNorthThroughSouth(t)
+	f.route(t, withGRPC, activeInSouth)
+	_, err := rpc.Check(t.Context(), &grpc_health_v1.HealthCheckRequest{Service: "south"})
+	must(t, err)
+}
+
+func (f *fleet) callNorthThroughSouth(t *testing.T) grpc_health_v1.HealthClient {
 	conn, err := grpc.NewClient(f.south.ip(1)+":8000", grpc.WithAuthority(testHost), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	must(t, err)
-	defer conn.Close()
+	t.Cleanup(func() { conn.Close() })
 	rpc := grpc_health_v1.NewHealthClient(conn)
 	_, err = rpc.Check(t.Context(), &grpc_health_v1.HealthCheckRequest{Service: "north"})
 	must(t, err)
@@ -206,9 +218,7 @@ func (f *fleet) testGRPC(t *testing.T) {
 	status, err := stream.Recv()
 	must(t, err)
 	must(t, equal(status.GetStatus(), grpc_health_v1.HealthCheckResponse_SERVING))
-	f.route(t, withGRPC, activeInSouth)
-	_, err = rpc.Check(t.Context(), &grpc_health_v1.HealthCheckRequest{Service: "south"})
-	must(t, err)
+	return rpc
 }
 
 func (f *fleet) testEveryPod(t *testing.T) {

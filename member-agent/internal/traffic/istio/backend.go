@@ -15,7 +15,7 @@ import (
 
 // applyBackend copies the backend Service under localName, and sets the status field BackendReady. It also writes the
 // pools of a pod update, and sets known.split. That field keeps its value after an error.
-func applyBackend(ctx context.Context, p *reconcile.Pass, known *destinations) error {
+func applyBackend(ctx context.Context, p *reconcile.Pass, g *gateway, known *destinations) error {
 	backend, err := httproute.ReadBackend(ctx, p)
 	if err != nil {
 		return err
@@ -24,10 +24,10 @@ func applyBackend(ctx context.Context, p *reconcile.Pass, known *destinations) e
 		p.Status.BackendReady, known.split = false, split.Split{}
 		return backend.Problem
 	}
-	known.split = backend.ApplyPools(ctx, p, func(pool *corev1.Service) error { return applyLocalService(ctx, p, pool) })
+	known.split = backend.ApplyPools(ctx, p, func(pool *corev1.Service) error { return applyLocalService(ctx, p, g, pool) })
 	p.Split.Preloaded = known.split.Preload != "" && known.preloading.Elapsed(p, known.split.Preload, propagationDelay)
 	local := backend.Copy(localName(p.Service, p.Cluster.Name))
-	if err := applyLocalService(ctx, p, local); err != nil {
+	if err := applyLocalService(ctx, p, g, local); err != nil {
 		return err
 	}
 	pods, err := p.ReadyAddresses(ctx, local, backend.Port.Name)
@@ -38,7 +38,7 @@ func applyBackend(ctx context.Context, p *reconcile.Pass, known *destinations) e
 }
 
 // applyLocalService writes a Service that has one port of the backend, and its DestinationRule.
-func applyLocalService(ctx context.Context, p *reconcile.Pass, service *corev1.Service) error {
+func applyLocalService(ctx context.Context, p *reconcile.Pass, g *gateway, service *corev1.Service) error {
 	// The port keeps its name and appProtocol, from which Istio derives the protocol of the pods.
 	port := &service.Spec.Ports[0]
 	port.Port, port.NodePort = servicePort, 0
@@ -49,7 +49,15 @@ func applyLocalService(ctx context.Context, p *reconcile.Pass, service *corev1.S
 	if err := p.Apply(ctx, service); err != nil {
 		return err
 	}
-	return p.Apply(ctx, newObject(kindDestinationRule, service.Name, fields{"host": service.Name, "trafficPolicy": trafficPolicy()}))
+	limits, err := limitsOf(ctx, p, g, service)
+	if err != nil {
+		return err
+	}
+	if service.Labels[split.LabelPool] == "" {
+		p.Status.Limits = limits
+	}
+	policy := backendPolicy(limits, p.Service.Spec.HTTP.CircuitBreaker)
+	return p.Apply(ctx, newObject(kindDestinationRule, service.Name, fields{"host": service.Name, "trafficPolicy": policy}))
 }
 
 // poolsPropagated reports whether sidecars, which cannot be probed, have had time to stop using the previous pools.

@@ -92,7 +92,7 @@ func (d *Driver) apply(ctx context.Context, p *reconcile.Pass) error {
 	wanted := wantedDestinations(p, addresses, known.identities)
 	declared := known.update(wanted, time.Now())
 	if known.clusters[p.Cluster.Name] != nil {
-		backendErr = applyBackend(ctx, p, known)
+		backendErr = applyBackend(ctx, p, g, known)
 	}
 	p.Status.BackendReady = p.Status.BackendReady && httproute.HasEndpoint(p.Service, p.Cluster.Name)
 	propagating := known.propagating(time.Now())
@@ -107,7 +107,7 @@ func (d *Driver) apply(ctx context.Context, p *reconcile.Pass) error {
 	if err := p.Apply(ctx, virtualService); err != nil {
 		return err
 	}
-	p.Status.Targets = r.view.HTTP()
+	p.Status.Targets = append(r.view.HTTP(), r.shed.Targets()...)
 	applied, keysErr := applyKeyRoute(ctx, p, r)
 	applied = append(applied, appliedRoute{object: virtualService, servers: g.probed, host: httproute.Host(p.Service), path: proofPath, token: token})
 	proofErr := reconcile.MostSevere(d.prove(ctx, p, g, applied), d.checkPeerServer(ctx, p, g))
@@ -168,7 +168,13 @@ func (d *Driver) chooseRoute(p *reconcile.Pass, g *gateway, wanted peerAddresses
 	// A subset has one TLS configuration, so nearestSubset reaches the local backend through the local peer server.
 	weights := eligible(view)
 	failover := p.Service.Spec.Mode == v1alpha1.Nearest && len(weights) > 1 && (weights[view.Cluster] == 0 || responds(view.Cluster))
-	return route{view: view, gateway: g, peers: wanted, localityFailover: failover}
+	shed := httproute.ShedIn(p.Service, view.Cluster, p.HubCurrent, func(cluster string) (results []peerhealth.Health) {
+		for _, address := range wanted[cluster] {
+			results = append(results, d.health.Get(address))
+		}
+		return results
+	})
+	return route{view: view, gateway: g, peers: wanted, localityFailover: failover, shed: shed}
 }
 
 // applyPeers writes the DestinationRule first, so that no proxy knows a peer without its TLS settings.

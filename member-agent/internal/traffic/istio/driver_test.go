@@ -61,6 +61,7 @@ func TestLifecycleOfARouteWithIstiosCRDs(t *testing.T) {
 	f.expect("the addresses before the first proof", fmt.Sprint(f.status.Addresses), "[]")
 
 	f.testWeightsAndRules()
+	f.testLimits()
 	f.testNearest()
 	f.testActiveOnly()
 	f.testKeys()

@@ -86,7 +86,7 @@ func peersRule(g *v1alpha1.GlobalService, peers peerAddresses) *unstructured.Uns
 	for _, cluster := range slices.Sorted(maps.Keys(peers)) {
 		subsets = append(subsets, fields{"name": subsetName(cluster), "labels": fields{labelCluster: cluster}})
 	}
-	policy := trafficPolicy()
+	policy := peersPolicy(g)
 	policy["tls"] = fields{"mode": "ISTIO_MUTUAL", "sni": httproute.Host(g)}
 	return newObject(kindDestinationRule, peersName(g), fields{"host": peersHost(g), "trafficPolicy": policy, "subsets": subsets})
 }

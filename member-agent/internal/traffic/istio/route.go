@@ -33,6 +33,7 @@ type route struct {
 	// localityFailover sends the requests of the mode Nearest to nearestSubset.
 	localityFailover bool
 	split            split.Split
+	shed             httproute.Shedding
 }
 
 // withSplit turns localityFailover off while pools have traffic, so that local requests go directly to them.
@@ -70,7 +71,7 @@ func (r route) localHost(canary bool) string {
 // A gateway that has loaded it returns token at proofPath.
 func (r route) virtualService() (object *unstructured.Unstructured, token string) {
 	g := r.view.Service
-	routes := r.canaryRoutes()
+	routes := append(r.shedRoutes(), r.canaryRoutes()...)
 	if r.gateway.peerPort != 0 {
 		routes = append(routes, r.peerRoute())
 	}

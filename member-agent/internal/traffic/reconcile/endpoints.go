@@ -56,6 +56,13 @@ func (p *Pass) ReadyAddresses(ctx context.Context, service *corev1.Service, port
 	return slices.Compact(ready), err
 }
 
+// ReadyPods counts the ready pods of a Service. A pod with two IP addresses counts once.
+func (p *Pass) ReadyPods(ctx context.Context, service *corev1.Service, portName string) (int, error) {
+	addresses, err := p.ReadyAddresses(ctx, service, portName)
+	ipv4 := len(slices.DeleteFunc(slices.Clone(addresses), func(a netip.AddrPort) bool { return !a.Addr().Is4() }))
+	return max(ipv4, len(addresses)-ipv4), err
+}
+
 // PeerAddresses returns the addresses that another cluster's agent has reported for its backend.
 func (p *Pass) PeerAddresses(cluster string) (addresses []netip.AddrPort) {
 	for _, text := range p.Service.RouteIn(cluster).Addresses {

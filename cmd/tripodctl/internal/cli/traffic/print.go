@@ -20,6 +20,7 @@ var reasonTexts = map[v1alpha1.TargetReason]string{
 	v1alpha1.TargetWithinLag:     "nearest cluster within the replication lag limit",
 	v1alpha1.TargetLagUnknown:    "sent to the primary, because the replication lag is unknown",
 	v1alpha1.TargetSuspended:     "paused until the new primary is ready",
+	v1alpha1.TargetShed:          "refused while a center is lost",
 	v1alpha1.TargetNoDestination: "no cluster can serve",
 }
 
@@ -79,12 +80,14 @@ func printProofs(w io.Writer, clusters []routestatus.ClusterProof) error {
 	header := []string{"CLUSTER", "ROUTE", "PROVEN-PODS", "EPOCH"}
 	if slices.ContainsFunc(clusters, func(c routestatus.ClusterProof) bool { return c.Proxy != nil }) {
 		header = append(header, "PROXY-PODS")
+	} else if slices.ContainsFunc(clusters, func(c routestatus.ClusterProof) bool { return c.Limits != nil }) {
+		header = append(header, "LIMIT-PER-GATEWAY-POD") // A route has either a proxy or gateways.
 	}
 	var rows [][]string
 	for _, c := range clusters {
-		state, pods, epoch, proxy := string(c.State), "", "", ""
+		state, pods, epoch, last := string(c.State), "", "", describeLimits(c.Limits)
 		if c.Proxy != nil {
-			proxy = fmt.Sprintf("%d/%d", c.Proxy.ReadyPods, c.Proxy.Pods)
+			last = fmt.Sprintf("%d/%d", c.Proxy.ReadyPods, c.Proxy.Pods)
 		}
 		if c.Outdated {
 			state += " (outdated report)"
@@ -95,9 +98,23 @@ func printProofs(w io.Writer, clusters []routestatus.ClusterProof) error {
 		if c.Epoch > 0 {
 			epoch = fmt.Sprint(c.Epoch)
 		}
-		rows = append(rows, []string{c.Cluster, state, pods, epoch, proxy}[:len(header)])
+		rows = append(rows, []string{c.Cluster, state, pods, epoch, last}[:len(header)])
 	}
 	return output.Table(w, header, output.PlainRows(rows))
+}
+
+func describeLimits(l *v1alpha1.AppliedLimits) string {
+	if l == nil {
+		return ""
+	}
+	var parts []string
+	if l.ConcurrentRequests > 0 {
+		parts = append(parts, fmt.Sprintf("%d concurrent", l.ConcurrentRequests))
+	}
+	if l.RequestsPerSecond > 0 {
+		parts = append(parts, fmt.Sprintf("%d/s", l.RequestsPerSecond))
+	}
+	return fmt.Sprintf("%s (ready pods: %d)", strings.Join(parts, ", "), l.ReadyPods)
 }
 
 func printProblems(w io.Writer, all ...routestatus.Summary) {

@@ -132,7 +132,7 @@ function dnsFlow(g: GlobalService): Flow {
 
 function clusterFlow(g: GlobalService, { cluster: entry, outdated }: ClusterProof, target: Target): Flow {
   const [{ match, reason }, destinations] = [target, sharesOf(target.destinations ?? [])];
-  const explained = !outdated && reason !== "Rule" && reason !== "Suspended";
+  const explained = !outdated && !["Rule", "Suspended", "Shed"].includes(reason);
   return { entry, match, reason, outdated, destinations, excluded: explained ? exclusions(g, destinations, (c) => excludedFrom(g, target, c)) : [] };
 }
 

@@ -345,6 +345,7 @@ export const targetReasonText = dictionary({
   WithinLag: ["Nearest cluster within the replication lag limit", "延迟未超限的最近副本"],
   LagUnknown: ["Primary, because the lag is unknown", "延迟未知，使用主库"],
   Suspended: ["Paused until the new primary is ready", "主库正在切换"],
+  Shed: ["Refused while a center is lost", "数据中心失联期间拒绝"],
   NoDestination: ["No cluster can serve", "没有可用的集群"],
 });
 

@@ -65,7 +65,7 @@ export function TrafficPage({ name }: { name: string }) {
         </Card>
         {traffic.clusters.length > 0 && (
           <Card title={t("Proof in each cluster", "各集群的验证结果")}>
-            <Table rows={traffic.clusters} columns={proofColumns()} />
+            <Table rows={traffic.clusters} columns={[...proofColumns(), ...(g.spec.http?.limits ? [limitsColumn()] : [])]} />
           </Card>
         )}
       </div>
@@ -97,4 +97,12 @@ const proofColumns = (): Column<ClusterProof>[] => [
   [t("Route", "路由"), (c) => [<State of={routeHealth(c.state)} />, c.outdated && <div class="quiet">{outdatedText()}</div>]],
   [t("Proven gateway pods", "已验证的网关 Pod"), ({ report }) => (report?.gatewayPods ? `${report.provenPods ?? 0}/${report.gatewayPods}` : "–")],
   ["Epoch", (c) => c.report?.epoch ?? "–"],
+];
+
+const limitsColumn = (): Column<ClusterProof> => [
+  t("Limit of each gateway pod", "每个网关 Pod 的限额"),
+  ({ report }) => {
+    const { concurrentRequests: concurrent, requestsPerSecond: rate } = report?.limits ?? {};
+    return [concurrent && t(`${concurrent} concurrent`, `并发 ${concurrent}`), rate && `${rate}/s`].filter(Boolean).join(", ") || "–";
+  },
 ];
