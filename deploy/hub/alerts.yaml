@@ -44,6 +44,13 @@ groups:
     annotations:
       summary: A workload of placement {{ $labels.namespace }}/{{ $labels.placement }} has no ready pod in any cluster.
       runbook: tripodctl explain placement {{ $labels.namespace }}/{{ $labels.placement }}
+  - alert: TripodPlacementReduced
+    expr: max by (namespace, placement) (tripod_placement_condition{condition="Reduced"}) == 1
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: Placement {{ $labels.namespace }}/{{ $labels.placement }} has shrunk or stopped, because a center is lost.
+      runbook: docs/overload.md#shrink-less-important-applications
   - alert: TripodPlacementDegraded
     expr: min by (namespace, placement) (tripod_placement_condition{condition=~"Scheduled|Applied|Healthy"}) == 0
     for: 15m

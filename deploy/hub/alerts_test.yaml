@@ -382,7 +382,11 @@ tests:
 - interval: 1m
   input_series:
   - {series: 'tripod_service_shedding{namespace="pay",service="api",cluster="a"}', values: '1+0x3'}
+  - {series: 'tripod_placement_condition{namespace="pay",placement="reports",condition="Reduced"}', values: '1+0x3'}
   promql_expr_test:
+  - eval_time: 3m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodPlacementReduced", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",placement="reports"}', value: 1}]
   - {eval_time: 1m, expr: 'ALERTS{alertname="TripodRequestsShed", alertstate="firing"}', exp_samples: []}
   - eval_time: 3m
     expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodRequestsShed", alertstate="firing"})

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -19,7 +20,10 @@ import (
 // AfterLoss implements component.Forecaster. It schedules and renders a Placement as if some clusters were lost, and commits nothing.
 func (c *Controller) AfterLoss(p *v1alpha1.Placement, lost sets.Set[string]) map[string]component.Forecast {
 	moves := p.Spec.WhenLost == v1alpha1.WhenLostMove
-	if p.DeletionTimestamp != nil || !moves && len(p.Status.Autoscalers) == 0 {
+	clusters := c.clustersWithout(lost)
+	reduction := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionReduced)
+	reduced := reduction != nil && reduction.Reason != v1alpha1.ReasonRunsDatabase && len(placement.LostCenters(p, clusters)) > 0
+	if p.DeletionTimestamp != nil || !moves && !reduced && len(p.Status.Autoscalers) == 0 {
 		return nil
 	}
 	entries := slices.SortedFunc(slices.Values(c.catalog.Placed(p)), func(a, b v1alpha1.PlacedTemplate) int {
@@ -27,9 +31,9 @@ func (c *Controller) AfterLoss(p *v1alpha1.Placement, lost sets.Set[string]) map
 	})
 	decision := placement.Decision{Shares: p.Status.Decisions}
 	if moves || p.Spec.Replicas.Autoscalers == v1alpha1.StrategyDivide {
-		decision = c.scheduleWithout(p, entries, lost)
+		decision = c.scheduleOn(p, entries, clusters)
 	}
-	survivors := slices.DeleteFunc(slices.Clone(decision.Shares), func(s v1alpha1.PlacementDecision) bool { return lost.Has(s.Cluster) })
+	survivors := slices.DeleteFunc(placement.WithReduction(p, decision.Shares, reduced), func(s v1alpha1.PlacementDecision) bool { return lost.Has(s.Cluster) })
 	arrivals := map[string]component.Forecast{}
 	for _, share := range survivors {
 		before, _ := v1alpha1.ShareOf(p.Status.Decisions, share.Cluster)
@@ -43,22 +47,27 @@ func (c *Controller) AfterLoss(p *v1alpha1.Placement, lost sets.Set[string]) map
 	return arrivals
 }
 
-func (c *Controller) scheduleWithout(p *v1alpha1.Placement, entries []v1alpha1.PlacedTemplate, lost sets.Set[string]) placement.Decision {
-	s := placement.Snapshot{Placement: p, Previous: placement.Previous{Shares: p.Status.Decisions, Left: p.Status.Left}, Observed: p.Status.Autoscalers}
+func (c *Controller) scheduleOn(p *v1alpha1.Placement, entries []v1alpha1.PlacedTemplate, clusters []placement.Cluster) placement.Decision {
+	s := placement.Snapshot{Placement: p, Clusters: clusters, Observed: p.Status.Autoscalers,
+		Previous: placement.Previous{Shares: p.Status.Decisions, Left: p.Status.Left}}
 	for _, entry := range entries {
 		if template := c.catalog.Template(entry.TemplateReference); template != nil {
 			s.Templates = append(s.Templates, placement.TemplateFrom(template))
 		}
 	}
 	s.Others = len(entries) - len(s.Templates)
+	return placement.Schedule(s)
+}
+
+func (c *Controller) clustersWithout(lost sets.Set[string]) (clusters []placement.Cluster) {
 	for _, object := range c.catalog.Clusters() {
 		cluster := placement.ClusterFrom(object)
 		if lost.Has(cluster.Name) {
 			cluster.Lease = placement.LeaseOver
 		}
-		s.Clusters = append(s.Clusters, cluster)
+		clusters = append(clusters, cluster)
 	}
-	return placement.Schedule(s)
+	return clusters
 }
 
 // withAssignment assigns a revision to a cluster that would join a staged Placement.
@@ -93,8 +102,9 @@ func autoscaledAfterLoss(p *v1alpha1.Placement, lost sets.Set[string], survivors
 				weights += max(1, running[share.Cluster])
 			}
 		}
+		share, _ := v1alpha1.ShareOf(survivors, cluster)
 		wanted := running[cluster] + (lostPods*max(1, running[cluster])+weights-1)/max(1, weights)
-		replicas[a.Target] = min(max(wanted, int64(bounds[cluster].MinReplicas)), int64(bounds[cluster].MaxReplicas))
+		replicas[a.Target] = min(max(wanted, share.Reduce(int64(bounds[cluster].MinReplicas))), share.Reduce(int64(bounds[cluster].MaxReplicas)))
 	}
 	return replicas
 }
@@ -102,11 +112,12 @@ func autoscaledAfterLoss(p *v1alpha1.Placement, lost sets.Set[string], survivors
 func (c *Controller) renderArrival(p *v1alpha1.Placement, entries []v1alpha1.PlacedTemplate, share v1alpha1.PlacementDecision,
 	autoscaled map[string]int64) (arrival component.Forecast) {
 	before, holds := v1alpha1.ShareOf(p.Status.Decisions, share.Cluster)
+	arrival.Reduced = share.ReducedToPercent != nil
 	for _, entry := range entries {
 		ref := entry.TemplateReference
 		replicas, isAutoscaled := autoscaled[placement.TemplateKey(ref)]
 		grows := isAutoscaled || entry.Replicas > 0 && !reflect.DeepEqual(placement.ReplicasFor(before, ref), placement.ReplicasFor(share, ref))
-		if holds && !grows || ref.Kind == "Secret" || ref.Kind == "ConfigMap" || c.catalog.Omits(p, entry, share.Cluster) {
+		if holds && !grows && !arrival.Reduced || ref.Kind == "Secret" || ref.Kind == "ConfigMap" || c.catalog.Omits(p, entry, share.Cluster) {
 			continue
 		}
 		object := c.renderShare(p, entry, share)
@@ -114,6 +125,9 @@ func (c *Controller) renderArrival(p *v1alpha1.Placement, entries []v1alpha1.Pla
 			arrival.Unpredictable = cmp.Or(arrival.Unpredictable,
 				fmt.Sprintf("the hub cannot render %s %s for this cluster. Check the overrides and images of Placement %s/%s", ref.Kind, ref.Name, p.Namespace, p.Name))
 			continue
+		}
+		if _, scaled, _ := render.Replicas(object); holds && !grows && !scaled && ref.Kind != "Job" {
+			continue // The reduction does not change it.
 		}
 		if isAutoscaled {
 			_ = unstructured.SetNestedField(object.Object, replicas, "spec", "replicas") // A workload's spec is a map.

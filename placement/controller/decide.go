@@ -41,6 +41,9 @@ func (n *namespace) schedule(ctx context.Context, b *placementState) (err error)
 	if b.storedRevisionsOnly() {
 		b.retainClusters()
 	}
+	if err := n.reduce(ctx, b); err != nil {
+		return err
+	}
 	if b.staging != nil && b.staging.next != nil {
 		n.releaseStep(b, placement.Previous{Shares: b.next.Shares, Left: b.next.Left}).Assign()
 	}
@@ -95,6 +98,7 @@ func (n *namespace) decide(ctx context.Context, b *placementState) error {
 	s.Templates, s.Needs = int32(len(b.placed.entries)), needs(s.Decisions, maps.Values(b.requirements))
 	n.setScheduled(p, b.next.Reason, n.scheduledMessage(p, b.next))
 	n.describeMaintenance(b, p)
+	n.describeReduction(b, p)
 	n.describeRelease(b, p)
 	b.changed, b.undecided, b.releasingSince = postponed, len(postponed) > 0, time.Time{}
 	if err = n.writeSlices(ctx, p, b.placed); err == nil {
@@ -131,13 +135,16 @@ func sameAssignment(a, b *v1alpha1.ReleaseStatus, cluster string) bool {
 		reflect.DeepEqual(a.Pods, b.Pods) && slices.Equal(a.Workloads, b.Workloads) && slices.Equal(a.RetainedIn(cluster), b.RetainedIn(cluster))
 }
 
-// reshared returns the templates whose replica count or bounds in some cluster change with the next decision.
+// reshared returns the templates whose replica count, bounds or suspension in some cluster change with the next decision.
 func (b *placementState) reshared() sets.Set[delta.ID] {
 	ids := sets.New[delta.ID]()
 	for _, next := range b.next.Shares {
 		had, held := v1alpha1.ShareOf(b.p.Status.Decisions, next.Cluster)
 		if !held || reflect.DeepEqual(had, next) {
 			continue
+		}
+		if !ptr.Equal(had.ReducedToPercent, next.ReducedToPercent) {
+			return sets.KeySet(b.selected) // An override or an earlier revision can give any template a replica count.
 		}
 		for id, d := range b.requirements {
 			if d.Replicas != nil && !ptr.Equal(placement.ReplicasFor(had, d.Ref), placement.ReplicasFor(next, d.Ref)) ||

@@ -39,10 +39,12 @@ func (t *term) recordChangeEvents(b *placementState, p *v1alpha1.Placement) {
 		t.recordEvent(p, corev1.EventTypeNormal, v1alpha1.ConditionScheduled, "the selected objects are scheduled to these clusters: "+names)
 	}
 	for _, c := range p.Status.Conditions {
-		bad := c.Type == v1alpha1.ConditionScheduled && c.Status == metav1.ConditionFalse ||
+		bad := c.Type == v1alpha1.ConditionScheduled && c.Status == metav1.ConditionFalse || c.Reason == v1alpha1.ReasonRunsDatabase ||
 			slices.Contains([]string{v1alpha1.ConditionConflict, v1alpha1.ConditionNamesTaken, v1alpha1.ConditionNotice}, c.Type)
 		if had := meta.FindStatusCondition(before.Conditions, c.Type); bad && (had == nil || had.Message != c.Message) {
 			t.recordEvent(p, corev1.EventTypeWarning, c.Reason, c.Message)
+		} else if c.Type == v1alpha1.ConditionReduced && had != nil && had.Status != c.Status {
+			t.recordEvent(p, corev1.EventTypeNormal, c.Reason, c.Message)
 		}
 	}
 	for _, now := range p.Status.Clusters {

@@ -53,7 +53,7 @@ func needs(shares []v1alpha1.PlacementDecision, requirements iter.Seq[requiremen
 		var sum placement.Amount
 		for t := range requirements {
 			if t.Replicas != nil {
-				pods := int64(*cmp.Or(placement.ReplicasFor(share, t.Ref), t.Replicas))
+				pods := share.Reduce(int64(*cmp.Or(placement.ReplicasFor(share, t.Ref), t.Replicas)))
 				sum.MilliCPU += pods * t.Requests.MilliCPU
 				sum.Bytes += pods * t.Requests.Bytes
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
@@ -40,6 +41,8 @@ type placementState struct {
 
 	// These flags mark as stale the selection, the decision, and the rest of the status.
 	reselect, undecided, undescribed bool
+	// reduction is the condition Reduced of the next decision, or is empty.
+	reduction metav1.Condition
 	// err is why this step has not committed the placement.
 	err error
 }

@@ -60,6 +60,7 @@ func Render(template *unstructured.Unstructured, target Target) (*unstructured.U
 	if err != nil {
 		return nil, err
 	}
+	reduce(obj, template, target.Share)
 	v1alpha1.RenameStorageClasses(obj.Object, target.Cluster.StorageClasses.Local)
 	if err := gate.ClosePlaced(obj); err != nil {
 		return nil, fmt.Errorf("%s cannot be distributed: %w", describe(obj), err)

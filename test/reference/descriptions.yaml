@@ -132,6 +132,7 @@ reasons:
   BackupRetained: A backup is kept although it has expired.
   BackupTooOld: The application fails the preflight check BackupAge.
   BreakerOpen: The circuit breaker is open, so no failover starts automatically.
+  CenterLost: The Placement has shrunk or stopped, because a center is lost.
   CheckRemoved: The databases of a KeySpace have no ownership check any more, so the KeySpace can be deleted.
   ClusterUnavailable: The ReleaseOrder waits for a cluster that is disconnected or under maintenance.
   ClusterUnreadable: The hub cannot read a cluster's Secrets and ConfigMaps.
@@ -209,6 +210,7 @@ reasons:
   Nearest: The traffic goes to the nearest healthy cluster.
   NeedsApproval: A replica has writes that the primary lacks. Re-cloning it requires an approval.
   NoAgentAddress: An agent whose pledge the primary would need during a hub outage has no address.
+  NoCenterLost: The Placement runs at its full size, because no center is lost.
   NoCluster: No cluster is eligible for the placement. `status.rejected` has the reason for each.
   NoDestination: No cluster that may serve the traffic has a known address.
   NoEndpoint: The GlobalService has no endpoint to resolve to.
@@ -323,6 +325,7 @@ reasons:
   RowsDiffer: The checksums of the copied rows differ between the two cells, so the slots were not moved.
   Rule: A header or cookie rule selects the destination.
   RunWaits: A run of the application waits for an operator.
+  RunsDatabase: The Placement will not shrink in an outage, because it deploys the database of a Dataset.
   Scheduled: Clusters have been selected for the placement.
   SchemaNotExamined: A cell's guard is too old to examine its schema.
   SchemaRulesMet: The cells have the same schema, it meets the rules for moving rows, and no misplaced row was found.

@@ -340,6 +340,39 @@ spec:
                       description: LossCapacity is the result for all pods that one
                         outage would bring.
                       properties:
+                        freed:
+                          description: Freed is what the Placements with spec.whileCenterLost
+                            would stop. The cluster needs that much less spare capacity.
+                          properties:
+                            pods:
+                              description: Pods counts them.
+                              format: int32
+                              type: integer
+                            requests:
+                              description: Requests is the sum of their CPU and memory
+                                requests.
+                              properties:
+                                cpu:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  description: CPU is a number of processors, such
+                                    as 500m.
+                                  pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                  x-kubernetes-int-or-string: true
+                                memory:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  description: Memory is a number of bytes, such as
+                                    2Gi.
+                                  pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                  x-kubernetes-int-or-string: true
+                              type: object
+                          required:
+                          - pods
+                          - requests
+                          type: object
                         loss:
                           description: Loss names the outage as cluster/NAME, center/NAME
                             or region/NAME.

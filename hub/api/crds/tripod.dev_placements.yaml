@@ -595,6 +595,30 @@ spec:
                 - KeepAll
                 - DeleteAll
                 type: string
+              whileCenterLost:
+                description: WhileCenterLost shrinks or stops the workloads in all
+                  clusters while a center is lost, and restores them afterwards.
+                properties:
+                  centers:
+                    description: Centers lists the centers whose loss counts. By default,
+                      all do.
+                    items:
+                      maxLength: 63
+                      type: string
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: set
+                  replicasPercent:
+                    description: |-
+                      ReplicasPercent is the part of each workload's replicas, and of each autoscaler's bounds, that stays in a cluster.
+                      The result is rounded up, so only 0 stops a workload. Jobs and CronJobs are suspended at any value.
+                    format: int32
+                    maximum: 100
+                    minimum: 0
+                    type: integer
+                required:
+                - replicasPercent
+                type: object
             required:
             - resources
             type: object
@@ -778,6 +802,7 @@ spec:
                 description: |-
                   Conditions are Scheduled, Applied, Healthy and Available. Conflict, NamesTaken, Notice and LeftBehind are present
                   only while they apply. A staged Placement also has Released, and Reconciling or Stalled while Released is False.
+                  A Placement with spec.whileCenterLost has Reduced.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -893,6 +918,11 @@ spec:
                     cluster:
                       description: Cluster is the name of the selected cluster.
                       type: string
+                    reducedToPercent:
+                      description: ReducedToPercent is set while spec.whileCenterLost
+                        applies. The cluster then runs this part of its share.
+                      format: int32
+                      type: integer
                     replicas:
                       description: |-
                         Replicas is the cluster's replica count, if only one template has replicas. It is absent if the template's own

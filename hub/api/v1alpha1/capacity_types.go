@@ -51,6 +51,16 @@ type LossCapacity struct {
 	CapacityResult `json:",inline"`
 	// Pods counts the additional pods.
 	Pods int32 `json:"pods"`
+	// Freed is what the Placements with spec.whileCenterLost would stop. The cluster needs that much less spare capacity.
+	Freed *FreedCapacity `json:"freed,omitempty"`
+}
+
+// FreedCapacity describes the pods that would stop.
+type FreedCapacity struct {
+	// Pods counts them.
+	Pods int32 `json:"pods"`
+	// Requests is the sum of their CPU and memory requests.
+	Requests Resources `json:"requests"`
 }
 
 // ApplicationCapacity is the result for an Application's pods, which compete with all other pods of the same outage.

@@ -62,6 +62,8 @@ type PlacementSpec struct {
 	// them to other clusters. Nothing is deleted in the lost cluster.
 	// +kubebuilder:default=Keep
 	WhenLost WhenLost `json:"whenLost,omitempty"`
+	// WhileCenterLost shrinks or stops the workloads in all clusters while a center is lost, and restores them afterwards.
+	WhileCenterLost *Reduction `json:"whileCenterLost,omitempty"`
 	// WhenRemoved says what happens to objects in a cluster when they are no longer placed there, because the Placement
 	// or a template was deleted or the cluster is no longer selected. If another Placement selects the template, it
 	// takes the objects over.
@@ -289,6 +291,7 @@ type PlacementStatus struct {
 	Release *ReleaseStatus `json:"release,omitempty"`
 	// Conditions are Scheduled, Applied, Healthy and Available. Conflict, NamesTaken, Notice and LeftBehind are present
 	// only while they apply. A staged Placement also has Released, and Reconciling or Stalled while Released is False.
+	// A Placement with spec.whileCenterLost has Reduced.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
@@ -326,6 +329,8 @@ type PlacementDecision struct {
 	// Autoscalers holds the cluster's bounds of each divided HorizontalPodAutoscaler. The replica count of its workload
 	// in this decision is the lower bound.
 	Autoscalers []AutoscalerShare `json:"autoscalers,omitempty"`
+	// ReducedToPercent is set while spec.whileCenterLost applies. The cluster then runs this part of its share.
+	ReducedToPercent *int32 `json:"reducedToPercent,omitempty"`
 }
 
 // RejectedCluster explains why a cluster was not selected.

@@ -14,6 +14,8 @@ type Forecaster func(p *v1alpha1.Placement, lost sets.Set[string]) map[string]Fo
 type Forecast struct {
 	// Objects are manifests for the cluster. Workloads have their total replica count after the outage.
 	Objects []*unstructured.Unstructured
+	// Reduced means that the workloads in Objects stop the pods that exceed their replica count.
+	Reduced bool
 	// Unplaced says why some workloads would not be sent to the cluster.
 	Unplaced string
 	// Unpredictable says why Objects may not describe all pods.

@@ -21,7 +21,8 @@ const (
 	Open   = "open"
 )
 
-const labelKueueQueue = "kueue.x-k8s.io/queue-name"
+// LabelKueueQueue on a Job lets Kueue suspend and resume it.
+const LabelKueueQueue = "kueue.x-k8s.io/queue-name"
 
 // ErrOtherController means that the gate would not hold, because another controller resumes the Jobs.
 var ErrOtherController = errors.New("another controller decides when its Jobs start, because spec.jobTemplate sets suspend or names a Kueue queue")
@@ -41,7 +42,7 @@ func Application(o metav1.Object) string {
 func Check(cronJob *unstructured.Unstructured) error {
 	suspended, _, _ := unstructured.NestedBool(cronJob.Object, "spec", "jobTemplate", "spec", "suspend")
 	labels, _, _ := unstructured.NestedStringMap(cronJob.Object, "spec", "jobTemplate", "metadata", "labels")
-	if ours := IsClosed(cronJob) || labels[v1alpha1.LabelStartGate] == Closed; suspended && !ours || labels[labelKueueQueue] != "" {
+	if ours := IsClosed(cronJob) || labels[v1alpha1.LabelStartGate] == Closed; suspended && !ours || labels[LabelKueueQueue] != "" {
 		return ErrOtherController
 	}
 	return nil

@@ -84,6 +84,9 @@ func (f fleet) demands(forecast component.Forecaster) map[string]demands {
 		for _, share := range p.Status.Decisions {
 			affecting.Insert(lossesOf[share.Cluster]...)
 		}
+		if p.Spec.WhileCenterLost != nil { // It also shrinks for a center in which it has no pods.
+			affecting = sets.KeySet(lost)
+		}
 		for loss := range affecting {
 			for cluster, predicted := range forecast(p, lost[loss]) {
 				arrival := Arrival{Forecast: predicted}

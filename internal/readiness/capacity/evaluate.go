@@ -34,8 +34,7 @@ type evaluation struct {
 	incomplete bool
 }
 
-// evaluate checks all arrivals together. It does not change the snapshot's objects.
-func evaluate(ctx context.Context, s snapshot, loss string, arrivals []Arrival, admit admitter) *lossReport {
+func evaluateArrivals(ctx context.Context, s snapshot, loss string, arrivals []Arrival, admit admitter) *lossReport {
 	e := &evaluation{snapshot: s, lossReport: newLossReport(loss), workloads: map[string]*workload{}, applications: map[string][]string{}}
 	for _, arrival := range arrivals {
 		e.add(arrival)

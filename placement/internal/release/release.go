@@ -30,13 +30,15 @@ type Cluster struct {
 // ClusterOf returns a cluster's availability under a decision.
 func ClusterOf(c placement.Cluster, shares []v1alpha1.PlacementDecision) Cluster {
 	cluster := Cluster{Name: c.Name, Center: c.Center}
-	switch _, hasShare := v1alpha1.ShareOf(shares, c.Name); {
+	switch share, hasShare := v1alpha1.ShareOf(shares, c.Name); {
 	case c.Maintenance != "":
 		cluster.Unavailable = "is under maintenance"
 	case c.Lease != placement.LeaseHeld:
 		cluster.Unavailable = "is disconnected"
 	case !hasShare:
 		cluster.Unavailable, cluster.Idle = "has no share", true
+	case share.Stopped(): // A revision without pods would pass as healthy.
+		cluster.Unavailable = "has stopped the Placement while a center is lost"
 	}
 	return cluster
 }

@@ -58,13 +58,24 @@ func printCapacity(cmd *cobra.Command, results []capacityRow, format string) err
 		fmt.Fprintln(cmd.ErrOrStderr(), "the hub has found no outage that would start additional pods in another cluster")
 		return nil
 	}
+	header := []string{"CLUSTER", "LOSS", "PODS", "VERDICT", "MESSAGE"}
+	if slices.ContainsFunc(results, func(r capacityRow) bool { return r.Freed != nil }) {
+		header = append(header, "FREED")
+	}
 	var rows [][]string
 	for _, r := range results {
 		pods := fmt.Sprint(r.Pods)
 		if r.Verdict == v1alpha1.CapacityUnknown {
 			pods = ""
 		}
-		rows = append(rows, []string{r.Cluster, r.Loss, pods, string(r.Verdict), r.Message})
+		rows = append(rows, []string{r.Cluster, r.Loss, pods, string(r.Verdict), r.Message, describeFreed(r.Freed)}[:len(header)])
 	}
-	return output.Table(cmd.OutOrStdout(), []string{"CLUSTER", "LOSS", "PODS", "VERDICT", "MESSAGE"}, rows)
+	return output.Table(cmd.OutOrStdout(), header, rows)
+}
+
+func describeFreed(f *v1alpha1.FreedCapacity) string {
+	if f == nil {
+		return ""
+	}
+	return fmt.Sprintf("pods=%d,cpu=%s,memory=%s", f.Pods, &f.Requests.CPU, &f.Requests.Memory)
 }

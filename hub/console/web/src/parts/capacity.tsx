@@ -11,6 +11,12 @@ function verdictState(verdict: string): Health {
   return { tone: "unknown", label: t("Unknown", "未知") };
 }
 
+type Freed = { pods: number; requests: { cpu?: string | number; memory?: string | number } };
+
+function freedText({ pods, requests: { cpu = 0, memory = 0 } }: Freed): string {
+  return t(`Pods: ${pods}, CPU: ${cpu}, memory: ${memory}`, `Pod：${pods}，CPU：${cpu}，内存：${memory}`);
+}
+
 /** Shows whether the pods that each outage would bring fit on a cluster's nodes. */
 export function Capacity({ of }: { of: Cluster }) {
   const losses = of.status?.capacity?.losses;
@@ -24,6 +30,7 @@ export function Capacity({ of }: { of: Cluster }) {
           [t("Outage", "故障范围"), (row) => row.loss],
           [t("Result", "结果"), (row) => <State of={verdictState(row.verdict)} />],
           [t("Additional pods", "新增 Pod"), (row) => (row.verdict === "Unknown" ? "–" : row.pods)],
+          [t("Freed by reduced Placements", "缩减的 Placement 释放的容量"), ({ freed }) => (freed ? freedText(freed) : "–")],
           [t("Message", "Hub 说明"), (row) => <Said text={row.message} />],
         ]}
       />
