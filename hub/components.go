@@ -17,6 +17,7 @@ import (
 	"tripod.dev/tripod/internal/cronjobs"
 	"tripod.dev/tripod/internal/isolation"
 	"tripod.dev/tripod/internal/readiness/capacity"
+	"tripod.dev/tripod/internal/readiness/dependencies"
 	"tripod.dev/tripod/internal/readiness/history"
 	"tripod.dev/tripod/internal/readiness/inspection"
 	"tripod.dev/tripod/internal/traffic/mcs"
@@ -35,6 +36,7 @@ var components = []component.Component{
 	inspection.Component,
 	celltemplate.Component,
 	capacity.Component,
+	dependencies.Component,
 	cronjobs.Component,
 	history.Component,
 	datasettls.Component,

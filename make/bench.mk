@@ -33,6 +33,10 @@ bench-%: bin/bench
 bench-failover: bin/bench ## Single failures beside Patroni, failovers and switchovers, then bench-peers; ROUNDS=3 ONLY='crash|hang' PATRONI=false
 	$(RUN_BENCH) $(if $(PATRONI),--patroni=$(PATRONI)) $(BENCH)
 
+.PHONY: bench-overload
+bench-overload: bin/bench ## Twice the survivors' capacity, planted dependencies, and change feeds during failovers
+	$(RUN_BENCH) $(BENCH)
+
 .PHONY: bench-size
 bench-size: bin/bench ## Takeover, clone, drill, switchover and failover of a large database; needs 60 GB of disk; TAKEN=20480 COPIED=8192 (MB) CLIENTS=2000 LOG=20 (MB/s)
 	$(RUN_BENCH) $(TAKEN:%=-taken-over=%) $(COPIED:%=-copied=%) $(CLIENTS:%=-clients=%) $(LOG:%=-log=%) $(BENCH)

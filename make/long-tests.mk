@@ -7,7 +7,7 @@ WITH_MYSQL = TRIPOD_MYSQL=$${TRIPOD_MYSQL:-$$($(AS_ROOT) test/mysql/programs.sh 
 CORPUS ?= test/arrive/testdata
 corpus = "$(abspath $(or $(FOLDER),$(CORPUS)/$(1)))"
 
-SCENARIO_PROGRAMS = blackbox-exporter cloudnative-pg flux gitea go-tpc mcs-conformance miniflux otlp-receiver policy-controller velero
+SCENARIO_PROGRAMS = blackbox-exporter cloudnative-pg flux gitea go-tpc image-tools mcs-conformance miniflux otelcol otlp-receiver policy-controller velero
 
 .PHONY: flux
 flux:
@@ -30,6 +30,14 @@ miniflux:
 policy-controller:
 	$(GO) -C test/multikind/policycontroller build -ldflags '-s -w' -o ../../../bin/ .
 	[ -d bin/ipset ] || $(GO) run ./test/toolbox unpack ipset $$($(GO) env GOARCH) bin/ipset
+
+.PHONY: image-tools
+image-tools:
+	@test/images/run.sh sh -c 'for tool in cosign crane docker-registry; do install -D -t bin "$$(command -v $$tool)"; done'
+
+.PHONY: otelcol
+otelcol: prometheus
+	$(GO) -C test/multikind/otelcol build -ldflags '-s -w' -o ../../../bin/ ./...
 
 .PHONY: otlp-receiver
 otlp-receiver:
@@ -200,6 +208,10 @@ test-postgresql: toolbox module ## Takeovers, a restore and a major upgrade unde
 	export TRIPOD_EXHAUSTIVE=1; v16=$$($(AS_ROOT) test/postgresql/conda.sh 16.14) && v17=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && for programs in $$v16 $$v17; do \
 		$(call test_with_postgresql,$$programs,./failover/guard/postgresql/module) && \
 		$(call test_with_postgresql,$$programs,./member-agent/effector -run '$(VERSION_TESTS)') || exit; done
+
+.PHONY: test-feed
+test-feed: toolbox module ## 20 failovers of PostgreSQL 17 while pg_recvlogical reads a slot; needs micromamba
+	v17=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && $(call test_with_postgresql,$$v17,./member-agent/effector -v -run AChangeFeed -feed-failovers 20 -newer $$v17)
 
 .PHONY: test-rbac
 test-rbac: ## A million random (user, rules, request) triples against Kubernetes' RBAC; SEED=7

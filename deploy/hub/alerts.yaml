@@ -66,11 +66,11 @@ groups:
       summary: Cluster {{ $labels.cluster }} cannot pull an image of placement {{ $labels.namespace }}/{{ $labels.placement }}.
       runbook: tripodctl images {{ $labels.namespace }}/{{ $labels.placement }}
   - alert: TripodImageUnconfirmed
-    expr: max by (namespace, placement, cluster) (tripod_placement_images{state=~"Unknown|Differs|Pulling"}) > 0
+    expr: max by (namespace, placement, cluster) (tripod_placement_images{state=~"Unknown|Differs|Pulling|AtRisk"}) > 0
     for: 30m
     labels: {severity: warning}
     annotations:
-      summary: An image of placement {{ $labels.namespace }}/{{ $labels.placement }} is unchecked, differs or is not pulled ahead in cluster {{ $labels.cluster }}.
+      summary: An image of placement {{ $labels.namespace }}/{{ $labels.placement }} is unchecked, differs, is at risk or is not pulled ahead in cluster {{ $labels.cluster }}.
       runbook: tripodctl images {{ $labels.namespace }}/{{ $labels.placement }}
   - alert: TripodImageNotTrusted
     expr: max by (namespace, placement) (tripod_placement_image_trust{usage="Current",trust!="Verified"}) > 0

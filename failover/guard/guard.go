@@ -7,7 +7,10 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"k8s.io/utils/ptr"
 
 	"golang.org/x/sync/errgroup"
 
@@ -60,6 +63,9 @@ type Certificates interface {
 // Guard runs one database. Its methods other than Run are called by the
 // sessions with agents and may be concurrent.
 type Guard struct {
+	// clients holds the last result of watchClients.
+	clients atomic.Pointer[[]string]
+
 	cfg   Config
 	parts Parts
 	work  chan job
@@ -149,6 +155,7 @@ func (g *Guard) Run(ctx context.Context) error {
 	})
 	group.Go(func() error { return caller{g}.attach(ctx) })
 	group.Go(func() error { (&verification{Guard: g}).serve(ctx); return nil })
+	group.Go(func() error { g.watchClients(ctx); return nil })
 	group.Go(func() error { cellServer{g}.serve(ctx); return nil })
 	group.Go(func() error { pledgeServer{g}.serve(ctx.Done()); return nil })
 	group.Go(func() error { g.countCancelled(watching); return nil })
@@ -310,7 +317,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 		CopyId: m.CopyID, CanVerify: g.parts.Verifier != nil, Verifying: g.cancelVerify != nil || crashCheck != nil && !crashCheck.GetReplayStopped(),
 		Health: g.health.report(g.cfg.Clock(), g.cfg.Tick), SupportsQuorum: true, CanOwnSlots: g.parts.Cell != nil,
 		SupportsSemisyncQuorum: g.parts.SemisyncQuorum, CrashCheck: crashCheck, UnqueryableStandby: unqueryable, ConfirmsPledges: true,
-		Certificate: certificate, PeerCa: peerCA, Staging: withFreeSpace(staging, g.free),
+		Certificate: certificate, PeerCa: peerCA, Staging: withFreeSpace(staging, g.free), ClientAddresses: ptr.Deref(g.clients.Load(), nil),
 	}
 	if len(m.Alternates) > 0 {
 		status.WaitsFor, status.Quorum = nil, slices.Concat(m.WaitsFor, m.Alternates)

@@ -22,6 +22,9 @@ func checkInspection(ctx context.Context, c *check, before, after *v1alpha1.Appl
 	}
 	c.strict = true
 	c.require(ctx, permission{Verb: "create", Group: "apps", Resource: "deployments", Namespace: after.Namespace}, "running a prober for spec.inspection")
+	if after.Spec.Inspection.Nodes == v1alpha1.InspectAllNodes {
+		c.require(ctx, permission{Verb: "create", Group: "apps", Resource: "daemonsets", Namespace: after.Namespace}, "running a prober on every node")
+	}
 	validateInspection(c, after.Spec.Inspection)
 	for _, s := range after.Spec.Inspection.SignIns {
 		if !slices.Contains(after.Spec.Datasets, s.Dataset) {

@@ -4,7 +4,7 @@ import "tripod.dev/tripod/hub/api/v1alpha1"
 
 var (
 	placementImages = gauge("tripod_placement_images", "Number of a Placement's current images in each target cluster. "+
-		"The state label is Available, Pulled, Pulling, Differs, Missing, Unknown or NotChecked.", "namespace", "placement", "cluster", "state")
+		"The state label is Available, Pulled, Pulling, Differs, Missing, AtRisk, Unknown or NotChecked.", "namespace", "placement", "cluster", "state")
 	placementImageTrust = gauge("tripod_placement_image_trust", "Number of a Placement's images that need a verification. "+
 		"The usage label is Current or Stored, and the trust label is Verified, Rejected or Unverified.", "namespace", "placement", "usage", "trust")
 )

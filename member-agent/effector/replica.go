@@ -239,6 +239,7 @@ func (s *replica) keep(o driver.Observation, guard *agentv1.GuardStatus, at time
 	s.pod.Load().addTo(&o)
 	seen := observed(s.key, o)
 	seen.Certificate, seen.Archiver, seen.Staging = guard.GetCertificate(), s.pod.Load().archiverReport(guard), guard.GetStaging()
+	seen.ClientAddresses = guard.GetClientAddresses()
 	seen.Suspensions = guard.GetHealth().GetSuspensions()
 	s.mu.Lock()
 	defer s.mu.Unlock()

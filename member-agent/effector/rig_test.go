@@ -184,12 +184,13 @@ type fleet struct {
 	epoch   int64
 	fencing bool
 	// mayReturnTo is the source of a switchover that can still be rolled back.
-	mayReturnTo string
-	syncSet     []string
-	revision    int64
-	silent      map[string]bool
-	incarnation uint64
-	protection  agentv1.Protection
+	mayReturnTo    string
+	syncSet        []string
+	losslessEpochs []int64
+	revision       int64
+	silent         map[string]bool
+	incarnation    uint64
+	protection     agentv1.Protection
 	// lease is the duration of each grant; see withShortLease.
 	lease time.Duration
 	// failsafe: the grants of the primary role offer pledges.
@@ -370,7 +371,8 @@ func (f *fleet) grantAll() {
 
 func (f *fleet) roleLocked(name string) *agentv1.RoleGrant {
 	r := &agentv1.RoleGrant{Dataset: dataset, Epoch: f.epoch, Role: agentv1.Role_ROLE_REPLICA, Driver: cmp.Or(f.driver, "postgresql"),
-		Address: f.centers[name].address, Parameters: f.parameters, Primary: f.primary, SyncSet: f.syncSet, Protection: f.protection, Tls: f.tls.granted}
+		Address: f.centers[name].address, Parameters: f.parameters, Primary: f.primary, SyncSet: f.syncSet, Protection: f.protection, Tls: f.tls.granted,
+		LosslessEpochs: f.losslessEpochs}
 	if c := f.centers[f.primary]; c != nil {
 		r.PrimaryAddress = c.address
 	}

@@ -54,7 +54,8 @@ func (f *imageFleet) push(t *testing.T, tag, layer string) (image, digest string
 
 func (f *imageFleet) policy(namespace, more string) string {
 	return manifest("ImagePolicy "+namespace, fmt.Sprintf(`spec: {namespaces: [%s],
-  registries: [{host: %q, protocol: HTTP, mirrors: [{clusters: {names: [south-1]}, host: %q}]}], %s}`, namespace, f.origin.host, f.mirror.host, more))
+  registries: [{host: %q, protocol: HTTP, centers: [north-1], mirrors: [{clusters: {names: [south-1]}, host: %q, centers: [south-1]}]}], %s}`,
+		namespace, f.origin.host, f.mirror.host, more))
 }
 
 func podWithImage(image string) string {

@@ -1,16 +1,18 @@
 #!/usr/bin/env bash
-# run.sh COMMAND... runs a command with cosign and docker-registry on its PATH, in a network namespace that has only a
+# run.sh COMMAND... runs a command with cosign, crane and docker-registry on its PATH, in a network namespace that has only a
 # loopback interface, so that cosign cannot reach a transparency log. A missing binary comes from conda-forge or Debian.
 set -eu
 cosign_version=3.0.4
 cache=${TRIPOD_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/tripod}/images-$cosign_version
-PATH=$cache/cosign/bin:$cache/registry/usr/bin:$PATH:/usr/sbin
+PATH=$cache/cosign/bin:$cache/crane/bin:$cache/registry/usr/bin:$PATH:/usr/sbin
 
-if ! command -v cosign >/dev/null; then
+for package in "cosign=$cosign_version" crane; do
+	tool=${package%=*}
+	! command -v "$tool" >/dev/null || continue
 	client=$(command -v micromamba || command -v mamba || command -v conda) ||
-		{ echo "Put cosign 3 on the PATH, or install micromamba, mamba or conda." >&2; exit 1; }
-	"$client" create --quiet --yes --prefix "$cache/cosign" --override-channels --channel conda-forge "cosign=$cosign_version" >&2
-fi
+		{ echo "Put $package on the PATH, or install micromamba, mamba or conda." >&2; exit 1; }
+	"$client" create --quiet --yes --prefix "$cache/$tool" --override-channels --channel conda-forge "$package" >&2
+done
 if ! command -v docker-registry >/dev/null; then
 	(cd "$(dirname "$0")/../.." && go run ./test/toolbox unpack registry "$(go env GOARCH)" "$cache/registry") >&2
 fi

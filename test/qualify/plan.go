@@ -55,6 +55,7 @@ func targets() []check {
 		target("test-console", 10, "console"),
 		target("test-etcd-standby", 5, "etcd"),
 		target("test-fault-injection", 15, "backups", "volumes"),
+		target("test-feed", 6, "postgresql"),
 		target("test-images", 5, "releases"),
 		target("test-import", 45, "postgresql", "mysql"),
 		target("test-install", 10, "install"),

@@ -160,6 +160,8 @@ reasons:
   Enforced: No write is acknowledged or readable before the sync set has it.
   Expired: The cluster's lease has expired.
   Failed: A ServiceExport is invalid, or the cluster rejected an object of a multi-cluster Service.
+  FeedHasNoSource: A change feed refuses its consumers, because no replica can safely serve it at the moment.
+  FeedStopped: A change feed refuses its consumers, because the database may have lost transactions that they have received.
   FenceCoverage: The hub could not prove automatically that the primary has stopped.
   Forbidden: The agent is not allowed to write an object of the route, or a cell template's author is not allowed to write one of its objects.
   ForeignServiceImport: Tripod ignores the ServiceExport, because someone else created the ServiceImport of that name.

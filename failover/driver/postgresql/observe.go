@@ -56,7 +56,7 @@ func (d *Driver) observe(ctx context.Context, set driver.Dataset) (o observation
 		return o
 	}
 	o.Observation = fromStatus(status)
-	o.SupportsQuorum = supportsQuorum(set, status)
+	o.SupportsQuorum = status.GetSupportsQuorum()
 	defer d.explain(set, status, &o.Observation)
 	d.record(set.Key(), func(r *record) {
 		if r.account != "" && (o.Role == driver.RoleReplica || o.State == driver.StateCopying) {

@@ -8,18 +8,11 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
-	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 var _ driver.QuorumDriver = (*Driver)(nil)
-
-// supportsQuorum is false where logical slots are synchronized: PostgreSQL holds their decoding
-// back until every named standby has the WAL, and has no quorum for that.
-func supportsQuorum(set driver.Dataset, status *agentv1.GuardStatus) bool {
-	return status.GetSupportsQuorum() && !parameters.SynchronizesSlots(Options(set.Parameters))
-}
 
 // enterQuorum first proves that the alternates follow the present timeline (standby.holds).
 func (d *Driver) enterQuorum(ctx context.Context, g *guarded) error {

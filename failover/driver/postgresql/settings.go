@@ -51,10 +51,16 @@ func clientOptions(given map[string]string) map[string]string {
 // settingsChecks say what of a user's wishes does not hold. None keeps a copy from taking over.
 func settingsChecks(ctx context.Context, conn *pgx.Conn, set driver.Dataset) ([]driver.Check, error) {
 	var everySetting bool
-	var slots string
+	var slots, unready string
 	err := conn.QueryRow(ctx, `SELECT current_setting('tripod_guard.takes', true) IS NOT NULL, coalesce(string_agg(slot_name, ', ' ORDER BY slot_name), '')
 		FROM pg_replication_slots s WHERE slot_type = 'logical' AND NOT temporary AND NOT pg_is_in_recovery() AND slot_name !~ '^(tripod_move|pg_[0-9]+_sync)_'
 		AND NOT coalesce((to_jsonb(s)->'failover')::boolean AND current_setting('sync_replication_slots', true)::boolean, false)`).Scan(&everySetting, &slots)
+	if err != nil {
+		return nil, err
+	}
+	// A standby keeps its copy of a slot as temporary until the consumer has passed the standby's oldest WAL and rows.
+	err = conn.QueryRow(ctx, `SELECT coalesce(string_agg(slot_name, ', ' ORDER BY slot_name), '') FROM pg_replication_slots s
+		WHERE pg_is_in_recovery() AND (to_jsonb(s)->'synced')::boolean AND (temporary OR to_jsonb(s)->>'invalidation_reason' IS NOT NULL)`).Scan(&unready)
 	if err != nil {
 		return nil, err
 	}
@@ -74,6 +80,10 @@ func settingsChecks(ctx context.Context, conn *pgx.Conn, set driver.Dataset) ([]
 	if slots != "" {
 		logical.Problem = "a switchover or failover would lose the logical replication slots " + slots +
 			". To keep a slot, run PostgreSQL 17 with sync_replication_slots, and create the slot with the failover option"
+	}
+	if unready != "" {
+		logical.Problem = "a move to this standby would lose the logical replication slots " + unready +
+			", because it has not synchronized them yet. Check that their consumers are running"
 	}
 	return []driver.Check{given, logical, certificateCheck(conn)}, nil
 }

@@ -311,15 +311,17 @@ func (e *Engine) Configure(_ context.Context, s *agentv1.DatabaseSettings) error
 }
 
 // Stop is a fast shutdown: sessions end, and the log up to the last record goes
-// to the standbys that receive it. It does not wait for a slow archive command.
+// to the standbys that receive it. It does not wait for a slow archive command or consumer.
 func (e *Engine) Stop(ctx context.Context) error {
 	if e.child != nil {
 		if err := e.cells.DisconnectTarget(ctx); err != nil {
 			fmt.Fprintln(os.Stderr, "tripod-guard: the shutdown may be slow, "+
 				"because a logical replication client that is moving data to another shard could not be disconnected:", err)
 		}
+		stopConsumers := e.consumerStopper(ctx)
 		e.stopping.Store(true)
 		e.child.Signal(syscall.SIGINT)
+		defer e.alongside(stopConsumers)()
 		defer e.alongside(archiverStopper{e.place, e.child.Pid}.run)()
 		select {
 		case <-e.child.Done():

@@ -86,9 +86,7 @@ func (c *cell) lossIn(run *v1alpha1.RecoveryRun, rd v1alpha1.RunDataset) *v1alph
 	if rd.Unenforced != "" && run.Status.Timeline.ClosingAt == nil { // Some commits may not have waited for the standby.
 		return loss
 	}
-	// The run's loss may be that of another Dataset. After the loss of a region, the hub's sync set may be outdated.
-	lossless := slices.Contains(c.declared.Status.LosslessEpochs, rd.Epoch) && !c.DeclaredLost(rd.PreviousPrimary)
-	if _, possible := run.Status.PossibleLoss(); !possible || lossless {
+	if !run.Status.MayHaveLost(c.declared, rd, c.DeclaredLost(rd.PreviousPrimary)) {
 		return nil
 	}
 	loss.Since = c.lossStart(run.Status.Timeline, rd)

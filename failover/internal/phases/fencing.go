@@ -3,6 +3,9 @@ package phases
 import (
 	"cmp"
 	"fmt"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/failover/internal/fence"
 	"tripod.dev/tripod/failover/internal/replicas"
@@ -99,6 +102,12 @@ func (x fencing) fence(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	}
 }
 
+// mayLose is true if the primary that is about to be promoted can lack transactions that the database has committed.
+// A commit that bypassed synchronous replication does not count, because a change feed sends only what a standby has.
+func (x fencing) mayLose(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) bool {
+	return d.Status.PromotingRestore() != nil || x.Status().MayHaveLost(d, *rd, x.DeclaredLost(rd.PreviousPrimary))
+}
+
 // proven commits the proof and the permission to promote in one write.
 func (x fencing) proven(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset, proof v1alpha1.FenceProof, text string) {
 	x.RecordLastCommit()
@@ -106,6 +115,9 @@ func (x fencing) proven(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset, proof v1al
 	next := x.Next.Dataset(d.Name)
 	if proof != v1alpha1.FenceAttested { // after a false attestation, the old primary has acknowledged more
 		replicas.NoteLossless(next)
+	}
+	if x.mayLose(next, rd) {
+		next.Status.LastLoss = &v1alpha1.LossyEpoch{Epoch: next.Status.Epoch, At: metav1.NewTime(x.Now.Truncate(time.Second))}
 	}
 	x.PermitPromotion(d, rd.PreviousPrimary, proof)
 	next.Status.Failsafe, next.Status.FormerMembers = false, nil

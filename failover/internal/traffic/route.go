@@ -8,6 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/snapshot"
@@ -38,6 +39,11 @@ func Outdated(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha
 func decide(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1.Dataset, g *v1alpha1.GlobalService) *v1alpha1.GlobalService {
 	st := g.Status
 	active, epoch, decided := destination(s, det, datasets, g)
+	var refusal *metav1.Condition
+	if g.Spec.ChangeFeed != nil {
+		active, refusal = feedSource(s, g)
+		epoch, decided = 1, true
+	}
 	endpoints := g.EndpointsIn(active)
 	if !decided {
 		if st.Epoch > 0 || len(unknownClusters(det, g)) < len(g.Spec.Endpoints) {
@@ -52,7 +58,7 @@ func decide(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1.
 	for _, e := range g.Preferred(endpoints) {
 		answers = append(answers, e.Address)
 	}
-	ready := readyCondition(det, g, decided, answers)
+	ready := ptr.Deref(refusal, readyCondition(det, g, decided, answers))
 	ready.Type, ready.ObservedGeneration, ready.LastTransitionTime = v1alpha1.ConditionReady, g.Generation, metav1.NewTime(s.Now)
 	same := slices.Equal(st.Active, active) && slices.Equal(st.Answers, answers) && (st.Epoch > 0 || !decided)
 	reported := meta.FindStatusCondition(st.Conditions, ready.Type)

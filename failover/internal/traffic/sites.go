@@ -24,7 +24,7 @@ func Refresh(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1
 			!slices.ContainsFunc(datasets, func(d *v1alpha1.Dataset) bool { return !readable(s, d, g, name) })
 		sites = append(sites, site)
 	}
-	suspended := len(sites) > 0 && !g.Spec.Mode.ServesEverywhere() && len(g.Status.Active) > 0 &&
+	suspended := len(sites) > 0 && !g.Spec.Mode.ServesEverywhere() && len(g.Status.Active) > 0 && g.Spec.ChangeFeed == nil &&
 		slices.ContainsFunc(datasets, func(d *v1alpha1.Dataset) bool { return primaryHasLeft(d, g.Status.Active) })
 	keys, pause := keysOf(s, datasets, g), poolerPause(s, datasets, g, suspended)
 	if suspended == g.Status.Suspended && pause == g.Status.PoolerPause && keys == g.Status.Keys && slices.Equal(sites, g.Status.Sites) {

@@ -409,6 +409,14 @@ spec:
                     x-kubernetes-list-map-keys:
                     - name
                     x-kubernetes-list-type: map
+                  nodes:
+                    description: |-
+                      Nodes is All to probe from every schedulable node, because egress rules and routes can differ between nodes.
+                      With One, the default, a single prober runs in each cluster.
+                    enum:
+                    - One
+                    - All
+                    type: string
                   podLabels:
                     additionalProperties:
                       type: string
@@ -1041,6 +1049,52 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              dependencies:
+                description: Dependencies is set while the InspectionPolicy has spec.dependencies.
+                properties:
+                  calls:
+                    description: Calls lists what the application has called within
+                      the last 35 days, which include the jobs at the end of a month.
+                    items:
+                      description: ObservedCall is one dependency.
+                      properties:
+                        centers:
+                          description: Centers lists the data centers in which an
+                            unmanaged callee exists.
+                          items:
+                            type: string
+                          type: array
+                          x-kubernetes-list-type: set
+                        kind:
+                          description: Kind is Application, Unmanaged for a Service
+                            or workload that belongs to no Application, or External.
+                          type: string
+                        lastSeen:
+                          description: LastSeen is the start of the day, in UTC, on
+                            which the call was last observed.
+                          format: date-time
+                          type: string
+                        name:
+                          description: Name is NAMESPACE/NAME, or the host name or
+                            IP address of an external service.
+                          type: string
+                      required:
+                      - kind
+                      - lastSeen
+                      - name
+                      type: object
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  unknown:
+                    description: Unknown says where the application may make calls
+                      that the hub cannot see.
+                    items:
+                      type: string
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: atomic
+                type: object
               drills:
                 description: Drills is set for an application with spec.drills.
                 properties:

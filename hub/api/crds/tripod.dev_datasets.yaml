@@ -534,6 +534,22 @@ spec:
                 - epoch
                 - reason
                 type: object
+              lastLoss:
+                description: LastLoss is the latest change of primary that may have
+                  lost committed transactions. It stops change feeds.
+                properties:
+                  at:
+                    description: At is when the hub permitted the promotion.
+                    format: date-time
+                    type: string
+                  epoch:
+                    description: Epoch is the first epoch without those transactions.
+                    format: int64
+                    type: integer
+                required:
+                - at
+                - epoch
+                type: object
               lastServedAt:
                 description: |-
                   LastServedAt is set when the primary's cluster disconnects from the hub, and cleared when the outage has ended.

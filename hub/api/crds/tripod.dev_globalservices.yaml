@@ -56,6 +56,27 @@ spec:
           spec:
             description: Spec is the desired state of the GlobalService.
             properties:
+              changeFeed:
+                description: |-
+                  ChangeFeed makes the clusterServices the address of a database's change data capture. It requires the driver Service
+                  and a proxy. Do not list such a GlobalService in an Application.
+                properties:
+                  dataset:
+                    description: Dataset is the name of the database's Dataset, in
+                      the same namespace.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  resumeAtEpoch:
+                    description: |-
+                      ResumeAtEpoch confirms that the consumers have dealt with the data loss of that epoch, and of all earlier ones.
+                      After a loss, the feed refuses connections until this field is raised.
+                    format: int64
+                    minimum: 1
+                    type: integer
+                required:
+                - dataset
+                type: object
               clientClusters:
                 description: ClientClusters have no endpoint, but also receive the
                   Services or routes, for the clients that run there.

@@ -95,6 +95,16 @@ spec:
                         trust for this registry, instead of the system's.
                       maxLength: 32768
                       type: string
+                    centers:
+                      description: |-
+                        Centers lists the data centers that can each serve the registry alone. A name that is not a center of the fleet,
+                        such as internet, stands for a place outside it. Without this field, preflight cannot prove that the registry survives.
+                      items:
+                        maxLength: 63
+                        type: string
+                      maxItems: 16
+                      type: array
+                      x-kubernetes-list-type: set
                     host:
                       description: Host is the registry's name in image references,
                         with the port if they have one.
@@ -109,6 +119,15 @@ spec:
                         description: ImageMirror is the host from which some clusters
                           pull a registry's images.
                         properties:
+                          centers:
+                            description: Centers lists the data centers that can each
+                              serve the mirror alone.
+                            items:
+                              maxLength: 63
+                              type: string
+                            maxItems: 16
+                            type: array
+                            x-kubernetes-list-type: set
                           clusters:
                             description: Clusters selects the clusters that use the
                               mirror.
@@ -188,6 +207,21 @@ spec:
                             maxLength: 260
                             minLength: 1
                             type: string
+                          kind:
+                            description: Kind is Replica, the default, for a mirror
+                              that holds its own copies, or ProxyCache for one that
+                              needs the registry.
+                            enum:
+                            - Replica
+                            - ProxyCache
+                            type: string
+                          path:
+                            description: Path precedes the names of the registry's
+                              repositories in the mirror, such as the name of a Harbor
+                              project.
+                            maxLength: 255
+                            pattern: ^[a-z0-9]+([-._/]+[a-z0-9]+)*$
+                            type: string
                         required:
                         - clusters
                         - host
@@ -202,6 +236,13 @@ spec:
                       enum:
                       - HTTPS
                       - HTTP
+                      type: string
+                    signatureRepository:
+                      description: |-
+                        SignatureRepository is the repository in this registry that holds all signatures and attestations, as in cosign's
+                        COSIGN_REPOSITORY without the host. By default they are beside each image.
+                      maxLength: 255
+                      pattern: ^[a-z0-9]+([-._/]+[a-z0-9]+)*$
                       type: string
                   required:
                   - host

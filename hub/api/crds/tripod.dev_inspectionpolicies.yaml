@@ -93,6 +93,59 @@ spec:
                 maxItems: 128
                 type: array
                 x-kubernetes-list-type: atomic
+              dependencies:
+                description: Dependencies makes the hub observe what each Application
+                  calls.
+                properties:
+                  prometheus:
+                    description: Prometheus lists the servers that have telemetry
+                      about calls. Each must hold only the data of its own cluster.
+                    items:
+                      description: DependencySource is the Service of a Prometheus
+                        server.
+                      properties:
+                        clusters:
+                          description: Clusters lists the clusters that have the Service.
+                            By default, all do.
+                          items:
+                            maxLength: 63
+                            type: string
+                          maxItems: 256
+                          type: array
+                          x-kubernetes-list-type: set
+                        format:
+                          description: Format is OpenTelemetry, Istio or Hubble.
+                          enum:
+                          - OpenTelemetry
+                          - Istio
+                          - Hubble
+                          type: string
+                        namespace:
+                          description: Namespace is the Service's namespace.
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        port:
+                          default: 9090
+                          description: Port is the Service's HTTP port.
+                          format: int32
+                          maximum: 65535
+                          minimum: 1
+                          type: integer
+                        service:
+                          description: Service is the Service's name.
+                          maxLength: 63
+                          pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                      required:
+                      - format
+                      - namespace
+                      - service
+                      type: object
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: atomic
+                type: object
               intervalSeconds:
                 default: 15
                 description: IntervalSeconds is the pause between two rounds of probes.

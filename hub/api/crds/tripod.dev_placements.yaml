@@ -997,8 +997,15 @@ spec:
                             type: string
                           state:
                             description: State is Available, Pulled, Pulling, Differs,
-                              Missing, Unknown or NotChecked.
+                              Missing, AtRisk, Unknown or NotChecked.
                             type: string
+                          unlocated:
+                            description: Unlocated lists those of the clusters whose
+                              pods need a registry without the field centers.
+                            items:
+                              type: string
+                            type: array
+                            x-kubernetes-list-type: set
                         required:
                         - clusters
                         - state

@@ -198,6 +198,8 @@ type ApplicationStatus struct {
 	Standby *StandbyStatus `json:"standby,omitempty"`
 	// Inspection is set for an application with spec.inspection.
 	Inspection *InspectionStatus `json:"inspection,omitempty"`
+	// Dependencies is set while the InspectionPolicy has spec.dependencies.
+	Dependencies *ObservedDependencies `json:"dependencies,omitempty"`
 	// Preflight lists the checks of whether each target cluster is ready to take over.
 	Preflight []PreflightCheck `json:"preflight,omitempty"`
 	// LastRun summarizes the latest recovery run.

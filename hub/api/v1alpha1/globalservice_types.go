@@ -87,6 +87,9 @@ type GlobalServiceSpec struct {
 	// Proxy puts a TCP proxy behind the clusterServices, so that connections to a former primary end at once. The
 	// database then sees the proxy's address instead of the client's.
 	Proxy *ServiceProxy `json:"proxy,omitempty"`
+	// ChangeFeed makes the clusterServices the address of a database's change data capture. It requires the driver Service
+	// and a proxy. Do not list such a GlobalService in an Application.
+	ChangeFeed *ChangeFeed `json:"changeFeed,omitempty"`
 	// MaxLagSeconds is the highest replication lag at which a replica receives new connections from a Service with the
 	// role Read. The default is 10.
 	// +kubebuilder:validation:Minimum=1

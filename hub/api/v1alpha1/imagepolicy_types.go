@@ -82,6 +82,17 @@ type ImageRegistry struct {
 	// +kubebuilder:validation:items:MaxLength=260
 	// +listType=set
 	AdditionalHosts []string `json:"additionalHosts,omitempty"`
+	// Centers lists the data centers that can each serve the registry alone. A name that is not a center of the fleet,
+	// such as internet, stands for a place outside it. Without this field, preflight cannot prove that the registry survives.
+	// +kubebuilder:validation:MaxItems=16
+	// +kubebuilder:validation:items:MaxLength=63
+	// +listType=set
+	Centers []string `json:"centers,omitempty"`
+	// SignatureRepository is the repository in this registry that holds all signatures and attestations, as in cosign's
+	// COSIGN_REPOSITORY without the host. By default they are beside each image.
+	// +kubebuilder:validation:MaxLength=255
+	// +kubebuilder:validation:Pattern=`^[a-z0-9]+([-._/]+[a-z0-9]+)*$`
+	SignatureRepository string `json:"signatureRepository,omitempty"`
 	// Mirrors repeat the mirror configuration of the clusters' container runtimes. A cluster asks the first one that selects it.
 	// +kubebuilder:validation:MaxItems=32
 	// +listType=atomic
@@ -96,7 +107,28 @@ type ImageMirror struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=260
 	Host string `json:"host"`
+	// Path precedes the names of the registry's repositories in the mirror, such as the name of a Harbor project.
+	// +kubebuilder:validation:MaxLength=255
+	// +kubebuilder:validation:Pattern=`^[a-z0-9]+([-._/]+[a-z0-9]+)*$`
+	Path string `json:"path,omitempty"`
+	// Centers lists the data centers that can each serve the mirror alone.
+	// +kubebuilder:validation:MaxItems=16
+	// +kubebuilder:validation:items:MaxLength=63
+	// +listType=set
+	Centers []string `json:"centers,omitempty"`
+	// Kind is Replica, the default, for a mirror that holds its own copies, or ProxyCache for one that needs the registry.
+	Kind MirrorKind `json:"kind,omitempty"`
 }
+
+// MirrorKind says whether a mirror needs its registry.
+// +kubebuilder:validation:Enum=Replica;ProxyCache
+type MirrorKind string
+
+// Kinds of mirrors.
+const (
+	MirrorReplica    MirrorKind = "Replica"
+	MirrorProxyCache MirrorKind = "ProxyCache"
+)
 
 // ImageVerificationMode says what happens to an image that is not verified.
 // +kubebuilder:validation:Enum=Enforce;Audit
@@ -210,6 +242,8 @@ const (
 	ImageDiffers ImageState = "Differs"
 	// ImageMissing means that the registry lacks the manifest, a platform or a layer, or refuses the pull secrets.
 	ImageMissing ImageState = "Missing"
+	// ImageAtRisk means that the pods need a registry that the loss of another center or region would take away.
+	ImageAtRisk ImageState = "AtRisk"
 	// ImageUnknown means that the registry or the agent did not answer.
 	ImageUnknown ImageState = "Unknown"
 	// ImageNotChecked means that no policy lists the registry.
@@ -218,11 +252,14 @@ const (
 
 // ImageTargets lists the clusters in which an image has one state.
 type ImageTargets struct {
-	// State is Available, Pulled, Pulling, Differs, Missing, Unknown or NotChecked.
+	// State is Available, Pulled, Pulling, Differs, Missing, AtRisk, Unknown or NotChecked.
 	State ImageState `json:"state"`
 	// Clusters are sorted by name.
 	// +listType=set
 	Clusters []string `json:"clusters"`
+	// Unlocated lists those of the clusters whose pods need a registry without the field centers.
+	// +listType=set
+	Unlocated []string `json:"unlocated,omitempty"`
 	// Message explains the state in the first of the clusters.
 	Message string `json:"message,omitempty"`
 }

@@ -51,6 +51,8 @@ type InspectionPolicySpec struct {
 	// Thresholds say when a successful probe is a warning.
 	// +kubebuilder:default={}
 	Thresholds InspectionThresholds `json:"thresholds,omitempty"`
+	// Dependencies makes the hub observe what each Application calls.
+	Dependencies *DependencyObservation `json:"dependencies,omitempty"`
 }
 
 // InspectionRule allows the probes that match all of its fields.
@@ -111,6 +113,9 @@ type ApplicationInspection struct {
 	// +listType=map
 	// +listMapKey=name
 	SignIns []DatabaseSignIn `json:"signIns,omitempty"`
+	// Nodes is All to probe from every schedulable node, because egress rules and routes can differ between nodes.
+	// With One, the default, a single prober runs in each cluster.
+	Nodes InspectedNodes `json:"nodes,omitempty"`
 	// PodLabels are added to the prober pod, so that the application's NetworkPolicies and egress gateway apply to it.
 	// A pod with such labels never becomes ready, which keeps it out of the application's Services.
 	// +kubebuilder:validation:MaxProperties=16
@@ -120,6 +125,16 @@ type ApplicationInspection struct {
 	// +kubebuilder:validation:MaxLength=253
 	ServiceAccountName string `json:"serviceAccountName,omitempty"`
 }
+
+// InspectedNodes is One or All.
+// +kubebuilder:validation:Enum=One;All
+type InspectedNodes string
+
+// Values of InspectedNodes.
+const (
+	InspectOneNode  InspectedNodes = "One"
+	InspectAllNodes InspectedNodes = "All"
+)
 
 // DatabaseSignIn is an account with which an application signs in to PostgreSQL, MySQL or MariaDB.
 type DatabaseSignIn struct {

@@ -41,3 +41,10 @@ func (s *RecoveryRunStatus) LostMoreThan(rpoSeconds int64) bool {
 	lost, possible := s.PossibleLoss()
 	return possible && (rpoSeconds == 0 || lost > rpoSeconds)
 }
+
+// MayHaveLost is true if a run has a possible loss in one Dataset, and not only those of another. After the
+// loss of a region, the hub's sync set may be outdated, so that the Dataset's own record of lossless epochs does not count.
+func (s *RecoveryRunStatus) MayHaveLost(d *Dataset, rd RunDataset, regionLost bool) bool {
+	_, possible := s.PossibleLoss()
+	return possible && (regionLost || !slices.Contains(d.Status.LosslessEpochs, rd.Epoch))
+}

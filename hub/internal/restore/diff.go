@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"k8s.io/apimachinery/pkg/types"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -167,6 +169,7 @@ func (r *Review) adopt(ctx context.Context, adoptions []adoption) error {
 		d.Status.Epoch, d.Status.Primary, d.Status.Phase = a.Epoch, a.Primary, v1alpha1.DatasetSteady
 		d.Status.SyncSet, d.Status.SyncTarget, d.Status.Quorum = a.SyncSet, without(a.SyncSet, a.Primary), nil
 		d.Status.PreviousPrimary, d.Status.Run, d.Status.RunUID, d.Status.FenceProof = "", "", "", ""
+		d.Status.LastLoss = &v1alpha1.LossyEpoch{Epoch: a.Epoch, At: metav1.Now()} // The backup does not say how the epoch began.
 		d.Status.SyncGeneration++
 		if err := r.Client.Status().Update(ctx, &d); err != nil {
 			return fmt.Errorf("cannot adopt the primary and standbys that the clusters report for dataset %s: %w", a.Dataset, err)

@@ -28,7 +28,9 @@ type Request struct {
 	Image        string    `json:"image"`
 	// Registry has the host of the cluster's mirror, if there is one.
 	Registry v1alpha1.ImageRegistry `json:"registry"`
-	Workload Workload               `json:"workload"`
+	// RepositoryPrefix is the mirror's path.
+	RepositoryPrefix string   `json:"repositoryPrefix,omitempty"`
+	Workload         Workload `json:"workload"`
 	// PullAhead makes the nodes pull the image.
 	PullAhead bool `json:"pullAhead,omitempty"`
 	// Evidence requests the signatures and attestations instead of the check of platforms and layers.

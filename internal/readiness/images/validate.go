@@ -50,7 +50,7 @@ func validateRegistry(path *field.Path, registry v1alpha1.ImageRegistry) *field.
 	}
 	for _, host := range hosts {
 		if _, err := name.NewRegistry(host, name.StrictValidation); err != nil || strings.Contains(host, "*") {
-			return field.Invalid(path, host, "a host must be NAME or NAME:PORT, without a scheme, path or wildcard")
+			return field.Invalid(path, host, "a host must be NAME or NAME:PORT, without a scheme, path or wildcard. A mirror has the field path")
 		}
 	}
 	if registry.CABundle != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(registry.CABundle)) {

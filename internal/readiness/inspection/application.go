@@ -6,6 +6,10 @@ import (
 	"slices"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/client-go/util/workqueue"
+	"k8s.io/utils/ptr"
+
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/tools/cache"
@@ -32,13 +36,18 @@ func (c *controller) inspectApplication(ctx context.Context, policy *v1alpha1.In
 			fmt.Sprintf("the application needs %d probes over all clusters, and the limit is %d. List fewer dependencies", probes, maxApplicationProbes))}
 	}
 	return c.inClusters(ctx, app.clusters(), func(ctx context.Context, member *cluster) ([]matrix.Result, error) {
-		pod, err := c.applicationProber(ctx, member, object)
+		pods, err := c.applicationProbers(ctx, member, object)
 		if err != nil {
 			return nil, err
 		}
-		results, _, err := member.probe(ctx, pod, prober.Request{
-			Allow: prober.RulesFor(policy.Spec, app.Namespace), Thresholds: policy.Spec.Thresholds, Targets: app.targets(member.name)})
-		if pod.Namespace != app.Namespace {
+		var results []matrix.Result
+		request := prober.Request{Allow: prober.RulesFor(policy.Spec, app.Namespace), Thresholds: policy.Spec.Thresholds, Targets: app.targets(member.name)}
+		if app.Spec.Inspection.Nodes == v1alpha1.InspectAllNodes {
+			results = member.probeFromAll(ctx, pods, request)
+		} else {
+			results, _, err = member.probe(ctx, &pods[0], request)
+		}
+		if pods[0].Namespace != app.Namespace {
 			qualifyNodeResults(results)
 		}
 		return append(results, summarizeNodes(matrix.Current(policy.Status, time.Now()), member.name)), err
@@ -74,33 +83,50 @@ func getAll[T any](store cache.Store, namespace string, names []string) (objects
 	return objects
 }
 
-// applicationProber returns a pod with the current labels and service account. Other NetworkPolicies may apply to an older one.
-func (c *controller) applicationProber(ctx context.Context, member *cluster, app *v1alpha1.Application) (*corev1.Pod, error) {
+// probeFromAll returns the worst result of each probe. Each message names its node.
+func (c *cluster) probeFromAll(ctx context.Context, pods []corev1.Pod, request prober.Request) []matrix.Result {
+	results := make([][]nodeResult, len(pods))
+	// Every node gets a result, even if ctx has ended.
+	workqueue.ParallelizeUntil(context.WithoutCancel(ctx), nodesPerRound, len(pods), func(i int) {
+		results[i] = slices.DeleteFunc(c.inspectNode(ctx, &pods[i], request), func(r nodeResult) bool { return r.Probe == v1alpha1.InspectClock })
+	})
+	return new(rotation).merge(slices.Concat(results...))
+}
+
+// applicationProbers returns at least one pod, and only pods with the current labels and service account. Other
+// NetworkPolicies may apply to an older one.
+func (c *controller) applicationProbers(ctx context.Context, member *cluster, app *v1alpha1.Application) ([]corev1.Pod, error) {
 	namespace := c.Catalog.Namespace(app.Namespace)
 	if namespace == nil {
 		return nil, fmt.Errorf("the hub has not loaded namespace %s yet", app.Namespace)
 	}
 	err := clusterjob.CheckOptIn(ctx, member, namespace)
 	if c.isRestored(app.Namespace) && (err == nil || apierrors.IsNotFound(err)) { // The restore creates a missing namespace.
-		return member.nodeProber(ctx)
+		pod, err := member.nodeProber(ctx)
+		return []corev1.Pod{ptr.Deref(pod, corev1.Pod{})}, err
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot run a prober in namespace %s: %w", app.Namespace, err)
 	}
-	deployment, err := member.ensureApplicationProber(ctx, app)
+	workload, digest, err := member.ensureApplicationProber(ctx, app)
 	if err != nil {
 		return nil, err
 	}
-	pods, err := member.pods(ctx, deployment)
+	pods, err := member.pods(ctx, workload)
 	if err != nil {
 		return nil, err
 	}
-	for _, pod := range pods {
-		if pod.Annotations[annotationDigest] == deployment.Spec.Template.Annotations[annotationDigest] {
-			return &pod, nil
-		}
+	pods = slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return pod.Annotations[annotationDigest] != digest })
+	daemons, onAllNodes := workload.(*appsv1.DaemonSet)
+	switch {
+	case onAllNodes && len(pods) < max(1, int(daemons.Status.DesiredNumberScheduled)):
+		return nil, fmt.Errorf("%w on every node. If this persists, check the Events of DaemonSet %s/%s", errPending, app.Namespace, daemons.Name)
+	case onAllNodes:
+		return pods, nil
+	case len(pods) == 0:
+		return nil, fmt.Errorf("%w: Deployment %s/%s has no current pod. If this persists, check its conditions", errPending, app.Namespace, workload.GetName())
 	}
-	return nil, fmt.Errorf("%w: Deployment %s/%s has no current pod. If this persists, check its conditions", errPending, app.Namespace, deployment.Name)
+	return pods[:1], nil
 }
 
 // summarizeNodes reports the problems of a cluster's nodes to an application. They are only a warning, because the

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/cache"
 
@@ -37,17 +36,26 @@ func (c *controller) pruneApplicationProbers(ctx context.Context, member *cluste
 			err = errors.Join(err, member.AppsV1().Deployments(d.Namespace).Delete(ctx, d.Name, *metav1.NewPreconditionDeleteOptions(string(d.UID))))
 		}
 	}
+	daemons, listErr := member.AppsV1().DaemonSets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{LabelSelector: labelProber, ResourceVersion: "0"})
+	if listErr != nil {
+		return errors.Join(err, listErr)
+	}
+	for _, d := range daemons.Items {
+		if d.Labels[labelProber] == d.Name && d.Name != nodeProberName && !c.needsProber(member.name, &d) {
+			err = errors.Join(err, member.AppsV1().DaemonSets(d.Namespace).Delete(ctx, d.Name, *metav1.NewPreconditionDeleteOptions(string(d.UID))))
+		}
+	}
 	return err
 }
 
-func (c *controller) needsProber(cluster string, deployment *appsv1.Deployment) bool {
-	if c.whyDisabled(c.policy(), deployment.Namespace) != "" || c.isRestored(deployment.Namespace) {
+func (c *controller) needsProber(cluster string, workload metav1.Object) bool {
+	if c.whyDisabled(c.policy(), workload.GetNamespace()) != "" || c.isRestored(workload.GetNamespace()) {
 		return false
 	}
-	applications, _ := c.applications.ByIndex(cache.NamespaceIndex, deployment.Namespace) // The index exists.
+	applications, _ := c.applications.ByIndex(cache.NamespaceIndex, workload.GetNamespace()) // The index exists.
 	return slices.ContainsFunc(applications, func(item any) bool {
 		app := item.(*v1alpha1.Application)
-		return app.Spec.Inspection != nil && proberName(app) == deployment.Name && slices.Contains(c.resolve(app).clusters(), cluster)
+		return app.Spec.Inspection != nil && proberName(app) == workload.GetName() && slices.Contains(c.resolve(app).clusters(), cluster)
 	})
 }
 

@@ -34,6 +34,9 @@ const (
 
 // proberName is also a valid label value, which an Application's name need not be.
 func proberName(app *v1alpha1.Application) string {
+	if app.Spec.Inspection != nil && app.Spec.Inspection.Nodes == v1alpha1.InspectAllNodes {
+		return nodeProberName + "s-" + matrix.Digest(app.Name)
+	}
 	return nodeProberName + "-" + matrix.Digest(app.Name)
 }
 
@@ -74,17 +77,21 @@ func (c *cluster) podTemplate(ctx context.Context, name string) (*corev1.PodTemp
 	return template, nil
 }
 
+func newDaemonSet(namespace, name string, template *corev1.PodTemplateSpec) *appsv1.DaemonSet {
+	return &appsv1.DaemonSet{
+		TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DaemonSet"}, ObjectMeta: objectMeta(namespace, name),
+		Spec: appsv1.DaemonSetSpec{Selector: selector(name), Template: *template,
+			UpdateStrategy: appsv1.DaemonSetUpdateStrategy{RollingUpdate: &appsv1.RollingUpdateDaemonSet{MaxUnavailable: new(intstr.FromString("25%"))}}},
+	}
+}
+
 func (c *cluster) ensureNodeProbers(ctx context.Context) (*appsv1.DaemonSet, *corev1.Service, error) {
 	template, err := c.podTemplate(ctx, nodeProberName)
 	if err != nil {
 		return nil, nil, err
 	}
 	template.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}
-	daemons, err := ensure(ctx, c.AppsV1().DaemonSets(v1alpha1.NamespaceSystem), &appsv1.DaemonSet{
-		TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DaemonSet"}, ObjectMeta: objectMeta(v1alpha1.NamespaceSystem, nodeProberName),
-		Spec: appsv1.DaemonSetSpec{Selector: selector(nodeProberName), Template: *template,
-			UpdateStrategy: appsv1.DaemonSetUpdateStrategy{RollingUpdate: &appsv1.RollingUpdateDaemonSet{MaxUnavailable: new(intstr.FromString("25%"))}}},
-	})
+	daemons, err := ensure(ctx, c.AppsV1().DaemonSets(v1alpha1.NamespaceSystem), newDaemonSet(v1alpha1.NamespaceSystem, nodeProberName, template))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -99,11 +106,12 @@ func (c *cluster) ensureNodeProbers(ctx context.Context) (*appsv1.DaemonSet, *co
 	return daemons, service, c.allowIngress(ctx, ownedBy("DaemonSet", daemons))
 }
 
-func (c *cluster) ensureApplicationProber(ctx context.Context, app *v1alpha1.Application) (*appsv1.Deployment, error) {
+// ensureApplicationProber returns the prober's workload, and the digest of its current pods.
+func (c *cluster) ensureApplicationProber(ctx context.Context, app *v1alpha1.Application) (_ metav1.Object, digest string, _ error) {
 	name, spec := proberName(app), app.Spec.Inspection
 	template, err := c.podTemplate(ctx, name)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	template.Labels = labels.Merge(spec.PodLabels, template.Labels)
 	template.Spec.ServiceAccountName, template.Spec.ImagePullSecrets = spec.ServiceAccountName, nil // The agent's Secrets are in another namespace.
@@ -111,7 +119,15 @@ func (c *cluster) ensureApplicationProber(ctx context.Context, app *v1alpha1.App
 		template.Spec.ReadinessGates = []corev1.PodReadinessGate{{ConditionType: labelProber}} // Nothing sets this condition.
 	}
 	mountPasswords(&template.Spec, spec.SignIns)
-	template.Annotations = map[string]string{annotationDigest: matrix.Digest(template)}
+	digest = matrix.Digest(template)
+	template.Annotations = map[string]string{annotationDigest: digest}
+	if spec.Nodes == v1alpha1.InspectAllNodes {
+		daemons, err := ensure(ctx, c.AppsV1().DaemonSets(app.Namespace), newDaemonSet(app.Namespace, name, template))
+		if err != nil {
+			return nil, "", err
+		}
+		return daemons, digest, c.allowIngress(ctx, ownedBy("DaemonSet", daemons))
+	}
 	deployment, err := ensure(ctx, c.AppsV1().Deployments(app.Namespace), &appsv1.Deployment{
 		TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "Deployment"}, ObjectMeta: objectMeta(app.Namespace, name),
 		Spec: appsv1.DeploymentSpec{Selector: selector(name), Template: *template, RevisionHistoryLimit: new(int32(0)),
@@ -120,9 +136,9 @@ func (c *cluster) ensureApplicationProber(ctx context.Context, app *v1alpha1.App
 			Strategy:                appsv1.DeploymentStrategy{RollingUpdate: &appsv1.RollingUpdateDeployment{MaxUnavailable: new(intstr.FromInt32(1))}}},
 	})
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	return deployment, c.allowIngress(ctx, ownedBy("Deployment", deployment))
+	return deployment, digest, c.allowIngress(ctx, ownedBy("Deployment", deployment))
 }
 
 func ownedBy(kind string, workload metav1.Object) metav1.ObjectMeta {

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"path"
+	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
 	"golang.org/x/sync/singleflight"
@@ -29,13 +31,14 @@ const maxRequestBytes = 4 << 20
 type Checker struct {
 	cluster     kubernetes.Interface
 	puller      *puller
+	quota       *quota
 	nodeList    *cache.Expiring
 	nodeListing singleflight.Group
 }
 
 // New returns a Checker that sends no request until the hub asks.
 func New(cluster kubernetes.Interface, log *slog.Logger) *Checker {
-	return &Checker{cluster: cluster, puller: newPuller(cluster, log), nodeList: cache.NewExpiring()}
+	return &Checker{cluster: cluster, puller: newPuller(cluster, log), quota: newQuota(), nodeList: cache.NewExpiring()}
 }
 
 // Run pulls images ahead until ctx ends.
@@ -59,7 +62,7 @@ func (c *Checker) respond(ctx context.Context, r images.Request) images.Response
 	ctx, cancel := context.WithTimeout(ctx, images.CheckTimeout)
 	defer cancel()
 	response := images.Response{State: v1alpha1.ImageAvailable}
-	switch err := c.check(ctx, r, &response); {
+	switch err := c.checkWithinQuota(ctx, r, &response); {
 	case err == nil:
 	case isMissing(err):
 		response.State, response.Message = v1alpha1.ImageMissing, err.Error()
@@ -72,6 +75,19 @@ func (c *Checker) respond(ctx context.Context, r images.Request) images.Response
 	return response
 }
 
+// checkWithinQuota sends no request until a registry's Retry-After has passed.
+func (c *Checker) checkWithinQuota(ctx context.Context, r images.Request, response *images.Response) error {
+	key := [2]string{r.Registry.Host, r.Namespace}
+	if err, throttled := c.quota.throttled.Get(key); throttled {
+		return err.(error)
+	}
+	err := c.check(ctx, r, response)
+	if throttled, ok := errors.AsType[throttledError](err); ok {
+		c.quota.throttled.Set(key, err, time.Until(throttled.until))
+	}
+	return err
+}
+
 func (c *Checker) check(ctx context.Context, r images.Request, response *images.Response) error {
 	optInErr := clusterjob.CheckOptIn(ctx, c.cluster, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: r.Namespace, UID: r.NamespaceUID}})
 	if optInErr != nil && !apierrors.IsNotFound(optInErr) && !errors.Is(optInErr, clusterjob.ErrNotOptedIn) {
@@ -81,17 +97,22 @@ func (c *Checker) check(ctx context.Context, r images.Request, response *images.
 	if err != nil {
 		return err
 	}
-	hosts, err := newAllowlist(r.Registry)
+	hosts, err := newAllowlist(r.Registry, c.quota)
 	if err != nil {
 		return err
 	}
 	defer hosts.CloseIdleConnections()
-	repo, image, err := findImage(ctx, hosts, r.Image, secrets)
+	repo, image, err := findImage(ctx, hosts, r.RepositoryPrefix, r.Image, secrets)
 	if err != nil {
 		return err
 	}
 	response.Digest = image.digest
 	if r.Evidence {
+		if signatures := r.Registry.SignatureRepository; signatures != "" {
+			if repo, err = hosts.open(ctx, path.Join(r.RepositoryPrefix, signatures), repo.credential); err != nil {
+				return err
+			}
+		}
 		response.Evidence, err = repo.evidence(ctx, image.digest)
 		return err
 	}
@@ -111,14 +132,14 @@ func (c *Checker) check(ctx context.Context, r images.Request, response *images.
 }
 
 // findImage tries each matching credential, as the kubelet does.
-func findImage(ctx context.Context, hosts *allowlist, image string, secrets []map[string][]byte) (repo *repository, m manifest, err error) {
+func findImage(ctx context.Context, hosts *allowlist, prefix, image string, secrets []map[string][]byte) (repo *repository, m manifest, err error) {
 	ref, err := name.ParseReference(image)
 	if err != nil {
 		return nil, m, err
 	}
-	path := ref.Context().RepositoryStr()
-	for _, credential := range credentialsFor(secrets, ref.Context(), hosts.registry.Repo(path)) {
-		if repo, err = hosts.open(ctx, path, credential); err == nil {
+	repoPath := path.Join(prefix, ref.Context().RepositoryStr())
+	for _, credential := range credentialsFor(secrets, ref.Context(), hosts.registry.Repo(repoPath)) {
+		if repo, err = hosts.open(ctx, repoPath, credential); err == nil {
 			m, err = repo.manifest(ctx, ref.Identifier())
 		}
 		if !isDenied(err) && !isMissing(err) { // Some registries answer 404 for a repository that a user may not read.

@@ -60,7 +60,11 @@ func (r *repository) checkImage(ctx context.Context, m manifest, platforms []str
 		if !layer.MediaType.IsDistributable() {
 			continue
 		}
-		if _, err := r.request(ctx, http.MethodHead, "blobs/"+layer.Digest.String(), 0); err != nil {
+		_, err := r.request(ctx, http.MethodHead, "blobs/"+layer.Digest.String(), 0)
+		if hasStatus(err, http.StatusNotFound, http.StatusMethodNotAllowed) { // Harbor's proxy cache fetches a blob only for GET.
+			_, err = r.request(ctx, http.MethodGet, "blobs/"+layer.Digest.String(), 0)
+		}
+		if err != nil {
 			return describeMissing(err, "layer "+layer.Digest.String())
 		}
 	}

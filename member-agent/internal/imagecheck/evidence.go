@@ -1,11 +1,14 @@
 package imagecheck
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/url"
+	"regexp"
 	"strings"
 
 	ociv1 "github.com/google/go-containerregistry/pkg/v1"
@@ -19,7 +22,10 @@ const (
 	envelopeType        = "application/vnd.dsse.envelope.v1+json"
 	bundleType          = "application/vnd.dev.sigstore.bundle.v0.3+json"
 	signatureAnnotation = "dev.cosignproject.cosign/signature"
+	maxReferrerPages    = 100
 )
+
+var nextLink = regexp.MustCompile(`<([^>]*)>[^,<]*;\s*(?i:rel="?next"?)`)
 
 // evidence reads an image's signatures and attestations. It skips malformed ones, which could not be verified anyway.
 func (r *repository) evidence(ctx context.Context, digest string) (*cosign.Evidence, error) {
@@ -74,16 +80,29 @@ func (r *repository) attachedLayers(ctx context.Context, digest string) (layers 
 	return layers, nil
 }
 
-// referrers falls back to the referrers tag for a registry without the referrers API.
+// referrers reads all pages, because any of them may have the newest scan. It falls back to the referrers tag for a
+// registry without the referrers API.
 func (r *repository) referrers(ctx context.Context, digest string) (index manifest, _ error) {
-	body, err := r.request(ctx, http.MethodGet, "referrers/"+digest, maxManifestBytes)
-	if hasStatus(err, http.StatusNotFound, http.StatusBadRequest, http.StatusMethodNotAllowed, http.StatusNotAcceptable) {
-		return r.manifest(ctx, tagFor(digest))
+	next, err := url.Parse(r.url + "referrers/" + digest)
+	for number := 0; err == nil && number < maxReferrerPages; number++ {
+		var header http.Header
+		var body []byte
+		var page manifest
+		header, body, err = r.send(ctx, http.MethodGet, next.String(), maxManifestBytes)
+		if number == 0 && hasStatus(err, http.StatusNotFound, http.StatusBadRequest, http.StatusMethodNotAllowed, http.StatusNotAcceptable) {
+			return r.manifest(ctx, tagFor(digest))
+		}
+		if err := cmp.Or(err, json.Unmarshal(body, &page)); err != nil {
+			return index, err
+		}
+		index.Manifests = append(index.Manifests, page.Manifests...)
+		link := nextLink.FindStringSubmatch(strings.Join(header.Values("Link"), ","))
+		if link == nil {
+			return index, nil
+		}
+		next, err = next.Parse(link[1])
 	}
-	if err == nil {
-		err = json.Unmarshal(body, &index)
-	}
-	return index, err
+	return index, cmp.Or(err, fmt.Errorf("the image has more than %d pages of referrers. Delete the outdated ones", maxReferrerPages))
 }
 
 func tagFor(digest string) string { return strings.Replace(digest, ":", "-", 1) }

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/google/go-containerregistry/pkg/name"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -59,7 +59,7 @@ func newPuller(cluster kubernetes.Interface, log *slog.Logger) *puller {
 func (p *puller) ensure(r images.Request, digest string, nodes []*corev1.Node) (state v1alpha1.ImageState, message string) {
 	state = v1alpha1.ImagePulled
 	for _, node := range nodes {
-		if hasImage(node, digest) {
+		if hasImage(node, r.Image, digest) {
 			continue
 		}
 		if err := p.enqueue(pullPod(r, digest, node)); err != nil && (message == "" || !errors.Is(err, errPulling)) {
@@ -69,9 +69,17 @@ func (p *puller) ensure(r images.Request, digest string, nodes []*corev1.Node) (
 	return state, message
 }
 
-func hasImage(node *corev1.Node, digest string) bool {
-	return slices.ContainsFunc(node.Status.Images, func(image corev1.ContainerImage) bool {
-		return slices.ContainsFunc(image.Names, func(name string) bool { return strings.HasSuffix(name, "@"+digest) })
+// hasImage requires the name by which the kubelet looks the image up. The same digest under another name needs a pull.
+func hasImage(node *corev1.Node, reference, digest string) bool {
+	wanted, err := name.ParseReference(reference)
+	return err == nil && slices.ContainsFunc(node.Status.Images, func(image corev1.ContainerImage) bool {
+		var named, same bool
+		for _, text := range image.Names {
+			if listed, err := name.ParseReference(text); err == nil {
+				named, same = named || listed.Name() == wanted.Name(), same || listed.Identifier() == digest
+			}
+		}
+		return named && same
 	})
 }
 

@@ -14,10 +14,15 @@ import (
 
 func TestEachNodeWithoutTheImagePullsItOnce(t *testing.T) {
 	p := newPuller(nil, nil)
-	nodes := []*corev1.Node{{ObjectMeta: metav1.ObjectMeta{Name: "new"}}, {Status: corev1.NodeStatus{Images: []corev1.ContainerImage{{Names: []string{"app@sha256:a"}}}}}}
+	digest := digestOf(nil)
+	node := func(name, tag string) *corev1.Node {
+		names := []string{"docker.io/library/app@" + digest, "docker.io/library/app:" + tag}
+		return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{Images: []corev1.ContainerImage{{Names: names}}}}
+	}
+	nodes := []*corev1.Node{node("new", "other-tag"), node("old", "1")}
 	expect := func(want string, queued int) {
 		t.Helper()
-		if got := fmt.Sprintln(p.ensure(images.Request{Image: "app"}, "sha256:a", nodes)); !strings.HasPrefix(got, want) || len(p.queue) != queued {
+		if got := fmt.Sprintln(p.ensure(images.Request{Image: "app:1"}, digest, nodes)); !strings.HasPrefix(got, want) || len(p.queue) != queued {
 			t.Fatalf("got %q and %d queued pods, want %q and %d", got, len(p.queue), want, queued)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/name"
@@ -35,12 +36,13 @@ type allowlist struct {
 	registry        name.Registry
 	scheme          string
 	additionalHosts []string
+	quota           *quota
 }
 
-func newAllowlist(config v1alpha1.ImageRegistry) (_ *allowlist, err error) {
+func newAllowlist(config v1alpha1.ImageRegistry, q *quota) (_ *allowlist, err error) {
 	a := &allowlist{
 		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment},
-		scheme:    strings.ToLower(cmp.Or(config.Protocol, "HTTPS")), additionalHosts: config.AdditionalHosts,
+		scheme:    strings.ToLower(cmp.Or(config.Protocol, "HTTPS")), additionalHosts: config.AdditionalHosts, quota: q,
 	}
 	if config.CABundle != "" {
 		a.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
@@ -66,13 +68,20 @@ func (a *allowlist) RoundTrip(r *http.Request) (*http.Response, error) {
 	case r.URL.Scheme != "https" && a.scheme == "https":
 		return nil, fmt.Errorf("the registry refers to host %s without TLS. Configure it with an HTTPS address", r.URL.Host)
 	}
-	return a.Transport.RoundTrip(r)
+	response, err := a.Transport.RoundTrip(r)
+	if err == nil && response.StatusCode == http.StatusTooManyRequests {
+		_ = response.Body.Close()
+		return nil, throttledBy(response.Header, time.Now())
+	}
+	return response, err
 }
 
 // repository reads one repository with one credential.
 type repository struct {
-	client *http.Client
-	url    string
+	client     *http.Client
+	url        string
+	credential authn.Authenticator
+	quota      *quota
 }
 
 func (a *allowlist) open(ctx context.Context, path string, credential authn.Authenticator) (*repository, error) {
@@ -80,30 +89,58 @@ func (a *allowlist) open(ctx context.Context, path string, credential authn.Auth
 	if err != nil {
 		return nil, err
 	}
-	return &repository{client: &http.Client{Transport: authorized}, url: fmt.Sprintf("%s://%s/v2/%s/", a.scheme, a.registry.RegistryStr(), path)}, nil
+	url := fmt.Sprintf("%s://%s/v2/%s/", a.scheme, a.registry.RegistryStr(), path)
+	return &repository{client: &http.Client{Transport: authorized}, url: url, credential: credential, quota: a.quota}, nil
 }
 
-// request returns at most limit bytes. It fails with a *transport.Error for any status but 200.
-func (r *repository) request(ctx context.Context, method, path string, limit int64) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, method, r.url+path, nil)
+// send returns the headers and at most limit bytes. With a limit of 0, it reads no body. It fails with a
+// *transport.Error for any status but 200.
+func (r *repository) send(ctx context.Context, method, url string, limit int64) (http.Header, []byte, error) {
+	request, err := http.NewRequestWithContext(ctx, method, url, nil)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	request.Header.Set("Accept", string(manifestTypes))
 	response, err := r.client.Do(request)
 	if err != nil {
-		return nil, errors.Unwrap(err) // The *url.Error names a redirect's URL, which may contain a credential.
+		return nil, nil, errors.Unwrap(err) // The *url.Error names a redirect's URL, which may contain a credential.
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return nil, &transport.Error{StatusCode: response.StatusCode}
+		return nil, nil, &transport.Error{StatusCode: response.StatusCode}
+	}
+	if limit == 0 {
+		return response.Header, nil, nil
 	}
 	body, err := io.ReadAll(io.LimitReader(response.Body, limit+1))
 	if int64(len(body)) > limit {
-		return nil, fmt.Errorf("%s is larger than %d bytes", path, limit)
+		return nil, nil, fmt.Errorf("%s is larger than %d bytes", request.URL.Path, limit)
+	}
+	return response.Header, body, err
+}
+
+func (r *repository) request(ctx context.Context, method, path string, limit int64) ([]byte, error) {
+	_, body, err := r.send(ctx, method, r.url+path, limit)
+	return body, err
+}
+
+// manifestBody uses GET only for a manifest that the agent has not read before, or that HEAD does not identify.
+func (r *repository) manifestBody(ctx context.Context, identifier string) ([]byte, error) {
+	header, _, err := r.send(ctx, http.MethodHead, r.url+"manifests/"+identifier, 0)
+	if _, answered := errors.AsType[*transport.Error](err); err != nil && !answered {
+		return nil, err
+	}
+	if body, cached := r.quota.manifests.Get(header.Get("Docker-Content-Digest")); cached {
+		return body.([]byte), nil
+	}
+	body, err := r.request(ctx, http.MethodGet, "manifests/"+identifier, maxManifestBytes)
+	if err == nil && len(body) <= maxCachedBytes {
+		r.quota.manifests.Add(digestOf(body), body, manifestTTL)
 	}
 	return body, err
 }
+
+func digestOf(body []byte) string { return fmt.Sprintf("sha256:%x", sha256.Sum256(body)) }
 
 // manifest is an image manifest or an index.
 type manifest struct {
@@ -115,11 +152,11 @@ type manifest struct {
 
 // manifest reads a manifest by tag or digest, and computes its digest from the content.
 func (r *repository) manifest(ctx context.Context, identifier string) (manifest, error) {
-	body, err := r.request(ctx, http.MethodGet, "manifests/"+identifier, maxManifestBytes)
+	body, err := r.manifestBody(ctx, identifier)
 	if err != nil {
 		return manifest{}, describeMissing(err, "manifest "+identifier)
 	}
-	m := manifest{digest: fmt.Sprintf("sha256:%x", sha256.Sum256(body))}
+	m := manifest{digest: digestOf(body)}
 	if strings.Contains(identifier, ":") && identifier != m.digest {
 		return manifest{}, missingError("the registry's manifest " + identifier + " is corrupt. Push the image again")
 	}

@@ -61,11 +61,11 @@ func TestTheContentOfEachPlatformIsChecked(t *testing.T) {
 		{"all", "s390x", "", "additionalHosts"},
 		{"all", "s390x", store.Listener.Addr().String(), "<nil>"},
 	} {
-		hosts, err := newAllowlist(v1alpha1.ImageRegistry{Host: host, CABundle: string(ca), AdditionalHosts: []string{c.additionalHost}})
+		hosts, err := newAllowlist(v1alpha1.ImageRegistry{Host: host, CABundle: string(ca), AdditionalHosts: []string{c.additionalHost}}, newQuota())
 		if err != nil {
 			t.Fatal(err)
 		}
-		repo, m, err := findImage(t.Context(), hosts, host+"/app:"+c.tag, secrets)
+		repo, m, err := findImage(t.Context(), hosts, "", host+"/app:"+c.tag, secrets)
 		if err == nil {
 			err = repo.checkContent(t.Context(), m, []string{"linux/" + c.arch})
 		}

@@ -137,7 +137,11 @@ func (c *controller) reconcile(ctx context.Context, key types.NamespacedName) er
 	if inv.admitted.ResourceVersion == "" && client.IgnoreAlreadyExists(c.recordAdmitted(ctx, key)) == nil {
 		return nil
 	}
-	observed := observer{c.Config, p, namespace, gate}.observeAll(ctx, inv.tracked(gate.Policies))
+	regionOf := map[string]string{}
+	for _, cluster := range c.Catalog.Clusters() {
+		regionOf[cluster.Spec.Center] = cluster.Spec.Region
+	}
+	observed := observer{c.Config, p, namespace, gate, regionOf}.observeAll(ctx, inv.tracked(gate.Policies))
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		latest := c.Catalog.Placement(key)
 		if ctx.Err() != nil || latest == nil || latest.UID != p.UID {

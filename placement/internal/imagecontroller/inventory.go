@@ -38,8 +38,9 @@ type image struct {
 }
 
 type use struct {
-	cluster  placement.Cluster
-	workload images.Workload
+	cluster     placement.Cluster
+	workload    images.Workload
+	pullsAlways bool
 }
 
 // inventory lists a Placement's images as each target would receive them.
@@ -132,7 +133,7 @@ func (inv *inventory) addContent(content *catalog.Content, n need) {
 			inv.incomplete = inv.incomplete || r.failed && n == current
 		}
 		for _, c := range containers {
-			inv.add(c.image, n, use{cluster, c.workload})
+			inv.add(c.image, n, use{cluster, c.workload, c.pullsAlways})
 		}
 	}
 }
@@ -183,7 +184,7 @@ func (inv *inventory) add(reference string, n need, u use) {
 		i, inv.images = len(inv.images), append(inv.images, &image{reference: reference, need: n})
 	}
 	same := func(other use) bool {
-		return other.cluster.Name == u.cluster.Name && reflect.DeepEqual(other.workload, u.workload)
+		return other.cluster.Name == u.cluster.Name && other.pullsAlways == u.pullsAlways && reflect.DeepEqual(other.workload, u.workload)
 	}
 	if img := inv.images[i]; img.need == n && !slices.ContainsFunc(img.uses, same) {
 		img.uses = append(img.uses, u)

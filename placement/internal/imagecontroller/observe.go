@@ -30,6 +30,8 @@ type observer struct {
 	p         *v1alpha1.Placement
 	namespace *corev1.Namespace
 	gate      images.Gate
+	// regionOf has the region of each center.
+	regionOf map[string]string
 }
 
 func (o observer) observeAll(ctx context.Context, all []*image) map[string]observation {
@@ -62,7 +64,11 @@ func (o observer) observe(ctx context.Context, img *image) (result observation) 
 	for _, r := range responses {
 		result.digest = cmp.Or(result.digest, r.Digest)
 	}
-	result.targets = groupTargets(img.uses, responses, result.digest)
+	var results []clusterResult
+	for i, u := range img.uses {
+		results = append(results, o.afterOutage(request.Image, u, responses[i]))
+	}
+	result.targets = groupTargets(img.uses, results, result.digest)
 	// An approval pins one digest in all clusters, so a stale mirror must not choose it.
 	ambiguous := slices.ContainsFunc(responses, func(r images.Response) bool { return r.Digest != "" && r.Digest != result.digest })
 	if ambiguous && !strings.Contains(request.Image, "@") {
@@ -124,7 +130,11 @@ func (o observer) ask(ctx context.Context, u use, request images.Request) images
 	if u.cluster.Lease != placement.LeaseHeld {
 		return images.Response{State: v1alpha1.ImageUnknown, Message: "the agent is disconnected. See `tripodctl clusters`"}
 	}
-	request.Namespace, request.NamespaceUID, request.Workload, request.Registry = o.namespace.Name, o.namespace.UID, u.workload, mirrorFor(registry, u.cluster)
+	mirror := mirrorFor(registry, u.cluster)
+	request.Namespace, request.NamespaceUID, request.Workload, request.Registry = o.namespace.Name, o.namespace.UID, u.workload, registry
+	if request.Registry.Mirrors = nil; mirror != nil {
+		request.Registry.Host, request.RepositoryPrefix = mirror.Host, mirror.Path
+	}
 	if _, scheduled := v1alpha1.ShareOf(o.p.Status.Decisions, u.cluster.Name); !scheduled && len(u.workload.PlacedSecrets) > 0 {
 		return o.askSpare(ctx, u.cluster.Name, request)
 	}
@@ -154,13 +164,12 @@ func (o observer) send(ctx context.Context, cluster string, request images.Reque
 	return response
 }
 
-func mirrorFor(registry v1alpha1.ImageRegistry, cluster placement.Cluster) v1alpha1.ImageRegistry {
+// mirrorFor returns nil if the cluster pulls from the registry itself.
+func mirrorFor(registry v1alpha1.ImageRegistry, cluster placement.Cluster) *v1alpha1.ImageMirror {
 	for _, mirror := range registry.Mirrors {
 		if selected, err := placement.Selects(mirror.Clusters, cluster); err == nil && selected {
-			registry.Host = mirror.Host
-			break
+			return &mirror
 		}
 	}
-	registry.Mirrors = nil
-	return registry
+	return nil
 }

@@ -44,7 +44,8 @@ func TestASpareClusterReceivesOnlyThePullSecretsThatItNeeds(t *testing.T) {
 		{"spare", "private", v1alpha1.WhenLostKeep, false, v1alpha1.ImageNotChecked},
 	} {
 		o.p.Spec.WhenLost = test.whenLost
-		u := use{placement.Cluster{Name: test.cluster, Lease: placement.LeaseHeld}, images.Workload{PlacedSecrets: map[string]map[string][]byte{"pull": {}}}}
+		u := use{cluster: placement.Cluster{Name: test.cluster, Lease: placement.LeaseHeld}}
+		u.workload.PlacedSecrets = map[string]map[string][]byte{"pull": {}}
 		response := o.ask(t.Context(), u, images.Request{Image: "a.test/" + test.image})
 		if got := received.Swap(false); got != test.receives || response.State != test.want {
 			t.Errorf("%+v: the agent received the Secret: %t, and the result is %+v", test, got, response)

@@ -15,8 +15,9 @@ import (
 )
 
 type container struct {
-	image    string
-	workload images.Workload
+	image       string
+	workload    images.Workload
+	pullsAlways bool
 }
 
 // renderer finds the containers that one cluster would receive.
@@ -39,7 +40,7 @@ func (r *renderer) containers() (all []container) {
 			continue
 		}
 		for _, field := range images.Fields(r.manifest(id)) {
-			all = append(all, container{field.Image, r.workload(id.Namespace, decode[corev1.PodSpec](field.PodSpec))})
+			all = append(all, container{field.Image, r.workload(id.Namespace, decode[corev1.PodSpec](field.PodSpec)), field.PullsAlways()})
 		}
 	}
 	return all

@@ -17,8 +17,8 @@ import (
 
 // worstFirst orders the states.
 var worstFirst = []v1alpha1.ImageState{
-	v1alpha1.ImageMissing, v1alpha1.ImageUnknown, v1alpha1.ImageDiffers, v1alpha1.ImageNotChecked, v1alpha1.ImagePulling, v1alpha1.ImageAvailable,
-	v1alpha1.ImagePulled,
+	v1alpha1.ImageMissing, v1alpha1.ImageAtRisk, v1alpha1.ImageUnknown, v1alpha1.ImageDiffers, v1alpha1.ImageNotChecked, v1alpha1.ImagePulling,
+	v1alpha1.ImageAvailable, v1alpha1.ImagePulled,
 }
 
 // observation is the result of one check of an image.
@@ -109,13 +109,14 @@ func applyObservation(s v1alpha1.PlacementImage, required images.Requirements, o
 }
 
 // groupTargets gives each cluster the worst state of its workloads. responses has one element for each use.
-func groupTargets(uses []use, responses []images.Response, digest string) (groups []v1alpha1.ImageTargets) {
-	worst := map[string]images.Response{}
+func groupTargets(uses []use, responses []clusterResult, digest string) (groups []v1alpha1.ImageTargets) {
+	worst, unlocated := map[string]clusterResult{}, map[string]bool{}
 	for i, r := range responses {
-		if r.Digest != "" && r.Digest != digest && r.State != v1alpha1.ImageMissing {
+		if r.Digest != "" && r.Digest != digest && r.State != v1alpha1.ImageMissing && r.State != v1alpha1.ImageAtRisk {
 			r.State, r.Message = v1alpha1.ImageDiffers, fmt.Sprintf("the tag has digest %s here, but %s in another cluster. Replicate the image again", r.Digest, digest)
 		}
 		cluster := uses[i].cluster.Name
+		unlocated[cluster] = unlocated[cluster] || r.unlocated
 		if other, known := worst[cluster]; !known || slices.Index(worstFirst, r.State) < slices.Index(worstFirst, other.State) {
 			worst[cluster] = r
 		}
@@ -123,7 +124,8 @@ func groupTargets(uses []use, responses []images.Response, digest string) (group
 	for _, state := range worstFirst {
 		clusters := slices.DeleteFunc(slices.Sorted(maps.Keys(worst)), func(cluster string) bool { return worst[cluster].State != state })
 		if len(clusters) > 0 {
-			groups = append(groups, v1alpha1.ImageTargets{State: state, Clusters: clusters, Message: stableMessage(worst[clusters[0]].Message)})
+			groups = append(groups, v1alpha1.ImageTargets{State: state, Clusters: clusters, Message: stableMessage(worst[clusters[0]].Message),
+				Unlocated: slices.DeleteFunc(slices.Clone(clusters), func(cluster string) bool { return !unlocated[cluster] })})
 		}
 	}
 	return groups

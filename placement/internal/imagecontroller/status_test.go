@@ -50,11 +50,15 @@ func TestAClusterHasTheWorstStateOfItsWorkloads(t *testing.T) {
 	for _, name := range []string{"a", "a", "b", "c"} {
 		uses = append(uses, use{cluster: placement.Cluster{Name: name}})
 	}
-	groups := groupTargets(uses, []images.Response{
-		{State: v1alpha1.ImageUnknown, Message: "read tcp 192.0.2.1:40000->192.0.2.2:443"}, {State: v1alpha1.ImageAvailable, Digest: "1"},
-		{State: v1alpha1.ImageAvailable, Digest: "1"}, {State: v1alpha1.ImageAvailable, Digest: "2"},
+	result := func(state v1alpha1.ImageState, digest, message string) clusterResult {
+		return clusterResult{Response: images.Response{State: state, Digest: digest, Message: message}, unlocated: digest == "2"}
+	}
+	groups := groupTargets(uses, []clusterResult{
+		result(v1alpha1.ImageUnknown, "", "read tcp 192.0.2.1:40000->192.0.2.2:443"), result(v1alpha1.ImageAvailable, "1", ""),
+		result(v1alpha1.ImageAvailable, "1", ""), result(v1alpha1.ImageAvailable, "2", ""),
 	}, "1")
-	const want = "[{Unknown [a] read tcp 192.0.2.2:443} {Differs [c] the tag has digest 2 here, but 1 in another cluster. Replicate the image again} {Available [b] }]"
+	const want = "[{Unknown [a] [] read tcp 192.0.2.2:443} {Differs [c] [c] the tag has digest 2 here, but 1 in another cluster. Replicate the image again} " +
+		"{Available [b] [] }]"
 	if got := fmt.Sprint(groups); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

@@ -673,9 +673,11 @@ type GuardStatus struct {
 	// archiver is absent from a guard whose binary cannot run as the archiver.
 	Archiver *ArchiverReport `protobuf:"bytes,92,opt,name=archiver,proto3" json:"archiver,omitempty"`
 	// staging is absent from a guard that cannot replace its data with a restored database.
-	Staging       *RestoreStaging `protobuf:"bytes,93,opt,name=staging,proto3" json:"staging,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Staging *RestoreStaging `protobuf:"bytes,93,opt,name=staging,proto3" json:"staging,omitempty"`
+	// client_addresses are up to 64 IP addresses that were connected to the database within the last 15 seconds.
+	ClientAddresses []string `protobuf:"bytes,94,rep,name=client_addresses,json=clientAddresses,proto3" json:"client_addresses,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *GuardStatus) Reset() {
@@ -1005,6 +1007,13 @@ func (x *GuardStatus) GetArchiver() *ArchiverReport {
 func (x *GuardStatus) GetStaging() *RestoreStaging {
 	if x != nil {
 		return x.Staging
+	}
+	return nil
+}
+
+func (x *GuardStatus) GetClientAddresses() []string {
+	if x != nil {
+		return x.ClientAddresses
 	}
 	return nil
 }
@@ -3208,7 +3217,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12.\n" +
 	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\x12)\n" +
-	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\xd4\r\n" +
+	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\xff\r\n" +
 	"\vGuardStatus\x121\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x1d.tripod.agent.v1.DatabaseModeR\x04mode\x12\x16\n" +
 	"\x06formed\x18\x02 \x01(\bR\x06formed\x12\x12\n" +
@@ -3257,7 +3266,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\vcertificate\x18Z \x01(\v2\".tripod.agent.v1.ServerCertificateR\vcertificate\x12\x17\n" +
 	"\apeer_ca\x18[ \x01(\tR\x06peerCa\x12;\n" +
 	"\barchiver\x18\\ \x01(\v2\x1f.tripod.agent.v1.ArchiverReportR\barchiver\x129\n" +
-	"\astaging\x18] \x01(\v2\x1f.tripod.agent.v1.RestoreStagingR\astaging\x1a:\n" +
+	"\astaging\x18] \x01(\v2\x1f.tripod.agent.v1.RestoreStagingR\astaging\x12)\n" +
+	"\x10client_addresses\x18^ \x03(\tR\x0fclientAddresses\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8b\x01\n" +

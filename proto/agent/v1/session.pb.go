@@ -2374,9 +2374,11 @@ type DatasetObservation struct {
 	// staging is GuardStatus.staging.
 	Staging *RestoreStaging `protobuf:"bytes,92,opt,name=staging,proto3" json:"staging,omitempty"`
 	// suspensions is that of DatabaseHealth.
-	Suspensions   int32 `protobuf:"varint,93,opt,name=suspensions,proto3" json:"suspensions,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Suspensions int32 `protobuf:"varint,93,opt,name=suspensions,proto3" json:"suspensions,omitempty"`
+	// client_addresses are up to 64 IP addresses that were connected to the database within the last 15 seconds.
+	ClientAddresses []string `protobuf:"bytes,94,rep,name=client_addresses,json=clientAddresses,proto3" json:"client_addresses,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *DatasetObservation) Reset() {
@@ -2750,6 +2752,13 @@ func (x *DatasetObservation) GetSuspensions() int32 {
 		return x.Suspensions
 	}
 	return 0
+}
+
+func (x *DatasetObservation) GetClientAddresses() []string {
+	if x != nil {
+		return x.ClientAddresses
+	}
+	return nil
 }
 
 // CopyFault says why a database does not work.
@@ -5024,7 +5033,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05early\x18\x02 \x01(\x03R\x05early\x12\x1b\n" +
 	"\tlast_unix\x18\x03 \x01(\x03R\blastUnix\x12\x18\n" +
 	"\alowered\x18\x04 \x03(\tR\alowered\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xe7\x0f\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x92\x10\n" +
 	"\x12DatasetObservation\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.tripod.agent.v1.RoleR\x04role\x12\x14\n" +
@@ -5081,7 +5090,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\vcertificate\x18Z \x01(\v2\".tripod.agent.v1.ServerCertificateR\vcertificate\x12;\n" +
 	"\barchiver\x18[ \x01(\v2\x1f.tripod.agent.v1.ArchiverReportR\barchiver\x129\n" +
 	"\astaging\x18\\ \x01(\v2\x1f.tripod.agent.v1.RestoreStagingR\astaging\x12 \n" +
-	"\vsuspensions\x18] \x01(\x05R\vsuspensions\x1a=\n" +
+	"\vsuspensions\x18] \x01(\x05R\vsuspensions\x12)\n" +
+	"\x10client_addresses\x18^ \x03(\tR\x0fclientAddresses\x1a=\n" +
 	"\x0fSendMillisEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a?\n" +

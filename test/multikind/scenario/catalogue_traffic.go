@@ -20,5 +20,17 @@ func gatewayRoutes() []Scenario {
 				{"An agent and a gateway restart while the hub hangs", "The last route stays in effect."},
 			},
 			Proofs: []Proof{sometimes("TestS106RoutesSurviveACenterAndTheHub")}},
+		{ID: "S220", Disaster: "A center loses power, and the survivors receive [twice their capacity](overload.md)",
+			Passes: "Each request succeeds or is refused at once. A path is shed and a less important application stops, until the center returns.",
+			variants: []variant{
+				{"A release runs while the gateways refuse requests", "It succeeds."},
+			},
+			Proofs: []Proof{sometimes("TestS220TheSurvivorsCarryTheLoad")}},
+		{ID: "S221", Disaster: "MariaDB and MySQL fail over while go-mysql reads their [change feed](change-feeds.md) from one address",
+			Passes: "The consumer gets every acknowledged transfer, and none that a failover has discarded.",
+			variants: []variant{
+				{"An operator accepts a loss", "The consumer gets an error until the operator resumes the feed."},
+			},
+			Proofs: []Proof{sometimes("TestS221AMariaDBChangeFeedSurvivesFailovers"), sometimes("TestS221AMySQLChangeFeedSurvivesFailovers")}},
 	}
 }

@@ -103,18 +103,19 @@ func (f *Fleet) allowInspection(t *testing.T, network netip.Prefix) {
 	must(t)(f.Kubectl(t.Context(), strings.NewReader(policy), "--context", "hub", "apply", "-f", "-"))
 }
 
+func (f *Fleet) nftOn(t *testing.T, node, script string) {
+	command, err := f.Lab.Command(context.WithoutCancel(t.Context()), node, "nft", "-f", "-")
+	noError(t, err)
+	command.Stdin = strings.NewReader(script)
+	if out, err := command.CombinedOutput(); err != nil {
+		t.Errorf("nft on %s: %v: %s", node, err, out)
+	}
+}
+
 // dropPodTraffic drops the matching packets that a center's node forwards, until repair is called or the test ends.
 func (f *Fleet) dropPodTraffic(t *testing.T, center, match string) (repair func()) {
-	nft := func(script string) {
-		command, err := f.Lab.Command(context.WithoutCancel(t.Context()), center, "nft", "-f", "-")
-		noError(t, err)
-		command.Stdin = strings.NewReader(script)
-		if out, err := command.CombinedOutput(); err != nil {
-			t.Errorf("nft in %s: %v: %s", center, err, out)
-		}
-	}
-	nft("table ip firewall {\nchain forward {\ntype filter hook forward priority 0; policy accept;\n" + match + " drop\n}\n}\n")
-	repair = sync.OnceFunc(func() { nft("delete table ip firewall\n") })
+	f.nftOn(t, center, "table ip firewall {\nchain forward {\ntype filter hook forward priority 0; policy accept;\n"+match+" drop\n}\n}\n")
+	repair = sync.OnceFunc(func() { f.nftOn(t, center, "delete table ip firewall\n") })
 	t.Cleanup(repair)
 	return repair
 }

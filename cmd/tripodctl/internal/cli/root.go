@@ -81,6 +81,7 @@ func addCommands(root *cobra.Command, conn *hubconn.Connection, version string) 
 	group("status", "Status Commands:",
 		apps.NewCommand(conn), clusters.NewCommand(conn), clusters.NewCapacityCommand(conn), apps.NewPreflightCommand(conn), apps.NewPlansCommand(conn),
 		apps.NewInspectionCommand(conn),
+		apps.NewDependenciesCommand(conn),
 		views.NewListCommand(conn), views.NewSearchCommand(conn), login.NewConsoleCommand(conn))
 	group("recovery", "Failover and Maintenance Commands:",
 		runs.NewSwitchoverCommand(conn), runs.NewFailoverCommand(conn), runs.NewFailbackCommand(conn), runs.NewDrillCommand(conn),

@@ -45,6 +45,8 @@ func unusedFields(driver string, g *v1alpha1.GlobalService) []string {
 		return []string{"spec.clusterServices has no effect unless the traffic driver \"Service\" is enabled: add Service to spec.drivers"}
 	case driver == v1alpha1.TrafficService && g.Spec.Proxy != nil:
 		return []string{"spec.proxy has no effect unless the traffic driver \"Service\" is enabled: add Service to spec.drivers, or remove spec.proxy"}
+	case driver == v1alpha1.TrafficService && g.Spec.ChangeFeed != nil:
+		return []string{"spec.changeFeed needs the traffic driver \"Service\": set spec.drivers to [Service]"}
 	case driver == v1alpha1.TrafficGateway && g.Spec.HTTP != nil && !g.HasDriver(v1alpha1.TrafficIstio):
 		return []string{"spec.http has no effect unless an HTTP traffic driver is enabled: add Gateway or Istio to spec.drivers"}
 	}
@@ -62,6 +64,11 @@ func validateServices(g *v1alpha1.GlobalService) (faults []string) {
 	}
 	if g.Spec.Mode == v1alpha1.Nearest && g.Spec.Proxy != nil {
 		faults = append(faults, "spec.proxy follows a single primary, so it requires spec.mode ActiveOnly. Change the mode, or remove spec.proxy")
+	}
+	reads := slices.ContainsFunc(g.Spec.ClusterServices, func(s v1alpha1.ClusterService) bool { return s.Role == v1alpha1.ServiceRead })
+	if g.Spec.ChangeFeed != nil && (g.Spec.Proxy == nil || g.Pooler() != nil || len(g.Spec.Drivers) > 1 || reads) {
+		faults = append(faults, "every connection of a change feed must pass through a proxy, which closes it when the source changes. "+
+			"Set spec.proxy without a pooler, set spec.drivers to [Service], and give no Service the role Read")
 	}
 	for _, e := range g.Spec.Endpoints {
 		if _, err := netip.ParseAddr(e.Address); err != nil || e.Port == 0 {

@@ -7,6 +7,8 @@ await play(async () => {
   await user.sees("Inspection is disabled.");
   await ask("create the policy");
   await user.sees("cluster-2");
+  await user.sees("cards.example.test");
+  await user.sees("spec.inspection.dependencies");
   await user.inspect("inspection");
   await user.link("default/web").click();
   await user.heading("Inspection").waitFor();

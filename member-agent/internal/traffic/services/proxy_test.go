@@ -155,6 +155,27 @@ func (r *proxyRig) setReady(pod *corev1.Pod, ready corev1.ConditionStatus) {
 
 var proxyKey = client.ObjectKey{Name: reconcile.ObjectName("db", "proxy")}
 
+func TestAChangeFeedNeedsAProxyAndALease(t *testing.T) {
+	r, ctx := newProxyRig(t), t.Context()
+	r.route.Spec.ChangeFeed, r.route.Spec.ClusterServices = &v1alpha1.ChangeFeed{}, []v1alpha1.ClusterService{{Name: "feed", Port: 5432}}
+	for _, leased := range []bool{true, false} {
+		hubprocess.Eventually(t, 30*time.Second, fmt.Sprint("the proxy has a target: ", leased), func(ctx context.Context) error {
+			pass, config := r.cluster.NewPass(r.route), corev1.ConfigMap{}
+			pass.HubCurrent = leased
+			pending := r.driver.Apply(ctx, pass)
+			if err := r.Get(ctx, proxyKey, &config); err != nil || strings.Contains(config.Data["targets"], "192.0.2.1") != leased {
+				return fmt.Errorf("it has %q: %w", config.Data["targets"], errors.Join(err, pending))
+			}
+			return nil
+		})
+		var list discoveryv1.EndpointSliceList
+		r.must(r.List(ctx, &list))
+		if slices.ContainsFunc(list.Items, func(s discoveryv1.EndpointSlice) bool { return len(s.Endpoints) > 0 }) {
+			t.Errorf("the Service bypasses the proxy, which has no pod: %+v", list.Items)
+		}
+	}
+}
+
 func TestServicesUseTheProxyOnlyWhileItIsReady(t *testing.T) {
 	r, ctx := newProxyRig(t), t.Context()
 	direct := strings.Repeat("map[] false 192.0.2.1:30001;", 4)

@@ -52,7 +52,9 @@ func (d Driver) Apply(ctx context.Context, p *reconcile.Pass) error {
 	var failed, pending error
 	for _, spec := range p.Service.Spec.ClusterServices {
 		addresses := destinations[cmp.Or(spec.Role, v1alpha1.ServicePrimary)]
-		if len(addresses) == 0 {
+		if p.Service.Spec.ChangeFeed != nil && !via.Ready() { // Nothing would close a direct connection when the source changes.
+			addresses, pending = nil, reconcile.Pending("NoDestination", "Service %s has no endpoints, because a change feed needs a ready proxy", spec.Name)
+		} else if len(addresses) == 0 {
 			pending = reconcile.Pending("NoDestination", "Service %s has no endpoints, because the application has no ready primary at a known address", spec.Name)
 		}
 		if slices.Contains(local.services, spec.Name) {
@@ -74,6 +76,9 @@ func (Driver) Remove(ctx context.Context, p *reconcile.Pass) error { return rele
 
 // chooseDestinations returns the addresses for each role, and reports the targets that the Services use.
 func chooseDestinations(p *reconcile.Pass, local backend) proxy.Targets {
+	if p.Service.Spec.ChangeFeed != nil && !p.HubCurrent { // The hub may have changed the source, or stopped the feed.
+		return proxy.Targets{v1alpha1.ServicePrimary: nil}
+	}
 	view := targets.View{Service: p.Service, Cluster: p.Cluster.Name, BackendReady: p.Status.BackendReady}
 	destinations := proxy.Targets{v1alpha1.ServicePrimary: addressesOf(p, view.Default(), local)}
 	for _, spec := range p.Service.Spec.ClusterServices {

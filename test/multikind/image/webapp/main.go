@@ -70,6 +70,12 @@ func serve() error {
 	s := &server{}
 	s.broken.Store(os.Getenv("VERSION") == "bad")
 	http.HandleFunc("/", s.answer)
+	workers := make(chan struct{}, 8)
+	http.HandleFunc("/work", func(w http.ResponseWriter, r *http.Request) { // Like a thread pool, it also serves clients that have left.
+		workers <- struct{}{}
+		defer func() { <-workers }()
+		s.answer(w, r)
+	})
 	http.HandleFunc("/check", s.check)
 	http.HandleFunc("/metrics", s.metrics)
 	http.HandleFunc("/readyz", func(http.ResponseWriter, *http.Request) {})

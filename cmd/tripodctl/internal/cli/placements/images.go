@@ -78,7 +78,7 @@ func printImages(w io.Writer, format string, placements []v1alpha1.Placement) (e
 
 func (i placedImage) needsAttention() bool {
 	unavailable := slices.ContainsFunc(i.Targets, func(t v1alpha1.ImageTargets) bool {
-		return t.State == v1alpha1.ImageMissing || t.State == v1alpha1.ImageDiffers || t.State == v1alpha1.ImageUnknown
+		return slices.Contains([]v1alpha1.ImageState{v1alpha1.ImageMissing, v1alpha1.ImageAtRisk, v1alpha1.ImageDiffers, v1alpha1.ImageUnknown}, t.State)
 	})
 	return i.Usage == v1alpha1.ImageCurrent && (unavailable || i.Trust != "" && i.Trust != v1alpha1.ImageVerified)
 }

@@ -110,7 +110,8 @@ export function placementHealth(placement: Placement): Health {
   if (unscheduled) return { tone: "bad", label: t("Unschedulable", "无法调度"), message: unscheduled.message };
   if (down) return { tone: "bad", label: healthName("Unavailable"), message: down.message };
   const reduced = condition(placement, "Reduced");
-  if (reduced?.status === "True") return { tone: "warn", label: t("Reduced while a center is lost", "数据中心失联期间已缩减"), message: reduced.message };
+  if (reduced?.status === "True")
+    return { tone: "warn", label: t("Reduced while a center is lost", "数据中心失联期间已缩减"), message: reduced.message };
   const available = condition(placement, "Available");
   if (available?.status === "Unknown") return problemHealth({ ...available, state: "Unknown", kind: "Placement", name: placement.metadata.name });
   const stalled = condition(placement, "Stalled");

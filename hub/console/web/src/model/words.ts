@@ -113,6 +113,7 @@ export const checkName = dictionary({
   HubOutage: ["Writes without the hub", "无 Hub 时的写入"],
   TargetReachable: ["Target connectivity", "目标连通性"],
   Inspection: ["Inspection", "巡检"],
+  Dependency: ["Observed dependency", "观测到的依赖"],
   SyncSet: ["Sync set", "副本完整性"],
   ReplicationLag: ["Replication", "复制状态"],
   ReplicasEqual: ["Table contents", "表内容一致性"],

@@ -1,5 +1,6 @@
 import type { Application, Dataset, RecoveryRun } from "api-types";
 import { useState } from "preact/hooks";
+import { keyOf } from "../hub/collection";
 import { applications, backupPolicies, fleet, runs, services } from "../hub/fleet";
 import { may, mayApprove, mayEdit, mayMove } from "../hub/permissions";
 import { request, tripod } from "../hub/request";
@@ -8,6 +9,7 @@ import { condition, commitsAlone, copiesOf, holdsNoCopies, movesByRestore, probl
 import { rpoOf, rtoOf, secondsOf } from "../model/measured";
 import { applicationOf, groupBy, newestFirst, type ApplicationRow } from "../model/survey";
 import { modeText, phaseName, protectionText, runTitle } from "../model/words";
+import { Dependencies } from "../parts/dependencies";
 import { Readiness } from "../parts/checks";
 import { Dialog } from "../parts/form";
 import { Card, Facts, Figure, Links, Missing, Page, Table } from "../parts/layout";
@@ -77,6 +79,7 @@ export function ApplicationPage({ name }: { name: string }) {
         <Readiness title={t("Recovery readiness", "现在能否切换？")} of={row.app} />
       </div>
       {row.app.spec.inspection && <InspectionMatrix title={t("Inspection", "巡检")} status={row.app.status?.inspection} />}
+      <Dependencies of={applications.all} focus={keyOf(row.app)} />
       {routes.length > 0 && (
         <Card title={t("Traffic", "流量")}>
           <Table rows={routes} columns={trafficColumns()} />

@@ -5,6 +5,7 @@ import { applications, inspectionPolicies, second } from "../hub/fleet";
 import { may } from "../hub/permissions";
 import { moment, t } from "../language";
 import { outcome, worstFirst, type Health } from "../model/health";
+import { Dependencies } from "../parts/dependencies";
 import { Card, Link, Page, Table, type Column } from "../parts/layout";
 import { Said, State, Waiting } from "../parts/state";
 
@@ -91,6 +92,7 @@ export function Inspection() {
           ]}
         />
       </Card>
+      <Dependencies of={applications.all} />
     </Page>
   );
 }

@@ -11,7 +11,7 @@ function verdictState(verdict: string): Health {
   return { tone: "unknown", label: t("Unknown", "未知") };
 }
 
-type Freed = { pods: number; requests: { cpu?: string | number; memory?: string | number } };
+type Freed = { pods: number; requests: { cpu?: unknown; memory?: unknown } };
 
 function freedText({ pods, requests: { cpu = 0, memory = 0 } }: Freed): string {
   return t(`Pods: ${pods}, CPU: ${cpu}, memory: ${memory}`, `Pod：${pods}，CPU：${cpu}，内存：${memory}`);

@@ -15,6 +15,7 @@ function stateOf(state: string): Health {
     Available: { tone: "good", label: t("Available", "可拉取") },
     Pulled: { tone: "good", label: t("Pulled ahead", "已预拉取") },
     Pulling: { tone: "busy", label: t("Pulling ahead", "预拉取中") },
+    AtRisk: { tone: "bad", label: t("Registry would be lost", "镜像仓库可能随故障丢失") },
     Differs: { tone: "warn", label: t("Digest differs", "摘要不一致") },
     Missing: { tone: "bad", label: t("Missing", "缺失") },
     NotChecked: { tone: "unknown", label: t("Not checked", "未检查") },
