@@ -145,9 +145,13 @@ func (f feedLedger) testChangeFeed(t *testing.T) {
 	consumer, b := f.startConsumer(t, primary), mariadbBusiness(t, f.Fleet, false)
 	for round := range *feedFailovers {
 		f.awaitEvents(t, consumer)
+		noError(t, f.forgetLastFailure(t.Context(), "pay", "ledger-db"))
 		failure := fault.Fault{Kind: fault.Stop, Center: primary, Process: f.flavor}
 		if round%5 == 0 { // Power losses must be a minute apart, or the hub refuses automatic failovers.
 			noError(t, f.AwaitNoLossBeside(t.Context(), primary))
+			// The primary then has commits that the standby lacks, and can still reach the consumer.
+			noError(t, f.LeadFrom(t.Context(), remoteCenter))
+			f.inject(t, fault.Fault{Kind: fault.Cut, Center: primary, Peer: standby})
 			failure = fault.Fault{Kind: fault.PowerOff, Center: primary}
 		}
 		f.inject(t, failure)
