@@ -121,6 +121,9 @@ func (c *checker) lost(s *site, when string) {
 	if len(missing) == 0 {
 		return
 	}
+	if loss := c.unit().dataset.Status.LastLoss; loss == nil || loss.Epoch <= missing[len(missing)-1].epoch {
+		c.violate("feed", "%s at epoch %d lacks acknowledged writes %s, but change feeds continue: the last loss is %v", s.name(), s.db.epoch, when, loss)
+	}
 	shown, approved := c.approved(s.db.epoch)
 	if span, told := newest-missing[0].at, c.told(s.db.epoch); span > told {
 		c.violate("RPO", "%s at epoch %d has not the acknowledged writes of %v %s, and its run reports %v", s.name(), s.db.epoch, span, when, told)
