@@ -141,8 +141,17 @@ func TestS221AMySQLChangeFeedSurvivesFailovers(t *testing.T) {
 func (f feedLedger) testChangeFeed(t *testing.T) {
 	t.Cleanup(func() { discardLab(t) }) // The last step leaves diverged replicas.
 	f.holdFor(t, 1)
+	primary, _, _ := f.pair(t)
+	consumer := f.startConsumer(t, primary)
+	// The subtest ends its clients' audit, which would count the pause before the next step as an outage.
+	if t.Run("lossless", func(t *testing.T) { f.failOverUnder(t, consumer) }) {
+		f.wantALossToStopTheFeed(t, consumer)
+	}
+}
+
+func (f feedLedger) failOverUnder(t *testing.T, consumer *binlogConsumer) {
 	primary, standby, _ := f.pair(t)
-	consumer, b := f.startConsumer(t, primary), mariadbBusiness(t, f.Fleet, false)
+	b := mariadbBusiness(t, f.Fleet, false)
 	for round := range *feedFailovers {
 		f.awaitEvents(t, consumer)
 		noError(t, f.forgetLastFailure(t.Context(), "pay", "ledger-db"))
@@ -161,7 +170,6 @@ func (f feedLedger) testChangeFeed(t *testing.T) {
 	}
 	noError(t, b.Stop())
 	f.compareFeed(t, b, consumer, primary)
-	f.wantALossToStopTheFeed(t, consumer, primary, standby)
 }
 
 func (f feedLedger) compareFeed(t *testing.T, b *Business, consumer *binlogConsumer, primary string) {
@@ -195,7 +203,8 @@ func (f feedLedger) compareFeed(t *testing.T, b *Business, consumer *binlogConsu
 	}
 }
 
-func (f feedLedger) wantALossToStopTheFeed(t *testing.T, consumer *binlogConsumer, primary, standby string) {
+func (f feedLedger) wantALossToStopTheFeed(t *testing.T, consumer *binlogConsumer) {
+	primary, standby, _ := f.pair(t)
 	f.acceptLossIn(t, remoteCenter, standby, primary)
 	awaitReason := func(reason string) {
 		f.inPay(t, "wait", "globalservice/ledger-feed", "--timeout=1m", `--for=jsonpath={.status.conditions[?(@.type=="Ready")].reason}=`+reason)
