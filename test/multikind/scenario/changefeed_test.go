@@ -205,7 +205,7 @@ func (f feedLedger) compareFeed(t *testing.T, b *Business, consumer *binlogConsu
 
 func (f feedLedger) wantALossToStopTheFeed(t *testing.T, consumer *binlogConsumer) {
 	primary, standby, _ := f.pair(t)
-	f.acceptLossIn(t, remoteCenter, standby, primary)
+	f.acceptLossIn(t, remoteCenter, primary, standby)
 	awaitReason := func(reason string) {
 		f.inPay(t, "wait", "globalservice/ledger-feed", "--timeout=1m", `--for=jsonpath={.status.conditions[?(@.type=="Ready")].reason}=`+reason)
 	}
@@ -224,17 +224,18 @@ func (f feedLedger) wantALossToStopTheFeed(t *testing.T, consumer *binlogConsume
 }
 
 // acceptLossIn fails over to target while the guards of the other replicas hang.
-func (f feedLedger) acceptLossIn(t *testing.T, target string, others ...string) {
+func (f feedLedger) acceptLossIn(t *testing.T, target, primary, standby string) {
 	approver := f.people(t, "ann")[0]
-	for _, center := range others {
+	for _, center := range []string{standby, primary} {
 		f.inject(t, fault.Fault{Kind: fault.Stop, Center: center, Process: "guard"})
 	}
 	run := f.order(t, "failover", application, "--to", target)
 	f.comesTo(t, run, v1alpha1.RunAwaitingApproval)
 	must(t)(f.Tripodctl(t.Context(), "approve", run, "--accept-loss", "unknown", "--kubeconfig", approver))
 	f.comesTo(t, run, v1alpha1.RunFencing)
-	for _, center := range others {
-		f.inject(t, fault.Fault{Kind: fault.Cont, Center: center, Process: "guard"})
-	}
+	f.inject(t, fault.Fault{Kind: fault.Cont, Center: primary, Process: "guard"})
 	f.comesTo(t, run, v1alpha1.RunCompleted)
+	// A member of MySQL's quorum that returns before the promotion would make the failover lossless.
+	f.inject(t, fault.Fault{Kind: fault.Cont, Center: standby, Process: "guard"})
+	t.Log(f.inPay(t, "get", "recoveryrun", run, "-o", "jsonpath={.status.loss} {.status.measured.rpo}"))
 }
