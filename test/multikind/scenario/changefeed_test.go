@@ -183,7 +183,7 @@ func (f feedLedger) compareFeed(t *testing.T, b *Business, consumer *binlogConsu
 	records, err := traffic.ReadJournals(b.ledger.Config().Dir)
 	noError(t, err)
 	records = slices.DeleteFunc(records, func(r traffic.Record) bool {
-		return r.Event != traffic.Acknowledged || !strings.Contains(r.ID, t.Name())
+		return r.Event != traffic.Acknowledged || !strings.Contains(r.ID, b.ledger.Config().Run)
 	})
 	events, _ := consumer.state()
 	missing := sets.New[string]()

@@ -79,7 +79,7 @@ func mariadbBusiness(t *testing.T, f *Fleet, cancels bool) *Business {
 	config, err := f.ledgerConfig(t.Context())
 	noError(t, err)
 	config.MariaDB, config.NoCancel, config.Port, config.PoolerPort = true, !cancels, mariadb.Port, ""
-	config.Dir, config.Run = filepath.Join(f.Lab.Folder(""), "journals"), fmt.Sprintf("%s-%d", t.Name(), time.Now().UnixMilli())
+	config.Dir, config.Run = filepath.Join(f.Lab.Folder(""), "journals"), fmt.Sprintf("%s-%d", filepath.Base(t.Name()), time.Now().UnixMilli())
 	b := &Business{fleet: f, ledger: traffic.New(config)}
 	noError(t, f.await(t.Context(), time.Minute, "the ledger is open", func(ctx context.Context) (string, error) { return "", b.ledger.Open(ctx) }))
 	b.Start(t.Context())
