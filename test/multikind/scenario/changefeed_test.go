@@ -210,6 +210,7 @@ func (f feedLedger) wantALossToStopTheFeed(t *testing.T, consumer *binlogConsume
 		f.inPay(t, "wait", "globalservice/ledger-feed", "--timeout=1m", `--for=jsonpath={.status.conditions[?(@.type=="Ready")].reason}=`+reason)
 	}
 	awaitReason(v1alpha1.ReasonFeedStopped)
+	noError(t, f.Repair(t.Context()))
 	f.rejoinsWithApproval(t, standby, 5*time.Minute)
 	b := mariadbBusiness(t, f.Fleet, false)
 	before, _ := consumer.state()
@@ -223,19 +224,17 @@ func (f feedLedger) wantALossToStopTheFeed(t *testing.T, consumer *binlogConsume
 	f.awaitEvents(t, consumer)
 }
 
-// acceptLossIn fails over to target while the guards of the other replicas hang.
+// acceptLossIn fails over to target while the primary's guard hangs. The standby loses power, because a member of
+// MySQL's quorum that answers would make the failover lossless.
 func (f feedLedger) acceptLossIn(t *testing.T, target, primary, standby string) {
 	approver := f.people(t, "ann")[0]
-	for _, center := range []string{standby, primary} {
-		f.inject(t, fault.Fault{Kind: fault.Stop, Center: center, Process: "guard"})
-	}
+	noError(t, f.LeadFrom(t.Context(), target))
+	f.inject(t, fault.Fault{Kind: fault.Stop, Center: primary, Process: "guard"})
+	f.inject(t, fault.Fault{Kind: fault.PowerOff, Center: standby})
 	run := f.order(t, "failover", application, "--to", target)
 	f.comesTo(t, run, v1alpha1.RunAwaitingApproval)
 	must(t)(f.Tripodctl(t.Context(), "approve", run, "--accept-loss", "unknown", "--kubeconfig", approver))
 	f.comesTo(t, run, v1alpha1.RunFencing)
 	f.inject(t, fault.Fault{Kind: fault.Cont, Center: primary, Process: "guard"})
 	f.comesTo(t, run, v1alpha1.RunCompleted)
-	// A member of MySQL's quorum that returns before the promotion would make the failover lossless.
-	f.inject(t, fault.Fault{Kind: fault.Cont, Center: standby, Process: "guard"})
-	t.Log(f.inPay(t, "get", "recoveryrun", run, "-o", "jsonpath={.status.loss} {.status.measured.rpo}"))
 }
