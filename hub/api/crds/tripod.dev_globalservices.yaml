@@ -359,10 +359,6 @@ spec:
                 - backend
                 - gateway
                 type: object
-                x-kubernetes-validations:
-                - message: a route with shedWhenCenterLost can have at most 11 rules
-                  rule: '!has(self.shedWhenCenterLost) || !has(self.rules) || size(self.rules)
-                    <= 11'
               maxAddresses:
                 description: |-
                   MaxAddresses limits the number of addresses in a DNS answer. They are chosen by weight. By default an answer

@@ -64,8 +64,6 @@ const (
 )
 
 // HTTPRouting says how each cluster's gateway routes the requests for a host.
-//
-// +kubebuilder:validation:XValidation:rule="!has(self.shedWhenCenterLost) || !has(self.rules) || size(self.rules) <= 11",message="a route with shedWhenCenterLost can have at most 11 rules"
 type HTTPRouting struct {
 	// Protocol is HTTP, which includes HTTP/2 and WebSocket, or GRPC.
 	// +kubebuilder:default=HTTP

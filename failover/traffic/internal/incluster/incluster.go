@@ -90,6 +90,9 @@ func validateHTTP(driver string, g *v1alpha1.GlobalService) (faults []string) {
 	if limits := g.Spec.HTTP.Limits; driver == v1alpha1.TrafficIstio && limits != nil && limits.RequestsPerSecondPerPod > 0 {
 		faults = append(faults, "spec.http.limits.requestsPerSecondPerPod is set, but Istio's routing API has no rate limits. Use concurrentRequestsPerPod")
 	}
+	if len(g.Spec.HTTP.ShedWhenCenterLost) > 0 && len(g.Spec.HTTP.Rules) > 11 { // Shedding takes one of an HTTPRoute's 16 rules.
+		faults = append(faults, "a route with spec.http.shedWhenCenterLost can have at most 11 rules. Remove an entry from spec.http.rules")
+	}
 	for _, rule := range g.Spec.HTTP.Rules {
 		for _, cluster := range rule.Clusters {
 			if !slices.ContainsFunc(g.Spec.Endpoints, func(e v1alpha1.ServiceEndpoint) bool { return e.Cluster == cluster }) {
