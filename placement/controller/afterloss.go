@@ -20,9 +20,8 @@ import (
 // AfterLoss implements component.Forecaster. It schedules and renders a Placement as if some clusters were lost, and commits nothing.
 func (c *Controller) AfterLoss(p *v1alpha1.Placement, lost sets.Set[string]) map[string]component.Forecast {
 	moves := p.Spec.WhenLost == v1alpha1.WhenLostMove
-	clusters := c.clustersWithout(lost)
 	reduction := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionReduced)
-	reduced := reduction != nil && reduction.Reason != v1alpha1.ReasonRunsDatabase && len(placement.LostCenters(p, clusters)) > 0
+	reduced := reduction != nil && reduction.Reason != v1alpha1.ReasonRunsDatabase && len(placement.LostCenters(p, c.clustersWithout(lost))) > 0
 	if p.DeletionTimestamp != nil || !moves && !reduced && len(p.Status.Autoscalers) == 0 {
 		return nil
 	}
@@ -31,7 +30,7 @@ func (c *Controller) AfterLoss(p *v1alpha1.Placement, lost sets.Set[string]) map
 	})
 	decision := placement.Decision{Shares: p.Status.Decisions}
 	if moves || p.Spec.Replicas.Autoscalers == v1alpha1.StrategyDivide {
-		decision = c.scheduleOn(p, entries, clusters)
+		decision = c.scheduleOn(p, entries, c.clustersWithout(lost))
 	}
 	survivors := slices.DeleteFunc(placement.WithReduction(p, decision.Shares, reduced), func(s v1alpha1.PlacementDecision) bool { return lost.Has(s.Cluster) })
 	arrivals := map[string]component.Forecast{}
