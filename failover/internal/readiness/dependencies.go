@@ -1,7 +1,6 @@
 package readiness
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -63,9 +62,11 @@ func inspects(app *v1alpha1.Application, host string) bool {
 
 func whyCalleeIsRisky(s *snapshot.Snapshot, caller, callee *v1alpha1.Application) string {
 	confined := slices.ContainsFunc(s.DatasetsOf(callee), func(d *v1alpha1.Dataset) bool {
-		return !slices.ContainsFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool {
-			return s.CenterOf(m.Cluster) != s.CenterOf(d.Spec.Members[0].Cluster)
-		})
+		var clusters []string
+		for _, m := range d.Spec.Members {
+			clusters = append(clusters, m.Cluster)
+		}
+		return inOneCenter(s, clusters)
 	})
 	if confined || singleCenter(s, callee, s.ServicesOf(callee)) != "" {
 		return "the application calls this Application, which exists in only one center. Extend it to a second center"
@@ -78,7 +79,7 @@ func whyCalleeIsRisky(s *snapshot.Snapshot, caller, callee *v1alpha1.Application
 			ours, theirs)
 	}
 	declared := slices.ContainsFunc(caller.Spec.DependsOn, func(r v1alpha1.ApplicationReference) bool {
-		return r.Name == callee.Name && cmp.Or(r.Namespace, caller.Namespace) == callee.Namespace
+		return snapshot.ApplicationKey(r) == snapshot.Key(callee)
 	})
 	for _, plan := range s.Plans {
 		if declared || !plan.Spec.Applications.Selects(caller) || !plan.Spec.Applications.Selects(callee) {

@@ -33,7 +33,7 @@ func TestPreflightWarnsOfRiskyDependencies(t *testing.T) {
 		"a database in one center":     {[]string{"center: b", "center: a"}, "pay/ledger"},
 		"a longer RTO":                 {[]string{"rtoSeconds: 30", "rtoSeconds: 600"}, "pay/ledger"},
 		"a later wave":                 {[]string{`"core"`, "other"}, "pay/ledger"},
-		"dependsOn corrects the waves": {[]string{`"core"`, "other", "dependsOn: []", "dependsOn: [{name: ledger}]"}, ""},
+		"dependsOn corrects the waves": {[]string{`"core"`, "other", "dependsOn: []", "dependsOn: [{namespace: pay, name: ledger}]"}, ""},
 		"a Service in one center":      {[]string{"centers: [a, b]", "centers: [a]"}, "pay/cache"},
 		"a host that is not inspected": {[]string{"Cards", "other"}, "cards.example.test"},
 		"missing telemetry":            {[]string{"unknown: []", "unknown: [why]"}, "unknown"},

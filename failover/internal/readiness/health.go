@@ -304,11 +304,12 @@ func onlyAsynchronous(checks []v1alpha1.PreflightCheck) bool {
 	return !slices.ContainsFunc(checks, failed) && slices.ContainsFunc(checks, declared)
 }
 
+func inOneCenter(s *snapshot.Snapshot, clusters []string) bool {
+	return len(clusters) > 0 && !slices.ContainsFunc(clusters, func(name string) bool { return s.CenterOf(name) != s.CenterOf(clusters[0]) })
+}
+
 // singleCenter explains why the loss of one center would stop an application without datasets, or is empty.
 func singleCenter(s *snapshot.Snapshot, app *v1alpha1.Application, services []*v1alpha1.GlobalService) string {
-	inOneCenter := func(clusters []string) bool {
-		return len(clusters) > 0 && !slices.ContainsFunc(clusters, func(name string) bool { return s.CenterOf(name) != s.CenterOf(clusters[0]) })
-	}
 	for _, p := range targetchecks.PlacementsOf(s, app) {
 		var clusters []string
 		for _, share := range p.Status.Decisions {
@@ -317,7 +318,7 @@ func singleCenter(s *snapshot.Snapshot, app *v1alpha1.Application, services []*v
 		if p.Spec.WhenLost == v1alpha1.WhenLostMove {
 			clusters = append(clusters, p.Spec.Clusters.Names...)
 		}
-		if inOneCenter(clusters) && (p.Spec.WhenLost != v1alpha1.WhenLostMove || len(p.Spec.Clusters.Names) > 0) {
+		if inOneCenter(s, clusters) && (p.Spec.WhenLost != v1alpha1.WhenLostMove || len(p.Spec.Clusters.Names) > 0) {
 			return fmt.Sprintf("the application would not survive a data center outage, because placement %s runs only in cluster %s. "+
 				"Add a cluster in a second data center to the Placement", p.Name, clusters[0])
 		}
@@ -327,7 +328,7 @@ func singleCenter(s *snapshot.Snapshot, app *v1alpha1.Application, services []*v
 		for _, e := range g.Spec.Endpoints {
 			clusters = append(clusters, e.Cluster)
 		}
-		if inOneCenter(clusters) {
+		if inOneCenter(s, clusters) {
 			return fmt.Sprintf("the application would not survive a data center outage, because GlobalService %s has endpoints only in cluster %s. "+
 				"Add an endpoint in a second data center", g.Name, clusters[0])
 		}

@@ -14,10 +14,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/tools/pager"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/readiness/packing"
+	"tripod.dev/tripod/internal/readiness/paging"
 )
 
 // fenceQuota is the ResourceQuota that the restore driver removes during a failover.
@@ -91,13 +91,9 @@ func (c *controller) isOptedIn(namespace metav1.Object) bool {
 
 // list appends all pages of a list to into.
 func list[T any, L runtime.Object](ctx context.Context, page func(context.Context, metav1.ListOptions) (L, error), into *[]T) error {
-	pages := pager.New(func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
-		return page(ctx, options)
-	})
-	return pages.EachListItem(ctx, metav1.ListOptions{}, func(item runtime.Object) error {
-		item.(metav1.Object).SetManagedFields(nil)
+	return paging.Each(ctx, page, func(item metav1.Object) {
+		item.SetManagedFields(nil)
 		*into = append(*into, *any(item).(*T))
-		return nil
 	})
 }
 

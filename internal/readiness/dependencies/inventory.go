@@ -12,15 +12,14 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/cache"
-	"k8s.io/client-go/tools/pager"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/controller/component"
+	"tripod.dev/tripod/internal/readiness/paging"
 )
 
 // callee is what a call reaches. The zero value means that the destination is not a dependency.
@@ -53,27 +52,16 @@ func newInventory(known *owners) *inventory {
 func (inv *inventory) read(ctx context.Context, api kubernetes.Interface, hub component.Catalog) error {
 	core, apps, batch := api.CoreV1(), api.AppsV1(), api.BatchV1()
 	return cmp.Or(
-		each(ctx, core.Namespaces().List, func(n *corev1.Namespace) {
+		paging.Each(ctx, core.Namespaces().List, func(n *corev1.Namespace) {
 			if inHub := hub.Namespace(n.Name); inHub != nil && (v1alpha1.HubNamespace{Name: inHub.Name, UID: inHub.UID}).Has(n.Labels) {
 				inv.optedIn.Insert(n.Name)
 			}
 		}),
-		each(ctx, core.Nodes().List, inv.addNode), each(ctx, core.Services("").List, inv.addService),
-		each(ctx, apps.Deployments("").List, inv.addWorkload), each(ctx, apps.StatefulSets("").List, inv.addWorkload),
-		each(ctx, apps.DaemonSets("").List, inv.addWorkload), each(ctx, batch.CronJobs("").List, inv.addWorkload),
-		each(ctx, batch.Jobs("").List, inv.addJob), each(ctx, core.Pods("").List, inv.addPod),
+		paging.Each(ctx, core.Nodes().List, inv.addNode), paging.Each(ctx, core.Services("").List, inv.addService),
+		paging.Each(ctx, apps.Deployments("").List, inv.addWorkload), paging.Each(ctx, apps.StatefulSets("").List, inv.addWorkload),
+		paging.Each(ctx, apps.DaemonSets("").List, inv.addWorkload), paging.Each(ctx, batch.CronJobs("").List, inv.addWorkload),
+		paging.Each(ctx, batch.Jobs("").List, inv.addJob), paging.Each(ctx, core.Pods("").List, inv.addPod),
 	)
-}
-
-// each visits the items of all pages of a list.
-func each[T any, L runtime.Object](ctx context.Context, page func(context.Context, metav1.ListOptions) (L, error), visit func(T)) error {
-	pages := pager.New(func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
-		return page(ctx, options)
-	})
-	return pages.EachListItem(ctx, metav1.ListOptions{}, func(item runtime.Object) error {
-		visit(item.(T))
-		return nil
-	})
 }
 
 // applicationOf ignores a namespace that is not opted in, because it only shares its name with one in the hub.

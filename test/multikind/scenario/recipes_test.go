@@ -131,7 +131,7 @@ func TestS224InspectionNamesANodeWithoutSNAT(t *testing.T) {
 			partner.Addr(), partner.Port(), next))
 	}
 	const forgotten = "north-2-worker1"
-	f.direct(t, "north-2", "taint", "node", "north-2", "node-role.kubernetes.io/control-plane:NoSchedule-")
+	untaintControlPlane(t, f, "north-2")
 	for _, node := range []string{"north-1", "north-1-worker1", "north-2", remoteCenter} {
 		translate(node)
 	}
