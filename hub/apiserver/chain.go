@@ -14,6 +14,7 @@ import (
 	"k8s.io/apiserver/pkg/util/notfoundhandler"
 	"k8s.io/apiserver/pkg/util/webhook"
 	"k8s.io/client-go/kubernetes"
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	aggregator "k8s.io/kube-aggregator/pkg/apiserver"
 	aggregatorscheme "k8s.io/kube-aggregator/pkg/apiserver/scheme"
 	"k8s.io/kubernetes/pkg/api/legacyscheme"
@@ -43,7 +44,7 @@ type chain struct {
 }
 
 // newChain opens no connection to the store.
-func newChain(o options.CompletedOptions, config Config, secrets *lateSecrets) (*chain, error) {
+func newChain(o options.CompletedOptions, config Config, tokens *tokenGetter) (*chain, error) {
 	hooks, box := config.Hooks, config.Encryption
 	generic, informers, factory, err := controlplaneapiserver.BuildGenericConfig(
 		o,
@@ -63,7 +64,10 @@ func newChain(o options.CompletedOptions, config Config, secrets *lateSecrets) (
 	if config.Audit.Log != nil {
 		generic.AuditBackend = withLog(config.Audit.Log, generic.AuditBackend)
 	}
-	who := filters.Authenticate(generic, secrets.get)
+	if tokens.client, err = coreclient.NewForConfig(generic.LoopbackClientConfig); err != nil {
+		return nil, fmt.Errorf("cannot create the client that validates tokens: %w", err)
+	}
+	who := filters.Authenticate(generic, tokens.secretLister)
 	access := &Access{rbac: generic.Authorization.Authorizer, rights: informers.Rbac().V1(), namespaces: informers.Core().V1().Namespaces().Lister()}
 	rights := filters.NewAuthorizationCache(withRules(access.rbac, hooks.Rules))
 	if err := errors.Join(rights.Follow(informers), templates.HideServiceWebhooks(informers)); err != nil {

@@ -9,10 +9,8 @@ import (
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/apiserver/pkg/server/egressselector"
-	"k8s.io/client-go/informers"
 	"k8s.io/kubernetes/pkg/controlplane/apiserver/options"
 	"k8s.io/kubernetes/pkg/kubeapiserver/authorizer/modes"
-	"k8s.io/kubernetes/pkg/serviceaccount"
 
 	"tripod.dev/tripod/hub/apiserver/admit"
 	"tripod.dev/tripod/hub/apiserver/direct"
@@ -20,11 +18,11 @@ import (
 )
 
 // upstreamOptions translates a Config into the control plane's own options.
-func upstreamOptions(ctx context.Context, c Config, listener net.Listener, secrets *lateSecrets, runs *direct.StoredRuns,
+func upstreamOptions(ctx context.Context, c Config, listener net.Listener, tokens *tokenGetter, runs *direct.StoredRuns,
 	installed *admit.Policies) (options.CompletedOptions, error) {
 	o := options.NewOptions()
 	serve(o, c, listener)
-	authenticate(o, c, secrets)
+	authenticate(o, c, tokens)
 	admit.Install(o.Admission.GenericAdmission, admit.Config{Drivers: c.Drivers, CheckDataset: c.CheckDataset, Runs: runs,
 		Rules: rulesPlugin(c.Hooks.Rules), Services: c.Hooks.Services, Policies: installed})
 
@@ -75,7 +73,7 @@ func serve(o *options.Options, c Config, listener net.Listener) {
 	}
 }
 
-func authenticate(o *options.Options, c Config, secrets *lateSecrets) {
+func authenticate(o *options.Options, c Config, tokens *tokenGetter) {
 	o.Authentication.ClientCert.ClientCA = c.Identity.CA
 	if c.Identity.Authorities != nil {
 		o.Authentication.ClientCert.CAContentProvider = clientAuthorities{c.Identity.Authorities}
@@ -85,10 +83,7 @@ func authenticate(o *options.Options, c Config, secrets *lateSecrets) {
 	o.Authentication.TokenSuccessCacheTTL = filters.TokenCacheSeconds * time.Second
 	o.Authentication.ServiceAccounts.Issuers = []string{filters.ServiceAccountIssuer}
 	o.Authentication.ServiceAccounts.KeyFiles = []string{c.Identity.ServiceAccountKey}
-	o.Authentication.ServiceAccounts.OptionalTokenGetter = func(f informers.SharedInformerFactory) serviceaccount.ServiceAccountTokenGetter {
-		secrets.lister = f.Core().V1().Secrets().Lister()
-		return tokenGetter{secrets: secrets.lister, accounts: f.Core().V1().ServiceAccounts().Lister()}
-	}
+	o.Authentication.ServiceAccounts.OptionalTokenGetter = tokens.useInformers
 	o.ServiceAccountSigningKeyFile = c.Identity.ServiceAccountKey
 	o.Authorization.Modes = []string{modes.ModeRBAC}
 }

@@ -58,12 +58,12 @@ func New(ctx context.Context, config Config) (*Server, error) {
 }
 
 func newServer(ctx context.Context, config Config, listener net.Listener) (*Server, error) {
-	secrets, runs, installed := &lateSecrets{}, &direct.StoredRuns{}, &admit.Policies{}
-	options, err := upstreamOptions(ctx, config, listener, secrets, runs, installed)
+	tokens, runs, installed := &tokenGetter{}, &direct.StoredRuns{}, &admit.Policies{}
+	options, err := upstreamOptions(ctx, config, listener, tokens, runs, installed)
 	if err != nil {
 		return nil, err
 	}
-	chain, err := newChain(options, config, secrets)
+	chain, err := newChain(options, config, tokens)
 	if err != nil {
 		return nil, err
 	}
