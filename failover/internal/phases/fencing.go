@@ -11,6 +11,7 @@ import (
 	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/traffic"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -102,10 +103,21 @@ func (x fencing) fence(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	}
 }
 
-// mayLose is true if the primary that is about to be promoted can lack transactions that the database has committed.
+// stopsFeeds is true if the primary that is about to be promoted can lack transactions that a change feed has sent.
 // A commit that bypassed synchronous replication does not count, because a change feed sends only what a standby has.
-func (x fencing) mayLose(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) bool {
-	return d.Status.PromotingRestore() != nil || x.Status().MayHaveLost(d, *rd, x.DeclaredLost(rd.PreviousPrimary))
+func (x fencing) stopsFeeds(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) bool {
+	if d.Status.PromotingRestore() != nil || x.Status().MayHaveLost(d, *rd, x.DeclaredLost(rd.PreviousPrimary)) {
+		return true
+	}
+	if x.IsPlanned() {
+		return false
+	}
+	source := traffic.UnsafeFeedSource(x.Snapshot, d, rd.Target)
+	if source != "" {
+		x.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf("the change feeds stop, because their consumers may have read "+
+			"unacknowledged transactions from the replica in cluster %s, which the new primary may lack", source), 0)
+	}
+	return source != ""
 }
 
 // proven commits the proof and the permission to promote in one write.
@@ -116,7 +128,7 @@ func (x fencing) proven(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset, proof v1al
 	if proof != v1alpha1.FenceAttested { // after a false attestation, the old primary has acknowledged more
 		replicas.NoteLossless(next)
 	}
-	if x.mayLose(next, rd) {
+	if x.stopsFeeds(next, rd) {
 		next.Status.LastLoss = &v1alpha1.LossyEpoch{Epoch: next.Status.Epoch, At: metav1.NewTime(x.Now.Truncate(time.Second))}
 	}
 	x.PermitPromotion(d, rd.PreviousPrimary, proof)

@@ -24,7 +24,7 @@ func feedSource(s *snapshot.Snapshot, g *v1alpha1.GlobalService) (source []strin
 	if d == nil {
 		return refuse(v1alpha1.ReasonFeedNoSource, "Dataset %s does not exist. Correct spec.changeFeed.dataset", feed.Dataset)
 	}
-	st, binlog := &d.Status, d.Spec.Driver == "mysql" || d.Spec.Driver == "mariadb"
+	st, binlog := &d.Status, hasBinlog(d)
 	switch loss := st.LastLoss; {
 	case !binlog && d.Spec.Driver != "postgresql":
 		return refuse(v1alpha1.ReasonFeedNoSource, "only the drivers postgresql, mysql and mariadb have change feeds, and Dataset %s uses %s", d.Name, d.Spec.Driver)
@@ -54,4 +54,8 @@ func feedSource(s *snapshot.Snapshot, g *v1alpha1.GlobalService) (source []strin
 		return g.Status.Active, nil
 	}
 	return standbys[:1], nil
+}
+
+func hasBinlog(d *v1alpha1.Dataset) bool {
+	return d.Spec.Driver == "mysql" || d.Spec.Driver == "mariadb"
 }

@@ -27,7 +27,8 @@ import (
 // removed only after the clusters have been chosen, so that neither sends clients to a standby.
 func Route(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1.Dataset, g *v1alpha1.GlobalService) *v1alpha1.GlobalService {
 	next := decide(s, det, datasets, g)
-	return cmp.Or(Refresh(s, det, datasets, cmp.Or(next, g)), next)
+	next = cmp.Or(Refresh(s, det, datasets, cmp.Or(next, g)), next)
+	return cmp.Or(trackFormerSources(s, cmp.Or(next, g), g.Status.Active), next)
 }
 
 // Outdated is true if Route would change more than Refresh does.

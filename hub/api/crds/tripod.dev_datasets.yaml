@@ -535,8 +535,9 @@ spec:
                 - reason
                 type: object
               lastLoss:
-                description: LastLoss is the latest change of primary that may have
-                  lost committed transactions. It stops change feeds.
+                description: |-
+                  LastLoss is the latest change of primary that may have lost committed transactions, or discarded some that
+                  a change feed has sent. It stops change feeds.
                 properties:
                   at:
                     description: At is when the hub permitted the promotion.

@@ -786,6 +786,28 @@ spec:
                   epoch is rejected.
                 format: int64
                 type: integer
+              formerSources:
+                description: |-
+                  FormerSources is set from a change of a binlog feed's source until the new source has all that the consumers have
+                  read. A failover in that time stops the feed, unless it keeps what those replicas have.
+                properties:
+                  clusters:
+                    description: Clusters are the clusters of those replicas.
+                    items:
+                      maxLength: 63
+                      type: string
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: set
+                  disconnectedAt:
+                    description: |-
+                      DisconnectedAt is the time by which every proxy has closed its connections to them. It is not set while a cluster has
+                      not confirmed the route.
+                    format: date-time
+                    type: string
+                required:
+                - clusters
+                type: object
               keys:
                 description: Keys is set for the GlobalService of a cell. It selects
                   the requests that the cell receives from its KeySpace's host.

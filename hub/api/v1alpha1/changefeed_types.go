@@ -28,3 +28,15 @@ type LossyEpoch struct {
 	// At is when the hub permitted the promotion.
 	At metav1.Time `json:"at"`
 }
+
+// FormerSources are replicas from which a change feed's consumers may have read binlogs that the current source lacks.
+type FormerSources struct {
+	// Clusters are the clusters of those replicas.
+	// +kubebuilder:validation:MaxItems=64
+	// +kubebuilder:validation:items:MaxLength=63
+	// +listType=set
+	Clusters []string `json:"clusters"`
+	// DisconnectedAt is the time by which every proxy has closed its connections to them. It is not set while a cluster has
+	// not confirmed the route.
+	DisconnectedAt *metav1.Time `json:"disconnectedAt,omitempty"`
+}

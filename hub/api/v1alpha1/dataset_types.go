@@ -213,7 +213,8 @@ type DatasetStatus struct {
 	// needs no approval to discard data that the primary of such an epoch does not have.
 	// +kubebuilder:validation:MaxItems=8
 	LosslessEpochs []int64 `json:"losslessEpochs,omitempty"`
-	// LastLoss is the latest change of primary that may have lost committed transactions. It stops change feeds.
+	// LastLoss is the latest change of primary that may have lost committed transactions, or discarded some that
+	// a change feed has sent. It stops change feeds.
 	LastLoss *LossyEpoch `json:"lastLoss,omitempty"`
 	// SyncTarget lists the standbys that the primary is configured to wait for: those in the sync set and those about
 	// to join it.

@@ -157,6 +157,9 @@ type GlobalServiceStatus struct {
 	// PoolerPause is the UID of the planned move for which the poolers hold new transactions, or is empty.
 	// +kubebuilder:validation:MaxLength=64
 	PoolerPause string `json:"poolerPause,omitempty"`
+	// FormerSources is set from a change of a binlog feed's source until the new source has all that the consumers have
+	// read. A failover in that time stops the feed, unless it keeps what those replicas have.
+	FormerSources *FormerSources `json:"formerSources,omitempty"`
 	// Keys is set for the GlobalService of a cell. It selects the requests that the cell receives from its KeySpace's host.
 	Keys *KeyRoute `json:"keys,omitempty"`
 	// Sites holds the hub's assessment of each cluster that receives Services or routes.

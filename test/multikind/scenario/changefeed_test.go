@@ -130,6 +130,13 @@ func (f feedLedger) awaitEvents(t *testing.T, c *binlogConsumer) {
 	}))
 }
 
+// awaitNoFormerSources waits until a lossless failover would not stop the feed.
+func (f feedLedger) awaitNoFormerSources(t *testing.T) {
+	noError(t, f.await(t.Context(), 2*time.Minute, "the feed has no former source", func(context.Context) (string, error) {
+		return f.inPay(t, "get", "globalservice/ledger-feed", "-o", "jsonpath={.status.formerSources}"), nil
+	}))
+}
+
 func TestS221AMariaDBChangeFeedSurvivesFailovers(t *testing.T) {
 	feedLedger{mariadbFleet(t), mysql.MariaDBFlavor}.testChangeFeed(t)
 }
@@ -154,6 +161,7 @@ func (f feedLedger) failOverUnder(t *testing.T, consumer *binlogConsumer) {
 	b := mariadbBusiness(t, f.Fleet, false)
 	for round := range *feedFailovers {
 		f.awaitEvents(t, consumer)
+		f.awaitNoFormerSources(t)
 		noError(t, f.forgetLastFailure(t.Context(), "pay", "ledger-db"))
 		failure := fault.Fault{Kind: fault.Stop, Center: primary, Process: f.flavor}
 		if round%5 == 0 { // Power losses must be a minute apart, or the hub refuses automatic failovers.
