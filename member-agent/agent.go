@@ -19,6 +19,7 @@ import (
 	"tripod.dev/tripod/failover/traffic/dns"
 	"tripod.dev/tripod/hub/api/jointoken"
 	"tripod.dev/tripod/internal/readiness/images"
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/member-agent/applier"
 	"tripod.dev/tripod/member-agent/drill"
 	"tripod.dev/tripod/member-agent/effector"
@@ -167,7 +168,7 @@ func (a *Agent) recall(ctx context.Context) (incarnation uint64, revision int64,
 			return incarnation, revision, last, err
 		}
 		a.config.Logger.Warn("the agent cannot read its saved state from the cluster's API server yet; retrying", "error", err)
-		if err := sleep(ctx, time.Second); err != nil {
+		if err := retry.Sleep(ctx, time.Second); err != nil {
 			return 0, 0, nil, err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 
 	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // ElectionLease is the Lease that the active replica holds.
@@ -96,7 +97,7 @@ func (e *election) run(ctx context.Context) error {
 			return fmt.Errorf("cannot set up leader election among the agent's replicas: %w", err)
 		}
 		elector.Run(ctx)
-		if err := sleep(ctx, 100*time.Millisecond); err != nil {
+		if err := retry.Sleep(ctx, 100*time.Millisecond); err != nil {
 			return err
 		}
 	}

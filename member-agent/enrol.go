@@ -16,6 +16,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/jointoken"
 	"tripod.dev/tripod/hub/api/textfile"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // IdentitySecret holds the agent's key, its certificate and the hub's CA. It is
@@ -66,7 +67,7 @@ func (e *enrolment) join(ctx context.Context) error {
 			continue
 		}
 		e.log.Warn("the agent cannot join the hub yet", "cluster", e.cluster, "error", err)
-		if err := sleep(ctx, retryJoin); err != nil {
+		if err := retry.Sleep(ctx, retryJoin); err != nil {
 			return err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"tripod.dev/tripod/failover/lease"
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -98,7 +99,7 @@ func (l *lastGrant) run(ctx context.Context) error {
 				return ctx.Err()
 			}
 			if err == nil {
-				if err := sleep(ctx, l.rest()); err != nil {
+				if err := retry.Sleep(ctx, l.rest()); err != nil {
 					return err
 				}
 				break
@@ -106,7 +107,7 @@ func (l *lastGrant) run(ctx context.Context) error {
 			if !apierrors.IsConflict(err) && !apierrors.IsAlreadyExists(err) {
 				l.log.Warn("cannot save the database roles that the hub last assigned to this cluster", "error", err)
 			}
-			if err := sleep(ctx, time.Second); err != nil {
+			if err := retry.Sleep(ctx, time.Second); err != nil {
 				return err
 			}
 		}

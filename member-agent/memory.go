@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -161,7 +162,7 @@ func (m *memory) run(ctx context.Context) error {
 		}
 		if err := m.write(ctx); err != nil && ctx.Err() == nil {
 			m.log.Warn("cannot persist the agent's state", "error", err)
-			if err := sleep(ctx, time.Second); err != nil {
+			if err := retry.Sleep(ctx, time.Second); err != nil {
 				return err
 			}
 			m.again()

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"k8s.io/client-go/rest"
+
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -50,7 +52,7 @@ func (p *probe) run(ctx context.Context) error {
 			reason := fmt.Sprintf("the agent cannot reach its cluster's API server: %v", err)
 			p.reason.Store(&reason)
 		}
-		if err := sleep(ctx, probeEvery); err != nil {
+		if err := retry.Sleep(ctx, probeEvery); err != nil {
 			return err
 		}
 	}

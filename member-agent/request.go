@@ -24,6 +24,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/endpoint"
 	"tripod.dev/tripod/hub/api/jointoken"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // Signers and names that the hub's policy for signing requests knows.
@@ -132,20 +133,9 @@ func sign(ctx context.Context, hub kubernetes.Interface, name, signer string, re
 		if len(posted.Status.Certificate) > 0 {
 			return posted.Status.Certificate, nil
 		}
-		if err := sleep(ctx, pollInterval); err != nil {
+		if err := retry.Sleep(ctx, pollInterval); err != nil {
 			return nil, fmt.Errorf("the hub has not issued a certificate for signing request %q yet: %w", name, err)
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
 	}
 }
 

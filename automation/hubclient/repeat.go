@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/internal/retry/backoff"
 )
 
@@ -55,12 +56,10 @@ func again(ctx context.Context, err error, failures int) bool {
 	case c != codes.Unavailable && c != codes.DeadlineExceeded:
 		return false
 	}
-	select {
-	case <-ctx.Done():
+	if retry.Sleep(ctx, pause) != nil {
 		return false
-	case <-time.After(pause):
-		return true
 	}
+	return true
 }
 
 // Watch yields the events of a method such as Client.WatchRun, and begins the watch anew on another

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"tripod.dev/tripod/internal/retry"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
@@ -36,10 +37,8 @@ func follow(ctx context.Context, begin func() (watch.Interface, error), pass fun
 		case err != nil && !apierrors.IsResourceExpired(err):
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(rewatchAfter):
+		if err := retry.Sleep(ctx, rewatchAfter); err != nil {
+			return err
 		}
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"tripod.dev/tripod/failover/internal/clientprobe"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/controller/kinds"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // Namespace is the hub's namespace that holds the evidence.
@@ -181,10 +182,8 @@ func (c *Controller) watch(ctx context.Context, obj client.Object) error {
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(200 * time.Millisecond):
+		if err := retry.Sleep(ctx, 200*time.Millisecond); err != nil {
+			return err
 		}
 	}
 }
@@ -213,10 +212,8 @@ func (c *Controller) Run(ctx context.Context) error {
 	c.sender.running.Go(func() { c.clients.Run(ctx) })
 	for {
 		if rest := min(c.nextTurn, c.nextExpiry) - c.uptime(); rest > 0 {
-			select {
-			case <-ctx.Done():
+			if retry.Sleep(ctx, rest) != nil {
 				return nil
-			case <-time.After(rest):
 			}
 		}
 		began := c.uptime()
@@ -251,10 +248,7 @@ func (c *Controller) prepare(ctx context.Context) error {
 			return nil
 		}
 		c.log.Warn("no failover can start until the hub's API server responds; retrying", "error", err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(c.cfg.Tick):
-		}
+		_ = retry.Sleep(ctx, c.cfg.Tick)
 	}
 	return nil
 }

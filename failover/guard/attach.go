@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/internal/thinstream"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -132,10 +133,7 @@ func (g caller) keepSession(ctx context.Context, p *peers, address string, hub b
 			return
 		}
 		g.cfg.Log.Info("tripod-guard's connection to an agent or hub member ended", "dataset", g.cfg.Identity.Key(), "member", address, "error", err)
-		select {
-		case <-time.After(g.pace()/4 + rand.N(g.pace()/2+1)):
-		case <-ctx.Done():
-		}
+		_ = retry.Sleep(ctx, g.pace()/4+rand.N(g.pace()/2+1))
 	}
 }
 

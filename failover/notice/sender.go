@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // SecretType is the type of a Secret of tripod-system that names an address.
@@ -104,10 +105,8 @@ func (s *Sender) Run(ctx context.Context) error {
 
 // rest is false when ctx has ended.
 func rest(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
+	if retry.Sleep(ctx, d) != nil {
 		return false
-	case <-time.After(d):
-		return true
 	}
+	return true
 }

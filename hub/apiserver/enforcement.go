@@ -27,6 +27,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/controller/kinds"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // A hub that an older version has made keeps its wider roles until a person enforces the rules
@@ -90,7 +91,7 @@ func covers(rules []rbacv1.PolicyRule, r rbacv1.PolicyRule) bool {
 	return covered
 }
 
-// runRoleFitting keeps Tripod's roles fitted.
+// runRoleFitting keeps the rules of Tripod's ClusterRoles equal to those that the hub's mode of enforcement requires.
 func runRoleFitting(ctx context.Context, c *controllerClients) error {
 	changed := make(chan struct{}, 1)
 	wake := func(object any) {
@@ -112,7 +113,7 @@ func runRoleFitting(ctx context.Context, c *controllerClients) error {
 			select {
 			case <-ctx.Done():
 			case <-changed:
-				_ = untilDone(ctx, 200*time.Millisecond, func() error { return fitRoles(ctx, c) }) // ends only well or with the term
+				_ = retry.Until(ctx, 200*time.Millisecond, func() error { return fitRoles(ctx, c) }) // ends only well or with the term
 			}
 		}
 	})

@@ -18,6 +18,7 @@ import (
 
 	"tripod.dev/tripod/hub/apiserver/admit"
 	"tripod.dev/tripod/hub/apiserver/direct"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // drainLimit bounds how long Run goes on after its ctx has ended.
@@ -183,7 +184,7 @@ func (s *Server) waitForStore(ctx context.Context) error {
 	}
 	defer func() { _ = client.Close() }() // nothing was written
 	begun, reported := time.Now(), time.Time{}
-	return untilDone(ctx, 200*time.Millisecond, func() error {
+	return retry.Until(ctx, 200*time.Millisecond, func() error {
 		attempt, cancel := context.WithTimeout(ctx, 5*time.Second)
 		defer cancel()
 		_, err := client.Get(attempt, s.config.Store.Prefix+"/health")

@@ -21,6 +21,7 @@ import (
 	"tripod.dev/tripod/hub/api/crds"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/controller/kinds"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // startup is what a hub needs before it is ready: Tripod's CRDs and roles.
@@ -68,7 +69,7 @@ func (s *startup) addTo(server *genericapiserver.GenericAPIServer) error {
 // may be without a quorum for longer than upstream waits.
 func patient(hook genericapiserver.PostStartHookFunc) genericapiserver.PostStartHookFunc {
 	return func(c genericapiserver.PostStartHookContext) error {
-		_ = untilDone(c, 200*time.Millisecond, func() error { return hook(c) }) // ends only well or with the server
+		_ = retry.Until(c, 200*time.Millisecond, func() error { return hook(c) }) // ends only well or with the server
 		return nil
 	}
 }
@@ -180,18 +181,4 @@ func established(crd *apiextensionsv1.CustomResourceDefinition) bool {
 		}
 	}
 	return false
-}
-
-// untilDone calls f until it succeeds or ctx ends; then it returns ctx's error.
-func untilDone(ctx context.Context, pause time.Duration, f func() error) error {
-	for {
-		if err := f(); err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pause):
-		}
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"tripod.dev/tripod/hub/kernel"
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/proto/agent/frames"
 )
 
@@ -80,10 +81,8 @@ func (s *splitter) run(ctx context.Context) error {
 				return ctx.Err()
 			}
 			s.log.Warn("cannot accept a connection on the port for agents", "error", err)
-			select {
-			case <-ctx.Done():
-				return ctx.Err()
-			case <-time.After(50 * time.Millisecond): // out of file descriptors, usually
+			if err := retry.Sleep(ctx, 50*time.Millisecond); err != nil { // out of file descriptors, usually
+				return err
 			}
 			continue
 		}

@@ -15,6 +15,7 @@ import (
 	"tripod.dev/tripod/hub/store/fsm"
 	"tripod.dev/tripod/hub/store/peering"
 	"tripod.dev/tripod/hub/store/storeerr"
+	"tripod.dev/tripod/internal/retry"
 	raftlogv1 "tripod.dev/tripod/proto/raftlog/v1"
 )
 
@@ -90,9 +91,7 @@ func (l *Leases) Renew(ctx context.Context, id int64) (int64, error) {
 			}
 			return ttl, nil
 		}
-		select {
-		case <-time.After(peering.RetryPause):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, peering.RetryPause) != nil {
 			return 0, storeerr.OfContext(ctx)
 		}
 	}
@@ -155,9 +154,7 @@ func (l *Leases) TimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (
 				TTL: answer.GetTtl(), GrantedTTL: answer.GetGrantedTtl(), Keys: answer.GetKeys(),
 			}, nil
 		}
-		select {
-		case <-time.After(peering.RetryPause):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, peering.RetryPause) != nil {
 			return nil, storeerr.OfContext(ctx)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 
 	"tripod.dev/tripod/hub/store/admission"
 	"tripod.dev/tripod/hub/store/election"
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/internal/retry/backoff"
 	raftlogv1 "tripod.dev/tripod/proto/raftlog/v1"
 )
@@ -55,10 +56,8 @@ func (n *newcomer) run(ctx context.Context) {
 		pause = askLate
 	}
 	for {
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, pause) != nil {
 			return
-		case <-time.After(pause):
 		}
 		changed, err := n.step(ctx)
 		if err != nil {
@@ -79,10 +78,8 @@ const foundingPatience = 10 * time.Second
 func (n *newcomer) begin(ctx context.Context) {
 	founding := n.admission.Founding()
 	for end := time.Now().Add(foundingPatience); !n.introduce() && founding && time.Now().Before(end); {
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, askSoon) != nil {
 			return
-		case <-time.After(askSoon):
 		}
 	}
 	n.introduced.Store(true)

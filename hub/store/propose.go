@@ -14,6 +14,7 @@ import (
 	"tripod.dev/tripod/hub/store/fsm"
 	"tripod.dev/tripod/hub/store/peering"
 	"tripod.dev/tripod/hub/store/storeerr"
+	"tripod.dev/tripod/internal/retry"
 	raftlogv1 "tripod.dev/tripod/proto/raftlog/v1"
 )
 
@@ -58,9 +59,7 @@ func (p *proposer) propose(ctx context.Context, op Op) (*Result, error) {
 			p.metrics.Proposals.WithLabelValues(outcomeLabel(proposed)).Inc()
 			return nil, err
 		}
-		select {
-		case <-time.After(peering.RetryPause):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, peering.RetryPause) != nil {
 			p.metrics.Proposals.WithLabelValues("not_proposed").Inc()
 			return nil, ErrNoLeader
 		}

@@ -13,6 +13,7 @@ import (
 	"tripod.dev/tripod/hub/store/fsm"
 	"tripod.dev/tripod/hub/store/peering"
 	"tripod.dev/tripod/hub/store/storeerr"
+	"tripod.dev/tripod/internal/retry"
 	raftlogv1 "tripod.dev/tripod/proto/raftlog/v1"
 )
 
@@ -134,9 +135,7 @@ func (r *reader) confirm(ctx context.Context) (uint64, error) {
 		if ok {
 			return index, nil
 		}
-		select {
-		case <-time.After(peering.RetryPause):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, peering.RetryPause) != nil {
 			return 0, storeerr.OfContext(ctx)
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/wait"
+
+	"tripod.dev/tripod/internal/retry"
 )
 
 // Leadership is what this member knows about its own.
@@ -125,7 +127,7 @@ func (r *Runner) barrier(ctx context.Context) error {
 			return errors.Join(err, ctx.Err())
 		}
 		r.config.Logger.Warn("the new hub leader cannot confirm that its database is up to date, so its controllers have not started yet", "error", err)
-		if !pause(ctx, 100*time.Millisecond) {
+		if retry.Sleep(ctx, 100*time.Millisecond) != nil {
 			return ctx.Err()
 		}
 	}
@@ -170,19 +172,8 @@ func (r *Runner) keep(ctx context.Context, runnable Runnable, term uint64, log *
 			backoff = fresh
 		}
 		log.Error("a controller on the hub leader failed and is being restarted", "runnable", runnable.Name, "error", err)
-		if !pause(ctx, backoff.Step()) {
+		if retry.Sleep(ctx, backoff.Step()) != nil {
 			return
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -82,7 +83,7 @@ func (c *comparison) differentObjects(ctx context.Context, database string) (dif
 
 // listInOrder lists the replica's objects after it has applied everything that the primary's list shows.
 func (c *comparison) listInOrder(ctx context.Context, database string) (primary, replica objects, err error) {
-	if err := sleep(ctx, c.RetryDelay); err != nil {
+	if err := retry.Sleep(ctx, c.RetryDelay); err != nil {
 		return nil, nil, err
 	}
 	if primary, err = c.listObjects(ctx, c.primary, database, true); err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -51,7 +52,7 @@ func (c *comparison) compareTable(ctx context.Context, t table) error {
 			if s.failures++; s.sequential {
 				s.restart()
 			}
-			if err := sleep(ctx, c.RetryDelay); err != nil {
+			if err := retry.Sleep(ctx, c.RetryDelay); err != nil {
 				return err
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -176,7 +177,7 @@ func (c *comparison) retry(ctx context.Context, step func() error) error {
 		if err == nil || errors.Is(err, ErrRefused) || attempt == attempts {
 			return err
 		}
-		if err := sleep(ctx, c.RetryDelay); err != nil {
+		if err := retry.Sleep(ctx, c.RetryDelay); err != nil {
 			return err
 		}
 	}
@@ -186,16 +187,7 @@ func (c *comparison) retry(ctx context.Context, step func() error) error {
 func (c *comparison) throttle(ctx context.Context) error {
 	pause := min(c.busy*time.Duration(100-c.DutyPercent)/time.Duration(c.DutyPercent), maxPause)
 	c.busy = 0
-	return sleep(ctx, pause)
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	return retry.Sleep(ctx, pause)
 }
 
 func (c *comparison) addSkipped(name string, reason error) {

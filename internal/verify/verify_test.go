@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -61,7 +62,7 @@ func (m *memoryCopy) serve(ctx context.Context, r *agentv1.VerifyRequest) (*agen
 		m.open = false
 	case agentv1.VerifyStep_VERIFY_STEP_READ:
 		response.Chunk = m.read(r)
-		return response, sleep(ctx, readTime)
+		return response, retry.Sleep(ctx, readTime)
 	}
 	return response, nil
 }

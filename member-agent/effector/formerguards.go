@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // sweepRetry is the delay after a failed sweep, which usually lacked a permission.
@@ -32,9 +33,7 @@ func (s *sweeper) run(ctx context.Context) {
 				"apply the agent's manifest again", "error", err)
 			pause = sweepRetry
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, pause) != nil {
 			return
 		}
 	}

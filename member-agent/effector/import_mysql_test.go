@@ -11,6 +11,7 @@ import (
 
 	"tripod.dev/tripod/internal/imports/workflow"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 func TestMySQLImportUnderLoad(t *testing.T) {
@@ -100,7 +101,7 @@ func (r *mysqlImportRig) inSourceSession(statements ...string) (end func()) {
 func TestMySQLImportRefusesWhatItCannotCopy(t *testing.T) {
 	r := newMySQLImportRig(t)
 	r.from.Database, r.from.SSLMode = "-a; `a_b%$x 库", "DISABLED"
-	db := server.Quote(r.from.Database)
+	db := sqlquote.MySQLIdentifier(r.from.Database)
 	r.onSource("CREATE DATABASE "+db+" COLLATE latin1_bin", "CREATE TABLE "+db+".old (f float) ENGINE = MyISAM", "INSERT INTO "+db+".old VALUES (1.2345678)",
 		"CREATE USER author", "GRANT SELECT ON *.* TO author", "CREATE DEFINER = author VIEW "+db+".v AS SELECT 1", "SET GLOBAL binlog_format = MIXED",
 		"CREATE TABLE "+db+".child (id int, FOREIGN KEY (id) REFERENCES ledger.transfer (id))")

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -109,10 +110,8 @@ func (p *Pledges) rounds(ctx context.Context) error {
 		p.peers.only(wanted)
 		p.ask(ctx, p.asker.due(round%probeRounds == 0), &asking)
 		said = p.report(said)
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(min(p.config.Lease.Tick, p.asker.tick()) / 2):
+		if err := retry.Sleep(ctx, min(p.config.Lease.Tick, p.asker.tick())/2); err != nil {
+			return err
 		}
 	}
 }

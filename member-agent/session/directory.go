@@ -2,11 +2,11 @@ package session
 
 import (
 	"context"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -32,11 +32,9 @@ func (l *link) pollDirectory(ctx context.Context, member agentv1.DirectoriesClie
 			}
 			continue
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, l.sessions.config.Tick) != nil {
 			return
-		case <-time.After(l.sessions.config.Tick):
-			l.log.Debug("cannot fetch DNS records and other agents' addresses from the hub; retrying", "error", err)
 		}
+		l.log.Debug("cannot fetch DNS records and other agents' addresses from the hub; retrying", "error", err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"tripod.dev/tripod/failover/lease"
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/proto/agent/delta"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -74,10 +75,8 @@ func (s *Sessions) beat(ctx context.Context) error {
 			return ctx.Err()
 		case <-s.hurry:
 			// Several that hurry at once share one question.
-			select {
-			case <-ctx.Done():
-				return ctx.Err()
-			case <-time.After(max(0, interval/20-time.Since(asked))):
+			if err := retry.Sleep(ctx, max(0, interval/20-time.Since(asked))); err != nil {
+				return err
 			}
 		case told := <-s.tick:
 			if told != interval {

@@ -19,6 +19,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // Parameter is the member's parameter with the names of the claims, separated by commas.
@@ -186,23 +187,18 @@ func (s Set) listPods(ctx context.Context, fieldSelector string) ([]corev1.Pod, 
 // Await looks until nothing is missing. A write that met a newer object is tried again. When ctx
 // ends, the error says what was missing.
 func Await(ctx context.Context, look func() (missing string, err error)) error {
-	tick := time.NewTicker(pace)
-	defer tick.Stop()
 	last := "the Kubernetes API server has not responded"
-	for {
+	err := retry.Poll(ctx, pace, func() (bool, error) {
 		missing, err := look()
-		switch {
-		case err == nil && missing == "":
-			return nil
-		case err == nil:
+		if err == nil {
 			last = missing
-		case !apierrors.IsConflict(err) && ctx.Err() == nil:
-			return err
+		} else if !apierrors.IsConflict(err) && ctx.Err() == nil {
+			return false, err
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return fmt.Errorf("%s (%w)", last, ctx.Err())
-		}
+		return last == "", nil
+	})
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("%s (%w)", last, ctx.Err())
 	}
+	return err
 }

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"syscall"
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/internal/netprobe"
 )
 
 type (
@@ -152,10 +152,9 @@ func (r Rig) stoppedFromOutside(ctx context.Context) error {
 	if r.Address == "" {
 		return nil
 	}
-	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", r.Address)
-	switch {
+	switch err := netprobe.TCP(ctx, r.Address, time.Second); {
 	case err == nil:
-		return errors.Join(fmt.Errorf("%s still accepts connections after the replica was stopped; expected connection refused", r.Address), conn.Close())
+		return fmt.Errorf("%s still accepts connections after the replica was stopped; expected connection refused", r.Address)
 	case !errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("%s must refuse connections after the replica was stopped: %w", r.Address, err)
 	}

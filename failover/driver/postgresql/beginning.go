@@ -36,7 +36,7 @@ const noSuchFile = "58P01"
 // on, and compares it with the copy's own. Who began a timeline is also in the data,
 // but only from the new primary's first write on: a copy that was stopped before that
 // has nothing but the log itself.
-func (d *Driver) kinship(ctx context.Context, c driver.Call, found *agentv1.Divergence) (kinship, error) {
+func (d *lineageReader) kinship(ctx context.Context, c driver.Call, found *agentv1.Divergence) (kinship, error) {
 	mine := found.GetBeginning()
 	if len(mine) == 0 || found.GetForkTimeline() != found.GetEndTimeline() {
 		return kinUnknown, nil

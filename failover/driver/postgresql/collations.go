@@ -36,9 +36,9 @@ type inspection struct {
 
 // observeInspection reads the guard's report from the running database. A failure leaves the rest
 // of the observation valid, and shows as a pending inspection.
-func (d *Driver) observeInspection(ctx context.Context, conn *pgx.Conn, set driver.Dataset) {
+func (fs *findings) observeInspection(ctx context.Context, conn *pgx.Conn, set driver.Dataset) {
 	now, err := readInspection(ctx, conn)
-	d.record(set.Key(), func(r *record) {
+	fs.record(set.Key(), func(r *record) {
 		if err != nil {
 			now = r.inspection
 			now.pending, now.Collations.Error = true, "the agent cannot read the result: "+err.Error()

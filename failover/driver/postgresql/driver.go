@@ -7,12 +7,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/netprobe"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -151,11 +151,9 @@ func (d *Driver) Probe(ctx context.Context, c driver.Call) (driver.Probed, error
 	if err != nil {
 		return driver.Probed{}, err
 	}
-	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", g.Address)
-	if err != nil {
+	if err := netprobe.TCP(ctx, g.Address, time.Second); err != nil {
 		return driver.Probed{Message: err.Error()}, nil
 	}
-	conn.Close()
 	d.sessions.drop(c.Dataset.Key())
 	err = d.withSession(ctx, c.Dataset, g.Address, func(s *session) error { return s.prove(ctx, c) })
 	if err != nil {

@@ -11,8 +11,13 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
+// lineageReader asks other replicas about their timelines and origins.
+type lineageReader struct{ *dialer }
+
+func (d *Driver) lineage() *lineageReader { return &lineageReader{d.dialer} }
+
 // lineageOf asks a copy, primary or replica, who began its timelines.
-func (d *Driver) lineageOf(ctx context.Context, set driver.Dataset, address string) (source, error) {
+func (d *lineageReader) lineageOf(ctx context.Context, set driver.Dataset, address string) (source, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	src := source{lineage: map[int64]origin{}}
@@ -26,7 +31,7 @@ func (d *Driver) lineageOf(ctx context.Context, set driver.Dataset, address stri
 
 // ownOrigins are what this copy's own data says while it runs as a replica, and
 // what its volume remembers of whom it followed.
-func (d *Driver) ownOrigins(ctx context.Context, g *guarded) map[int64]string {
+func (d *lineageReader) ownOrigins(ctx context.Context, g *guarded) map[int64]string {
 	own := maps.Clone(g.Status.GetOrigins())
 	if g.Status.GetMode() != agentv1.DatabaseMode_DATABASE_MODE_REPLICA {
 		return own
@@ -47,7 +52,7 @@ func (d *Driver) ownOrigins(ctx context.Context, g *guarded) map[int64]string {
 // and a replica connects by itself to an address that somebody else may have become.
 // The row that tells who began the primary's timeline comes with that timeline's log,
 // so a replica which lacks it is waited for a little.
-func (d *Driver) sharedOrigins(ctx context.Context, g *guarded) (map[int64]string, error) {
+func (d *lineageReader) sharedOrigins(ctx context.Context, g *guarded) (map[int64]string, error) {
 	primary, err := d.lineageOf(ctx, g.Call.Dataset, g.Call.PrimaryAddress)
 	if err != nil {
 		return nil, fmt.Errorf("dataset %s: cannot read the timeline history from the primary in cluster %s: %w", g.Call.Dataset.Key(), g.Call.Primary, err)

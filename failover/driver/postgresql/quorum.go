@@ -15,30 +15,30 @@ import (
 var _ driver.QuorumDriver = (*Driver)(nil)
 
 // enterQuorum first proves that the alternates follow the present timeline (standby.holds).
-func (d *Driver) enterQuorum(ctx context.Context, g *guarded) error {
-	if err := d.ready(ctx, g, g.Call.Alternates); err != nil {
+func (x *syncSetChange) enterQuorum(ctx context.Context) error {
+	if err := x.ready(ctx, x.primary.Call.Alternates); err != nil {
 		return err
 	}
-	return g.WaitForAny(ctx, g.Standbys(), g.Call.Alternates)
+	return x.primary.WaitForAny(ctx, x.primary.Standbys(), x.primary.Call.Alternates)
 }
 
 // leaveQuorum has every commit wait for standbys, and proves that they have all earlier ones. If
 // that fails, the quorum goes on.
-func (d *Driver) leaveQuorum(ctx context.Context, g *guarded, standbys []string) error {
+func (x *syncSetChange) leaveQuorum(ctx context.Context, standbys []string) error {
 	if len(standbys) == 0 {
-		return g.WaitFor(ctx, nil, true)
+		return x.primary.WaitFor(ctx, nil, true)
 	}
-	if err := d.ready(ctx, g, standbys); err != nil {
+	if err := x.ready(ctx, standbys); err != nil {
 		return err // no commit has waited for a standby that does not answer
 	}
-	quorum := g.Status.GetQuorum()
-	err := d.narrow(ctx, g, standbys)
+	quorum := x.primary.Status.GetQuorum()
+	err := x.narrow(ctx, standbys)
 	if err == nil {
-		return g.WaitFor(ctx, standbys, true)
+		return x.primary.WaitFor(ctx, standbys, true)
 	}
 	back, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
-	if undo := g.WaitForAny(back, quorum[:1], quorum[1:]); undo != nil {
+	if undo := x.primary.WaitForAny(back, quorum[:1], quorum[1:]); undo != nil {
 		return fmt.Errorf("%w; restoring the previous synchronous standbys also failed: %w", err, undo)
 	}
 	return err
@@ -47,19 +47,19 @@ func (d *Driver) leaveQuorum(ctx context.Context, g *guarded, standbys []string)
 // narrow needs two markers. A WAL sender releases commits by the setting that it has read, and by
 // the positions of all standbys. When a standby has the first marker, its sender has read the new
 // setting. The second marker covers what that sender had released until then.
-func (d *Driver) narrow(ctx context.Context, g *guarded, standbys []string) error {
+func (x *syncSetChange) narrow(ctx context.Context, standbys []string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*readyGrace)
 	defer cancel()
-	if err := g.WaitFor(ctx, standbys, false); err != nil {
+	if err := x.primary.WaitFor(ctx, standbys, false); err != nil {
 		return err
 	}
-	if err := d.awaitSetting(ctx, g, standbys); err != nil {
+	if err := x.awaitSetting(ctx, standbys); err != nil {
 		return err
 	}
-	if err := d.awaitMarker(ctx, g, standbys, standbys); err != nil {
+	if err := x.awaitMarker(ctx, standbys, standbys); err != nil {
 		return err
 	}
-	return d.awaitMarker(ctx, g, standbys, standbys)
+	return x.awaitMarker(ctx, standbys, standbys)
 }
 
 // detachedQuery is true when the replica receives no WAL and has read all that is on its volume. After

@@ -47,7 +47,7 @@ func TestAReleasedGuardIsUnderstoodAndToldAllInItsOwnFields(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if own := d.ownOrigins(t.Context(), &g); !maps.Equal(own, map[int64]string{2: "north-1@2"}) {
+	if own := d.lineage().ownOrigins(t.Context(), &g); !maps.Equal(own, map[int64]string{2: "north-1@2"}) {
 		t.Errorf("the copy's origins are %v", own)
 	}
 	if at := fromStatus(g.Status).Position; at.Bytes != 0x3000060 || at.Timeline != 2 {

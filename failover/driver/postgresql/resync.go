@@ -30,7 +30,7 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (_ dri
 	if o, well, err := d.followsAlready(ctx, &g); err != nil || well {
 		return driver.Resynced{Method: driver.MethodNone, Observation: o}, err
 	}
-	own := d.ownOrigins(ctx, &g)
+	own := d.lineage().ownOrigins(ctx, &g)
 	src, err := d.haltBeside(ctx, &g)
 	if err != nil {
 		return driver.Resynced{}, err
@@ -39,7 +39,7 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (_ dri
 	if err != nil {
 		return driver.Resynced{}, err
 	}
-	kin, err := d.kinship(ctx, c, found)
+	kin, err := d.lineage().kinship(ctx, c, found)
 	if err != nil {
 		return driver.Resynced{}, err
 	}
@@ -55,7 +55,7 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (_ dri
 	}
 	d.record(c.Dataset.Key(), func(r *record) { r.diverged, r.account = nil, account(chosen, result.Divergence, c.Primary) })
 	if chosen.method == driver.MethodRewind {
-		if err := d.checkpointSource(ctx, c); err != nil {
+		if err := d.lineage().checkpointSource(ctx, c); err != nil {
 			return result, err
 		}
 	}
@@ -80,7 +80,7 @@ func (d *Driver) followsAlready(ctx context.Context, g *guarded) (o driver.Obser
 	if o.State != driver.StateStreaming && o.State != driver.StateCatchingUp {
 		return o, false, ctx.Err()
 	}
-	origins, err := d.sharedOrigins(ctx, g)
+	origins, err := d.lineage().sharedOrigins(ctx, g)
 	if err == nil && origins != nil {
 		err = g.note(ctx, origins)
 	}
@@ -96,7 +96,7 @@ func follows(s *agentv1.GuardStatus, address string) bool {
 // first, so that no copy is stopped for a primary that cannot be followed. A replica receives
 // until it stops, also through another replica, and would seem ahead of that first answer.
 func (d *Driver) haltBeside(ctx context.Context, g *guarded) (source, error) {
-	src, err := d.provenSource(ctx, g.Call)
+	src, err := d.lineage().provenSource(ctx, g.Call)
 	if err != nil {
 		return src, err
 	}
@@ -104,7 +104,7 @@ func (d *Driver) haltBeside(ctx context.Context, g *guarded) (source, error) {
 	if err := g.halt(ctx); err != nil || !received {
 		return src, err
 	}
-	return d.provenSource(ctx, g.Call)
+	return d.lineage().provenSource(ctx, g.Call)
 }
 
 // halt stops what runs. A former primary is killed: stopping it in order would

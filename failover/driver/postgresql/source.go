@@ -48,7 +48,7 @@ func (s source) origins() map[int64]string {
 }
 
 // provenSource reads the source, which must be the primary of the call's epoch.
-func (d *Driver) provenSource(ctx context.Context, c driver.Call) (source, error) {
+func (d *lineageReader) provenSource(ctx context.Context, c driver.Call) (source, error) {
 	src, err := d.readSource(ctx, c)
 	if err != nil {
 		return src, fmt.Errorf("dataset %s: %w", c.Dataset.Key(), err)
@@ -58,7 +58,7 @@ func (d *Driver) provenSource(ctx context.Context, c driver.Call) (source, error
 
 // checkpointSource prepares the primary for a rewind: before its first checkpoint after a
 // promotion, pg_rewind takes its timeline for the old one.
-func (d *Driver) checkpointSource(ctx context.Context, c driver.Call) error {
+func (d *lineageReader) checkpointSource(ctx context.Context, c driver.Call) error {
 	ctx, cancel := context.WithTimeout(ctx, askingTimeout)
 	defer cancel()
 	conn, err := d.connect(ctx, c.Dataset, c.PrimaryAddress)
@@ -73,7 +73,7 @@ func (d *Driver) checkpointSource(ctx context.Context, c driver.Call) error {
 }
 
 // readSource asks the primary, and changes nothing there.
-func (d *Driver) readSource(ctx context.Context, c driver.Call) (source, error) {
+func (d *lineageReader) readSource(ctx context.Context, c driver.Call) (source, error) {
 	ctx, cancel := context.WithTimeout(ctx, askingTimeout)
 	defer cancel()
 	src := source{lineage: map[int64]origin{}}

@@ -17,6 +17,12 @@ const (
 	undoTimeout = 5 * time.Second
 )
 
+// syncSetChange is one change of the standbys for which a primary waits.
+type syncSetChange struct {
+	*dialer
+	primary *guarded
+}
+
 // SetSyncSet makes this primary wait for exactly the call's sync set.
 //
 // It grows in an order that leaves no gap: the standby has caught up; the
@@ -32,7 +38,7 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 		return driver.Observation{}, fmt.Errorf("dataset %s: the synchronous standbys cannot be changed here, "+
 			"because this replica is not the running primary", c.Dataset.Key())
 	}
-	if err := d.setSyncSet(ctx, &g); err != nil {
+	if err := (&syncSetChange{d.dialer, &g}).setSyncSet(ctx); err != nil {
 		return driver.Observation{}, fmt.Errorf("dataset %s: cannot set the synchronous standbys to %v: %w",
 			c.Dataset.Key(), slices.Concat(g.Standbys(), c.Alternates), err)
 	}
@@ -40,50 +46,50 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 	return d.Observe(ctx, c.Dataset), nil
 }
 
-func (d *Driver) setSyncSet(ctx context.Context, g *guarded) (err error) {
-	target, alternates, quorum := g.Standbys(), g.Call.Alternates, g.Status.GetQuorum()
+func (x *syncSetChange) setSyncSet(ctx context.Context) (err error) {
+	target, alternates, quorum := x.primary.Standbys(), x.primary.Call.Alternates, x.primary.Status.GetQuorum()
 	switch {
 	case len(quorum) == 0:
-		err = d.waitForAll(ctx, g, target)
+		err = x.waitForAll(ctx, target)
 	case len(alternates) == 0 || !slices.Equal(quorum, slices.Concat(target, alternates)):
-		err = d.leaveQuorum(ctx, g, target)
+		err = x.leaveQuorum(ctx, target)
 	}
 	if err != nil || len(alternates) == 0 {
 		return err
 	}
-	return d.enterQuorum(ctx, g)
+	return x.enterQuorum(ctx)
 }
 
-func (d *Driver) waitForAll(ctx context.Context, g *guarded, target []string) error {
-	confirmed := g.Status.GetWaitsFor()
-	effective, err := d.effective(ctx, g)
+func (x *syncSetChange) waitForAll(ctx context.Context, target []string) error {
+	confirmed := x.primary.Status.GetWaitsFor()
+	effective, err := x.effective(ctx)
 	if err != nil || same(target, confirmed) && same(target, effective) {
 		return err
 	}
 	if added := without(target, confirmed); len(added) > 0 {
-		if err := d.grow(ctx, g, added, effective); err != nil {
+		if err := x.grow(ctx, added, effective); err != nil {
 			return err
 		}
 	}
-	return g.WaitFor(ctx, target, true)
+	return x.primary.WaitFor(ctx, target, true)
 }
 
 // grow has the primary wait for added and proves that it does. If that cannot
 // be proven the primary goes back to what it waited for before.
-func (d *Driver) grow(ctx context.Context, g *guarded, added, effective []string) error {
-	if err := d.ready(ctx, g, added); err != nil {
+func (x *syncSetChange) grow(ctx context.Context, added, effective []string) error {
+	if err := x.ready(ctx, added); err != nil {
 		return err
 	}
 	union := merged(effective, added)
-	if err := g.WaitFor(ctx, union, false); err != nil {
+	if err := x.primary.WaitFor(ctx, union, false); err != nil {
 		return err
 	}
-	if err := d.confirm(ctx, g, union, added); err != nil {
+	if err := x.confirm(ctx, union, added); err != nil {
 		// Writes that wait for a standby that does not come are worse than a
 		// set that did not grow; nothing has relied on it yet.
 		back, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 		defer cancel()
-		if undo := g.WaitFor(back, effective, false); undo != nil {
+		if undo := x.primary.WaitFor(back, effective, false); undo != nil {
 			return fmt.Errorf("%w; restoring the previous synchronous standbys also failed: %w", err, undo)
 		}
 		return err
@@ -94,19 +100,19 @@ func (d *Driver) grow(ctx context.Context, g *guarded, added, effective []string
 // ready waits a little until the standbys receive the log and have nearly all of
 // it: one that has just connected has confirmed nothing yet. They must also acknowledge a new
 // record, because PostgreSQL lists a lost standby until wal_sender_timeout.
-func (d *Driver) ready(ctx context.Context, g *guarded, added []string) error {
+func (x *syncSetChange) ready(ctx context.Context, added []string) error {
 	ctx, cancel := context.WithTimeout(ctx, readyGrace)
 	defer cancel()
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		standbys, reached, err := d.receivers(ctx, g)
+		standbys, reached, err := x.receivers(ctx)
 		if err != nil {
 			return err
 		}
 		missing := behind(standbys, added, added, reached-min(reached, catchingUpBytes))
 		if len(missing) == 0 {
-			return d.awaitMarker(ctx, g, added, added)
+			return x.awaitMarker(ctx, added, added)
 		}
 		select {
 		case <-tick.C:
@@ -124,14 +130,14 @@ func (d *Driver) ready(ctx context.Context, g *guarded, added []string) error {
 // done. A log sender, which says who has confirmed, has read it when it hears
 // that a position written after that is flushed. That the position was sent to
 // the standby says that it follows the present timeline (standby.holds).
-func (d *Driver) confirm(ctx context.Context, g *guarded, union, added []string) error {
-	if err := d.awaitSetting(ctx, g, union); err != nil {
+func (x *syncSetChange) confirm(ctx context.Context, union, added []string) error {
+	if err := x.awaitSetting(ctx, union); err != nil {
 		return err
 	}
 	// Commits wait already if a standby is confirmed. They may be waiting for a lost one now,
 	// and a checkpoint can take minutes.
-	if len(g.Status.GetWaitsFor()) == 0 {
-		err := d.withSession(ctx, g.Call.Dataset, g.Address, func(s *session) error {
+	if len(x.primary.Status.GetWaitsFor()) == 0 {
+		err := x.withSession(ctx, x.primary.Call.Dataset, x.primary.Address, func(s *session) error {
 			_, err := s.conn.Exec(ctx, "CHECKPOINT")
 			return err
 		})
@@ -139,15 +145,15 @@ func (d *Driver) confirm(ctx context.Context, g *guarded, union, added []string)
 			return err
 		}
 	}
-	return d.awaitMarker(ctx, g, union, added)
+	return x.awaitMarker(ctx, union, added)
 }
 
 // awaitSetting returns when a new session sees that commits wait for all of the standbys.
-func (d *Driver) awaitSetting(ctx context.Context, g *guarded, standbys []string) error {
+func (x *syncSetChange) awaitSetting(ctx context.Context, standbys []string) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		effective, err := d.effective(ctx, g)
+		effective, err := x.effective(ctx)
 		if err != nil || same(effective, standbys) {
 			return err
 		}
@@ -160,10 +166,10 @@ func (d *Driver) awaitSetting(ctx context.Context, g *guarded, standbys []string
 }
 
 // awaitMarker writes a record, and returns when no standby is behind it.
-func (d *Driver) awaitMarker(ctx context.Context, g *guarded, union, added []string) error {
+func (x *syncSetChange) awaitMarker(ctx context.Context, union, added []string) error {
 	var marker string
-	err := d.withSession(ctx, g.Call.Dataset, g.Address, func(s *session) error {
-		if err := s.prove(ctx, g.Call); err != nil {
+	err := x.withSession(ctx, x.primary.Call.Dataset, x.primary.Address, func(s *session) error {
+		if err := s.prove(ctx, x.primary.Call); err != nil {
 			return err
 		}
 		return s.conn.QueryRow(ctx, "SELECT pg_current_wal_flush_lsn()::text").Scan(&marker)
@@ -174,7 +180,7 @@ func (d *Driver) awaitMarker(ctx context.Context, g *guarded, union, added []str
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		standbys, _, err := d.receivers(ctx, g)
+		standbys, _, err := x.receivers(ctx)
 		if err != nil {
 			return err
 		}
@@ -211,17 +217,17 @@ func behind(standbys []standby, union, added []string, marker wal.LSN) []string 
 }
 
 // effective asks a new connection what the postmaster has read.
-func (d *Driver) effective(ctx context.Context, g *guarded) ([]string, error) {
-	d.sessions.drop(g.Call.Dataset.Key())
+func (x *syncSetChange) effective(ctx context.Context) ([]string, error) {
+	x.sessions.drop(x.primary.Call.Dataset.Key())
 	var setting string
-	err := d.withSession(ctx, g.Call.Dataset, g.Address, func(s *session) error {
+	err := x.withSession(ctx, x.primary.Call.Dataset, x.primary.Address, func(s *session) error {
 		return s.conn.QueryRow(ctx, "SELECT current_setting('synchronous_standby_names')").Scan(&setting)
 	})
 	return parseStandbys(setting), err
 }
 
-func (d *Driver) receivers(ctx context.Context, g *guarded) (standbys []standby, reached wal.LSN, err error) {
-	err = d.withSession(ctx, g.Call.Dataset, g.Address, func(s *session) error {
+func (x *syncSetChange) receivers(ctx context.Context) (standbys []standby, reached wal.LSN, err error) {
+	err = x.withSession(ctx, x.primary.Call.Dataset, x.primary.Address, func(s *session) error {
 		var position string
 		if err := s.conn.QueryRow(ctx, "SELECT pg_current_wal_flush_lsn()::text").Scan(&position); err != nil {
 			return err

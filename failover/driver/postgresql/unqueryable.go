@@ -18,7 +18,7 @@ func unqueryable(status *agentv1.GuardStatus) bool {
 }
 
 // observeUnqueryable reports a standby with the position and the state that its guard sees.
-func (d *Driver) observeUnqueryable(set driver.Dataset, standby *agentv1.UnqueryableStandby, o *observation) {
+func (fs *findings) observeUnqueryable(set driver.Dataset, standby *agentv1.UnqueryableStandby, o *observation) {
 	o.provisional = !standby.GetServingWal()
 	o.Role, o.State, o.Copy, o.Message = driver.RoleReplica, driver.StateDetached, driver.CopyWhole, unqueryableReason
 	if standby.GetStreaming() {
@@ -26,7 +26,7 @@ func (d *Driver) observeUnqueryable(set driver.Dataset, standby *agentv1.Unquery
 	}
 	o.Position = driver.Position{Text: standby.GetPosition(), Bytes: int64(lsnOf(standby.GetPosition())), Timeline: standby.GetTimeline()}
 	// The restart may have changed the collation libraries, and the guard cannot inspect them yet.
-	d.record(set.Key(), func(r *record) {
+	fs.record(set.Key(), func(r *record) {
 		r.inspection.known, r.inspection.pending, r.inspection.replica = true, true, true
 		r.inspection.Collations.Error = "the standby accepts no connections"
 	})

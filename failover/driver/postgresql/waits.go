@@ -14,9 +14,9 @@ import (
 )
 
 // work says how far the guard's long command has come, or is empty.
-func (d *Driver) work(set driver.Dataset, status *agentv1.GuardStatus) (sentence string) {
+func (fs *findings) work(set driver.Dataset, status *agentv1.GuardStatus) (sentence string) {
 	done, total := status.GetProgress().GetDoneBytes(), status.GetProgress().GetTotalBytes()
-	d.record(set.Key(), func(r *record) {
+	fs.record(set.Key(), func(r *record) {
 		if total == 0 {
 			r.work = eta.Estimator{}
 			return
@@ -40,8 +40,8 @@ func replays(bytes int64, left time.Duration) string {
 
 // noteOutcome keeps the failure of a promotion or a resynchronisation for the observations.
 // A caller that has stopped waiting has seen no failure.
-func (d *Driver) noteOutcome(ctx context.Context, set driver.Dataset, err error) {
-	d.record(set.Key(), func(r *record) {
+func (fs *findings) noteOutcome(ctx context.Context, set driver.Dataset, err error) {
+	fs.record(set.Key(), func(r *record) {
 		if r.failure = ""; err != nil && ctx.Err() == nil {
 			r.failure = "cannot continue: " + strings.Join(strings.Fields(strings.TrimPrefix(err.Error(), "dataset "+set.Key()+": ")), " ")
 		}
@@ -60,11 +60,11 @@ func dataRisk(checks []driver.Check) string {
 }
 
 // explain adds to an observation why the copy waits, its checks and its planned change.
-func (d *Driver) explain(set driver.Dataset, status *agentv1.GuardStatus, o *driver.Observation) {
+func (fs *findings) explain(set driver.Dataset, status *agentv1.GuardStatus, o *driver.Observation) {
 	if o.Waits == "" {
-		o.Waits = d.work(set, status)
+		o.Waits = fs.work(set, status)
 	}
-	d.record(set.Key(), func(r *record) {
+	fs.record(set.Key(), func(r *record) {
 		if o.State == driver.StateRunning || o.State == driver.StateStreaming {
 			r.failure = ""
 		}

@@ -15,6 +15,7 @@ import (
 
 	"tripod.dev/tripod/internal/archive"
 	"tripod.dev/tripod/internal/archive/bucket"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -139,10 +140,7 @@ func writeStatus(volume string, status archive.Status) error {
 // repeat calls step until ctx ends, and waits as long as it asks.
 func repeat(ctx context.Context, step func() time.Duration) {
 	for ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-time.After(step()):
-		}
+		_ = retry.Sleep(ctx, step())
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // A backup travels over an ordinary SQL session of the replication user, so it needs no port or credentials of its own.
@@ -121,7 +122,7 @@ func (s *spool) fill(ctx context.Context, stream io.Reader) error {
 			return nil
 		}
 		if err == nil || errors.Is(err, io.ErrUnexpectedEOF) {
-			err = mysqlfamily.Every(ctx, chunkPoll, func() (bool, error) { return s.hasSpace(), nil })
+			err = retry.Poll(ctx, chunkPoll, func() (bool, error) { return s.hasSpace(), nil })
 		}
 		if err == nil {
 			err = s.write(chunk[:1+n])
@@ -229,7 +230,7 @@ func (d *download) request(ctx context.Context) error {
 	if err := d.advance(ctx, 0); err != nil {
 		return err
 	}
-	return mysqlfamily.Every(ctx, mysqlfamily.PollInterval, func() (taken bool, err error) {
+	return retry.Poll(ctx, mysqlfamily.PollInterval, func() (taken bool, err error) {
 		err = d.query(ctx, &taken, "SELECT GET_LOCK(?, 0)", backupRequestLock)
 		return taken, err
 	})
@@ -242,7 +243,7 @@ func (d *download) advance(ctx context.Context, number int64) error {
 
 // read waits until the source has written the chunk.
 func (d *download) read(ctx context.Context, number int64) (chunk []byte, err error) {
-	err = mysqlfamily.Every(ctx, chunkPoll, func() (bool, error) {
+	err = retry.Poll(ctx, chunkPoll, func() (bool, error) {
 		err := d.query(ctx, &chunk, "SELECT "+mysqlfamily.BackupFunction+"(?)", number)
 		return len(chunk) > 0, err
 	})

@@ -16,6 +16,8 @@ import (
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // mariadb-backup ends with BACKUP STAGE BLOCK_COMMIT, which waits for every running commit. It would never end while commits wait
@@ -90,7 +92,7 @@ func (b *backup) serve(ctx context.Context) error {
 	var pruneErr error
 	pruning.Go(func() {
 		defer cancel()
-		pruneErr = mysqlfamily.Every(ctx, chunkPoll, func() (bool, error) { return b.prune(ctx) })
+		pruneErr = retry.Poll(ctx, chunkPoll, func() (bool, error) { return b.prune(ctx) })
 	})
 	result, err := b.take(ctx)
 	if err != nil {
@@ -105,7 +107,7 @@ func (b *backup) serve(ctx context.Context) error {
 }
 
 func (b *backup) take(ctx context.Context) (result backupResult, err error) {
-	err = mysqlfamily.Every(ctx, mysqlfamily.PollInterval, func() (bool, error) {
+	err = retry.Poll(ctx, mysqlfamily.PollInterval, func() (bool, error) {
 		err := b.commits.poll(ctx, b.db)
 		return !b.commits.waiting || b.commits.stalledFor() >= stallThreshold, err
 	})
@@ -120,7 +122,7 @@ func (b *backup) take(ctx context.Context) (result backupResult, err error) {
 		return result, err
 	}
 	if table != nil {
-		return backupResult{NeedsDump: fmt.Sprintf("table %s uses the engine %s", server.Quote(table["db"], table["name"]), table["engine"])}, nil
+		return backupResult{NeedsDump: fmt.Sprintf("table %s uses the engine %s", sqlquote.MySQLIdentifier(table["db"], table["name"]), table["engine"])}, nil
 	}
 	take, check := b.takeLocked, b.checkLocked
 	if result.Unlocked {
@@ -143,7 +145,7 @@ func supervise(ctx context.Context, check, work func(context.Context) error) err
 	defer checking.Wait()
 	defer cancel(nil)
 	checking.Go(func() {
-		cancel(mysqlfamily.Every(ctx, mysqlfamily.PollInterval, func() (bool, error) { return false, check(ctx) }))
+		cancel(retry.Poll(ctx, mysqlfamily.PollInterval, func() (bool, error) { return false, check(ctx) }))
 	})
 	err := work(ctx)
 	if err != nil && ctx.Err() != nil {
@@ -206,7 +208,7 @@ func (b *backup) takeUnlocked(ctx context.Context) (binlogPosition, error) {
 	}
 	var names []string
 	for _, table := range tables {
-		names = append(names, server.Quote("mysql", table["name"]))
+		names = append(names, sqlquote.MySQLIdentifier("mysql", table["name"]))
 	}
 	err = b.withLock(ctx, []string{"FLUSH TABLES " + strings.Join(names, ", ") + " WITH READ LOCK"}, "UNLOCK TABLES", func() error {
 		return b.withLock(ctx, []string{"BACKUP STAGE START", "BACKUP STAGE BLOCK_DDL"}, "BACKUP STAGE END", func() error {

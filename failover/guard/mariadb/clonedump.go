@@ -12,6 +12,7 @@ import (
 	"tripod.dev/tripod/failover/guard/mariadb/internal/dumpproxy"
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // A logical clone loads a dump of one snapshot of the source. It is the fallback for the sources that clone.go cannot copy physically.
@@ -92,15 +93,15 @@ func floatColumns(ctx context.Context, source *server.Client) (dumpproxy.Columns
 	}
 	dumped := map[string]bool{}
 	for _, table := range tables {
-		dumped[server.Quote(table["db"], table["name"])] = true
+		dumped[sqlquote.MySQLIdentifier(table["db"], table["name"])] = true
 	}
 	columns, err := source.Rows(ctx, `SELECT table_schema AS db, table_name AS name, column_name FROM information_schema.COLUMNS
 		WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
 		AND data_type = 'float' AND numeric_scale IS NULL AND is_generated = 'NEVER' ORDER BY ordinal_position`)
 	floats := dumpproxy.Columns{}
 	for _, column := range columns {
-		if table := server.Quote(column["db"], column["name"]); dumped[table] {
-			floats[table] = append(floats[table], server.Quote(column["column_name"]))
+		if table := sqlquote.MySQLIdentifier(column["db"], column["name"]); dumped[table] {
+			floats[table] = append(floats[table], sqlquote.MySQLIdentifier(column["column_name"]))
 		}
 	}
 	return floats, err

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
-	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // Loading a dump computes stored generated columns again, in UTC. A value such as DATE(timestamp) depends on the time
@@ -35,14 +35,14 @@ func (c clone) beginGeneratedCheck(ctx context.Context) (g generatedCheck, err e
 	}
 	g.tables = map[string]*generatedTable{}
 	for _, column := range columns {
-		name := server.Quote(column["db"], column["name"])
+		name := sqlquote.MySQLIdentifier(column["db"], column["name"])
 		if g.tables[name] == nil {
 			g.tables[name] = &generatedTable{}
 		}
 		if table := g.tables[name]; column.Int("plain") == 1 {
-			table.plain = append(table.plain, server.Quote(column["column_name"]))
+			table.plain = append(table.plain, sqlquote.MySQLIdentifier(column["column_name"]))
 		} else {
-			table.stored = append(table.stored, server.Quote(column["column_name"]))
+			table.stored = append(table.stored, sqlquote.MySQLIdentifier(column["column_name"]))
 		}
 	}
 	if maps.DeleteFunc(g.tables, func(_ string, table *generatedTable) bool { return len(table.stored) == 0 }); len(g.tables) == 0 {

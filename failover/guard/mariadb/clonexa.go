@@ -13,6 +13,7 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/mariadb/binlog"
 	"tripod.dev/tripod/internal/mysql/gtid"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // A dump lacks the XA transactions that were prepared at its snapshot, although its GTID position includes them.
@@ -153,7 +154,7 @@ func (c clone) fetchBinlog(ctx context.Context, first int64, end logOffset) ([]s
 	if err != nil {
 		return nil, err
 	}
-	err = mysqlfamily.Every(ctx, 20*time.Millisecond, func() (bool, error) {
+	err = retry.Poll(ctx, 20*time.Millisecond, func() (bool, error) {
 		row, err := c.fresh.Row(ctx, "SHOW SLAVE STATUS")
 		if err == nil && row.Int("Last_IO_Errno") != 0 {
 			err = errors.New(row["Last_IO_Error"])

@@ -11,6 +11,7 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/mysql/gtid"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // commitProgress tracks the commits of a server. Its queries take no lock that a waiting commit holds.
@@ -88,7 +89,7 @@ func (p *binlogPosition) movedByRotation(ctx context.Context, db *server.Client)
 // being cloned, only a restart of the primary helps. Its guard restarts it when a statement of the clone has run for blockedFor.
 func awaitExactPosition(ctx context.Context, source *server.Client) error {
 	var commits commitProgress
-	return mysqlfamily.Every(ctx, mysqlfamily.PollInterval, func() (bool, error) {
+	return retry.Poll(ctx, mysqlfamily.PollInterval, func() (bool, error) {
 		if err := commits.poll(ctx, source); err != nil {
 			return false, err
 		}

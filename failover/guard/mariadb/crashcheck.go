@@ -12,6 +12,7 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -45,7 +46,7 @@ type crashChecker struct {
 func (c *crashChecker) run(ctx context.Context) {
 	defer c.disconnect()
 	c.publishCrashCheck(nil)
-	_ = mysqlfamily.Every(ctx, mysqlfamily.PollInterval, func() (bool, error) { // until ctx ends
+	_ = retry.Poll(ctx, mysqlfamily.PollInterval, func() (bool, error) { // until ctx ends
 		if began := time.Now(); began.After(c.retryAt) {
 			if err := c.step(ctx); err != nil && ctx.Err() == nil {
 				c.retryAt = time.Now().Add(max(minRetryPause, time.Since(began)))

@@ -12,6 +12,7 @@ import (
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -112,7 +113,7 @@ func (r *round) catchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return mysqlfamily.Every(ctx, catchUpPoll, func() (bool, error) {
+	return retry.Poll(ctx, catchUpPoll, func() (bool, error) {
 		switch replication, err := r.replica.Admin.Replication(ctx); {
 		case err != nil:
 			return false, err

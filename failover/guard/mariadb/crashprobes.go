@@ -11,6 +11,7 @@ import (
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // This file lists what a crash can change without the binlog, or lose although the binlog has it. InnoDB
@@ -61,9 +62,9 @@ const (
 // tableReference names a table, or one partition of it, in a FROM clause.
 func tableReference(database, table, partition string) string {
 	if partition == "" {
-		return server.Quote(database, table)
+		return sqlquote.MySQLIdentifier(database, table)
 	}
-	return server.Quote(database, table) + " PARTITION (" + server.Quote(partition) + ")"
+	return sqlquote.MySQLIdentifier(database, table) + " PARTITION (" + sqlquote.MySQLIdentifier(partition) + ")"
 }
 
 // digestOf is the SQL expression for a digest of the given expressions.
@@ -242,7 +243,7 @@ func lockingProbes(ctx context.Context, primary *mysqlfamily.Reader) (probes []p
 		}
 		var quoted []string
 		for _, column := range columns {
-			quoted = append(quoted, server.Quote(column[0]))
+			quoted = append(quoted, sqlquote.MySQLIdentifier(column[0]))
 		}
 		name := tableReference(table[0], table[1], "")
 		probes = append(probes, probe{kind: lockingProbe, subject: "the rows of " + name,

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // daemon is one mariadbd, and the guard's client of it.
@@ -97,7 +98,7 @@ const acknowledgementTimeout = 5 * time.Second
 func (d *daemon) awaitAcknowledgements(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, acknowledgementTimeout)
 	defer cancel()
-	return mysqlfamily.Every(ctx, 10*time.Millisecond, func() (bool, error) {
+	return retry.Poll(ctx, 10*time.Millisecond, func() (bool, error) {
 		waiting, err := d.Status(ctx, "Rpl_semi_sync_master_wait_sessions")
 		return err == nil && waiting.Int("Value") == 0, err
 	})

@@ -11,6 +11,7 @@ import (
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/test/exhaustive"
 )
 
@@ -31,7 +32,7 @@ func startServer(ctx context.Context, t *testing.T) *server.Client {
 	}
 	db := server.Open(server.Login{Address: socket, Local: true, User: me.Username, Logged: true})
 	t.Cleanup(func() { db.Close(); _ = process.Process.Kill(); _ = process.Wait() })
-	if err := mysqlfamily.Every(ctx, 50*time.Millisecond, func() (bool, error) { return db.Exec(ctx, "DO 1") == nil, nil }); err != nil {
+	if err := retry.Poll(ctx, 50*time.Millisecond, func() (bool, error) { return db.Exec(ctx, "DO 1") == nil, nil }); err != nil {
 		t.Fatal(err)
 	}
 	return db
@@ -53,7 +54,7 @@ func TestAnAccountStatementThatAShutdownKillsChangesNothing(t *testing.T) {
 	dropped := make(chan error, 1)
 	go func() { dropped <- db.Exec(ctx, "DROP USER kept") }()
 	var waiting server.Row
-	err = mysqlfamily.Every(ctx, 10*time.Millisecond, func() (_ bool, err error) {
+	err = retry.Poll(ctx, 10*time.Millisecond, func() (_ bool, err error) {
 		waiting, err = db.Row(ctx, "SELECT id FROM information_schema.PROCESSLIST WHERE info LIKE 'DROP USER%' AND state LIKE 'Waiting for % lock'")
 		return waiting != nil, err
 	})

@@ -11,6 +11,7 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/mysql/gtid"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // follow has the replica steered towards the primary at address from now on, if there is one.
@@ -176,7 +177,7 @@ var errApplierStopped = errors.New("the replication SQL thread has stopped")
 // awaitApplied returns when the replica has applied the transactions up to last, which may be empty. It
 // compares whole GTIDs: a transaction made on the replica may have the same sequence number.
 func awaitApplied(ctx context.Context, c *server.Client, last gtid.History) error {
-	return mysqlfamily.Every(ctx, 10*time.Millisecond, func() (bool, error) {
+	return retry.Poll(ctx, 10*time.Millisecond, func() (bool, error) {
 		r, err := c.Replication(ctx)
 		if err != nil {
 			return false, err

@@ -13,6 +13,7 @@ import (
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/gtid"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // A replica that follows by GTID deletes its relay log when replication starts, although it has
@@ -159,7 +160,7 @@ func eachMemoryTable(ctx context.Context, c *server.Client, statement string) er
 	tables, err := c.Rows(ctx, "SELECT table_schema AS db, table_name AS name"+server.UserTables+" AND engine = 'MEMORY'")
 	for _, table := range tables {
 		if err == nil {
-			err = c.All(ctx, fmt.Sprintf(statement, server.Quote(table["db"], table["name"])))
+			err = c.All(ctx, fmt.Sprintf(statement, sqlquote.MySQLIdentifier(table["db"], table["name"])))
 		}
 	}
 	return err

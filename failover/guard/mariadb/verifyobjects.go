@@ -11,6 +11,7 @@ import (
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/sqlquote"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -73,7 +74,7 @@ func (v verifier) Sequences(ctx context.Context, database string, strict bool) (
 		return nil, fmt.Errorf("cannot list the sequences: %w", err)
 	}
 	for _, name := range names {
-		object, err := readSequence(ctx, reader, server.Quote(database, name[0]), strict)
+		object, err := readSequence(ctx, reader, sqlquote.MySQLIdentifier(database, name[0]), strict)
 		if server.ErrorNumber(err) == errNoSuchTable {
 			continue
 		} else if err != nil {

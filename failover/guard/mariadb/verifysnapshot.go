@@ -15,6 +15,7 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/mysql/gtid"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // A replica opens its primary's snapshot by stopping its SQL thread at the snapshot's binlog
@@ -209,7 +210,7 @@ func (s *snapshot) replayUntil(ctx context.Context, wanted binlogPosition) error
 	if err := s.startSQLThread(" UNTIL MASTER_LOG_FILE = ?, MASTER_LOG_POS = ?", wanted.File, wanted.Offset); err != nil {
 		return err
 	}
-	return mysqlfamily.Every(ctx, replayPoll, func() (bool, error) {
+	return retry.Poll(ctx, replayPoll, func() (bool, error) {
 		r, err := s.Admin.Replication(ctx)
 		if err != nil {
 			return false, err

@@ -10,6 +10,7 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // mariadb-dump fails on a view that it cannot open: one that names a dropped column or a dropped
@@ -24,7 +25,7 @@ type view struct {
 	updatable                                   bool
 }
 
-func (v view) quoted() string { return server.Quote(v.database, v.name) }
+func (v view) quoted() string { return sqlquote.MySQLIdentifier(v.database, v.name) }
 
 // undumpableViews lists the views that the source cannot open for this user, and those that use them.
 func undumpableViews(ctx context.Context, source *server.Client) ([]view, error) {

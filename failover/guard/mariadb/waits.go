@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // MariaDB takes the confirmation of whichever replica offers one. So the primary decides who may:
@@ -56,7 +56,7 @@ func (e *engine) waitForOne(ctx context.Context, l *instance, standby string, gr
 	}
 	waiting, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
-	_ = mysqlfamily.Every(waiting, 20*time.Millisecond, func() (bool, error) { // commits wait for a standby that comes later
+	_ = retry.Poll(waiting, 20*time.Millisecond, func() (bool, error) { // commits wait for a standby that comes later
 		row, err := l.Row(ctx, "SELECT id FROM information_schema.PROCESSLIST WHERE user = ? AND command = 'Binlog Dump'", account)
 		return row != nil, err
 	})

@@ -14,6 +14,7 @@ import (
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -83,7 +84,7 @@ func (c copier) clone(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	err = mysqlfamily.Every(ctx, time.Second, func() (bool, error) {
+	err = retry.Poll(ctx, time.Second, func() (bool, error) {
 		if restoring, err := isRestoringDump(ctx, donor); err != nil || restoring {
 			return false, err
 		}

@@ -12,6 +12,7 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -210,7 +211,7 @@ func (in *instance) finishCommits(ctx context.Context) error {
 		return err
 	}
 	deadline := time.Now().Add(sendTimeout)
-	return mysqlfamily.Every(ctx, statePoll, func() (bool, error) {
+	return retry.Poll(ctx, statePoll, func() (bool, error) {
 		row, err := in.Row(ctx, `SELECT @@GLOBAL.gtid_owned AS committing, count(*) AS sending FROM performance_schema.processlist
 			WHERE command LIKE 'Binlog Dump%' AND state NOT LIKE '%has sent all binlog%'`)
 		return row["committing"] == "" && (row.Int("sending") == 0 || time.Now().After(deadline)), err

@@ -12,6 +12,7 @@ import (
 	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/mysql/gtidset"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const statePoll = 10 * time.Millisecond
@@ -44,7 +45,7 @@ func (r replica) stopReceiver(ctx context.Context) error {
 // interruptConnecting ends the receiver's attempts to reach an unresponsive source, until ctx ends.
 // STOP REPLICA sends the same signal, but only every two seconds, and the receiver ignores the first.
 func (in *instance) interruptConnecting(ctx context.Context) {
-	_ = mysqlfamily.Every(ctx, 2*statePoll, func() (bool, error) { // a failure only delays STOP REPLICA
+	_ = retry.Poll(ctx, 2*statePoll, func() (bool, error) { // a failure only delays STOP REPLICA
 		receiver, err := in.Row(ctx, `SELECT thread_os_id AS id FROM performance_schema.threads
 			WHERE name = 'thread/sql/replica_io' AND processlist_state LIKE '%onnecting%'`)
 		if receiver != nil {
@@ -94,7 +95,7 @@ func (r replica) killApplier(ctx context.Context) error {
 }
 
 func (r replica) awaitApplied(ctx context.Context, wanted gtidset.Set) error {
-	return mysqlfamily.Every(ctx, statePoll, func() (bool, error) {
+	return retry.Poll(ctx, statePoll, func() (bool, error) {
 		state, err := mysqlserver.ReadReplica(ctx, r.db)
 		missing := wanted.Subtract(state.Executed)
 		if err == nil && len(missing) > 0 && !state.Threads.Applies {

@@ -16,6 +16,7 @@ import (
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -75,7 +76,7 @@ func (e *engine) waitForAny(ctx context.Context, in *instance, standbys []string
 	}
 	waiting, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
-	_ = mysqlfamily.Every(waiting, statePoll, func() (bool, error) { // commits also wait for a standby that connects later
+	_ = retry.Poll(waiting, statePoll, func() (bool, error) { // commits also wait for a standby that connects later
 		row, err := in.Row(ctx, "SELECT 1 FROM performance_schema.processlist WHERE LOCATE(?, user) = 1 AND command LIKE 'Binlog Dump%'", server.StandbyPrefix)
 		return row != nil, err
 	})
@@ -101,7 +102,7 @@ func (e *engine) withCommitsHeld(ctx context.Context, work func() error) error {
 	if err = in.Exec(ctx, configure, unreachable, 1); err == nil {
 		err = work()
 	}
-	return errors.Join(err, mysqlfamily.Every(ctx, statePoll, func() (bool, error) {
+	return errors.Join(err, retry.Poll(ctx, statePoll, func() (bool, error) {
 		return in.Exec(ctx, configure, 1, before.Int("enabled")) == nil || in.Ended(), nil
 	}))
 }

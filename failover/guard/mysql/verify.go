@@ -15,6 +15,7 @@ import (
 	"tripod.dev/tripod/failover/guard/mysql/internal/binlog"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/mysql/gtidset"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -65,7 +66,7 @@ func (v verifier) Export(ctx context.Context, database string) (guard.Snapshot, 
 		err = v.engine.withCommitsHeld(ctx, func() error {
 			ctx, cancel := context.WithTimeout(ctx, holdTimeout)
 			defer cancel()
-			return mysqlfamily.Every(ctx, time.Millisecond, func() (bool, error) { return s.tryBegin(ctx) })
+			return retry.Poll(ctx, time.Millisecond, func() (bool, error) { return s.tryBegin(ctx) })
 		})
 	}
 	if err != nil {

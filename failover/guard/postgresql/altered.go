@@ -35,10 +35,10 @@ INSERT INTO tripod_guard.altered VALUES (decode('%x', 'hex'));
 ` + ownCommit
 )
 
-func (p *place) alteredFile() string { return p.data("postgresql.auto.conf") }
+func (p *configFiles) alteredFile() string { return p.data("postgresql.auto.conf") }
 
 // agreedFile has the table's settings as of the last look.
-func (p *place) agreedFile() string { return p.volume.Path("tripod", "altered.conf") }
+func (p *configFiles) agreedFile() string { return p.volume.Path("tripod", "altered.conf") }
 
 func readSettings(path string) (map[string]string, error) {
 	text, err := nofollow.ReadFile(path)
@@ -52,13 +52,13 @@ func readSettings(path string) (map[string]string, error) {
 	return settings, nil
 }
 
-func (p *place) writeSettings(path string, settings map[string]string) error {
+func (p *configFiles) writeSettings(path string, settings map[string]string) error {
 	return p.writeOwned(path, []byte(parameters.Format(settings)), 0o600)
 }
 
 // altered returns what ALTER SYSTEM has set, after it has taken out of the file what would do
 // harm. The module refuses most of that; a database may have it from before, or run without the module.
-func (p *place) altered() (settings map[string]string, mended bool, err error) {
+func (p *configFiles) altered() (settings map[string]string, mended bool, err error) {
 	if settings, err = readSettings(p.alteredFile()); err != nil {
 		return nil, false, err
 	}

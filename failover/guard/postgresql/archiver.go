@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/guard/process"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -34,7 +35,7 @@ type archiverStopper struct {
 
 func (a archiverStopper) run(ctx context.Context) {
 	var since time.Time
-	for terminated := false; pause(ctx, archiverPoll); {
+	for terminated := false; retry.Sleep(ctx, archiverPoll) == nil; {
 		archiver := a.lastObstacle()
 		if archiver == 0 {
 			continue

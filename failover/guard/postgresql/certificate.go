@@ -10,9 +10,9 @@ import (
 )
 
 // served is the file with the certificate and the key that PostgreSQL presents. In one file they change together.
-func (p *place) served() string { return p.volume.Path("tripod", "tls.pem") }
+func (p *volumeFiles) served() string { return p.volume.Path("tripod", "tls.pem") }
 
-func (p *place) newCertificateKeeper() *servertls.Keeper {
+func (p *configFiles) newCertificateKeeper() *servertls.Keeper {
 	return servertls.New(servertls.Config{
 		MaterialFile: p.cfg.IssuedTLS, CustomDirectory: p.cfg.TLS, Drill: p.cfg.Apart,
 		ServedFile: p.served(), CAFile: p.volume.Path("tripod", "peer-ca.crt"), SelfSigned: p.selfSignedCertificate,
@@ -21,7 +21,7 @@ func (p *place) newCertificateKeeper() *servertls.Keeper {
 }
 
 // selfSignedCertificate creates the certificate once, and then reads it from the volume.
-func (p *place) selfSignedCertificate() ([]byte, error) {
+func (p *configFiles) selfSignedCertificate() ([]byte, error) {
 	certificateFile, keyFile := p.volume.Path("tripod", "server.crt"), p.volume.Path("tripod", "server.key")
 	if pair, err := servertls.ReadPair(certificateFile, keyFile); !errors.Is(err, fs.ErrNotExist) {
 		return pair, err

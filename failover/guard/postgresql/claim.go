@@ -14,7 +14,7 @@ import (
 
 // claim makes the volume fit for the database's user. A storage class may hand out a volume that
 // only root enters, and a pod's fsGroup opens files to the group that PostgreSQL wants private.
-func (p *place) claim() error {
+func (p *volumeFiles) claim() error {
 	if err := p.checkOwner(); err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (p *place) claim() error {
 }
 
 // checkOwner explains what PostgreSQL would refuse at its start. Only root could change the owner.
-func (p *place) checkOwner() error {
+func (p *volumeFiles) checkOwner() error {
 	var data syscall.Stat_t
 	if syscall.Stat(p.data(), &data) == nil && os.Geteuid() != 0 && int(data.Uid) != os.Geteuid() {
 		return fmt.Errorf("the data directory %s belongs to UID %d, but tripod-guard runs as UID %d. Set the container's runAsUser to %[2]d, "+

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/internal/pginspection"
+	"tripod.dev/tripod/internal/retry"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 const (
@@ -69,9 +71,7 @@ func (u *upkeep) watchCollations(ctx context.Context) {
 		if err != nil || len(result.Mismatches) > 0 {
 			interval = min(interval, max(collationRetryInterval, time.Since(changed)/4))
 		}
-		select {
-		case <-time.After(max(interval, min(collationIdleFactor*time.Since(began), 10*collationInterval))):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, max(interval, min(collationIdleFactor*time.Since(began), 10*collationInterval))) != nil {
 			return
 		}
 	}
@@ -111,8 +111,7 @@ func (e *Engine) inspectCollations(ctx context.Context) (pginspection.Collations
 func (e *Engine) queryJSON(ctx context.Context, database, query string, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, collationTimeout)
 	defer cancel()
-	quoted := strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(database)
-	out, err := e.psql(ctx, "dbname='"+quoted+"' replication=database", query)
+	out, err := e.psql(ctx, "dbname="+sqlquote.ConnInfoValue(database)+" replication=database", query)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/sqlquote"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -29,15 +30,15 @@ const (
 	undecided = "tripod-undecided"
 )
 
-func (p *place) configuration() string { return p.volume.Path("tripod", "postgresql.conf") }
-func (p *place) clients() string       { return p.volume.Path("tripod", "pg_hba.conf") }
-func (p *place) passfile() string      { return p.volume.Path("tripod", "passfile") }
+func (p *configFiles) configuration() string { return p.volume.Path("tripod", "postgresql.conf") }
+func (p *configFiles) clients() string       { return p.volume.Path("tripod", "pg_hba.conf") }
+func (p *volumeFiles) passfile() string      { return p.volume.Path("tripod", "passfile") }
 
 // chosenRules has the rules for clients, whether or not the gate is open.
-func (p *place) chosenRules() string { return p.volume.Path("tripod", "clients.conf") }
+func (p *configFiles) chosenRules() string { return p.volume.Path("tripod", "clients.conf") }
 
 // ownSettings are those of parameters.Owned in which the guard does not leave PostgreSQL's default.
-func (p *place) ownSettings(s *agentv1.DatabaseSettings, replica bool) (map[string]string, error) {
+func (p *configFiles) ownSettings(s *agentv1.DatabaseSettings, replica bool) (map[string]string, error) {
 	own := map[string]string{
 		"data_directory": p.data(), "hba_file": p.clients(), "ident_file": p.volume.Path("tripod", "pg_ident.conf"),
 		"listen_addresses": "*", "port": strconv.Itoa(p.cfg.Port), "unix_socket_directories": p.volume.Path("run"),
@@ -65,7 +66,7 @@ func (p *place) ownSettings(s *agentv1.DatabaseSettings, replica bool) (map[stri
 }
 
 // writeConfiguration puts every file in place that a start or a reload reads.
-func (p *place) writeConfiguration(s *agentv1.DatabaseSettings, replica bool) error {
+func (p *configFiles) writeConfiguration(s *agentv1.DatabaseSettings, replica bool) error {
 	if err := errors.Join(p.certificates.Install(), p.ensureInspectionFile()); err != nil {
 		return err
 	}
@@ -88,7 +89,7 @@ func (p *place) writeConfiguration(s *agentv1.DatabaseSettings, replica bool) er
 }
 
 // writeIfChanged avoids a write if it can, because each write waits for the disk, and a promotion waits for the writes.
-func (p *place) writeIfChanged(path, content string) error {
+func (p *configFiles) writeIfChanged(path, content string) error {
 	if was, err := nofollow.ReadFile(path); err == nil && string(was) == content {
 		return nil
 	}
@@ -108,7 +109,7 @@ func synchronous(s *agentv1.DatabaseSettings) string {
 	}
 	quoted := make([]string, len(standbys))
 	for i, s := range standbys {
-		quoted[i] = `"` + strings.ReplaceAll(s, `"`, `""`) + `"`
+		quoted[i] = sqlquote.PostgresIdentifier(s)
 	}
 	if len(s.GetAlternates()) > 0 {
 		return fmt.Sprintf("ANY 1 (%s)", strings.Join(quoted, ", "))
@@ -117,7 +118,7 @@ func synchronous(s *agentv1.DatabaseSettings) string {
 }
 
 // conninfo reaches the database at address as the replication user.
-func (p *place) conninfo(address string, more ...string) (string, error) {
+func (p *configFiles) conninfo(address string, more ...string) (string, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return "", fmt.Errorf("the primary's address %q is not HOST:PORT: %w", address, err)
@@ -128,14 +129,11 @@ func (p *place) conninfo(address string, more ...string) (string, error) {
 		"keepalives_count=3", "tcp_user_timeout=4000"}, more...), " "), nil
 }
 
-// quote is for a value between single quotes in SQL.
-func quote(s string) string { return strings.ReplaceAll(s, "'", "''") }
-
 func escapePass(s string) string { return strings.NewReplacer(`\`, `\\`, `:`, `\:`).Replace(s) }
 
 func sortedKeys(m map[string]string) []string { return slices.Sorted(maps.Keys(m)) }
 
-func (p *place) secret(name string) (string, error) {
+func (p *volumeFiles) secret(name string) (string, error) {
 	b, err := os.ReadFile(filepath.Join(p.cfg.Secrets, name))
 	if err != nil {
 		return "", fmt.Errorf("the credentials Secret must contain the key %q: %w", name, err)
@@ -147,7 +145,7 @@ func (p *place) secret(name string) (string, error) {
 	return s, nil
 }
 
-func (p *place) setStandbySignal(on bool) error {
+func (p *volumeFiles) setStandbySignal(on bool) error {
 	path := p.data("standby.signal")
 	if on {
 		return p.writeOwned(path, nil, 0o600)
@@ -159,12 +157,12 @@ func (p *place) setStandbySignal(on bool) error {
 }
 
 // writeOwned durably puts a file in place. PostgreSQL never sees it with another owner.
-func (p *place) writeOwned(path string, b []byte, mode os.FileMode) error {
+func (p *volumeFiles) writeOwned(path string, b []byte, mode os.FileMode) error {
 	return durable.WritePrepared(path, b, mode, p.own)
 }
 
 // requestPromotion creates the file for which a standby looks. It is not synced, because a guard that restarts promotes again.
-func (p *place) requestPromotion() error {
+func (p *volumeFiles) requestPromotion() error {
 	fresh := p.data("promote.tripod")
 	if err := errors.Join(os.RemoveAll(fresh), nofollow.WriteFile(fresh, nil, 0o600), p.own(fresh)); err != nil {
 		return err
@@ -172,14 +170,14 @@ func (p *place) requestPromotion() error {
 	return os.Rename(fresh, p.data("promote"))
 }
 
-func (p *place) own(path string) error {
+func (p *volumeFiles) own(path string) error {
 	if p.cfg.User == nil {
 		return nil
 	}
 	return os.Lchown(path, int(p.cfg.User.Uid), int(p.cfg.User.Gid))
 }
 
-func (p *place) ownFolder(path string) error {
+func (p *volumeFiles) ownFolder(path string) error {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return err
 	}

@@ -22,6 +22,7 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/servertls"
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/failover/guard/volume"
+	"tripod.dev/tripod/internal/netprobe"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -51,19 +52,41 @@ type Config struct {
 	User *syscall.Credential
 }
 
-// place is one copy's folder and what is around it.
+// place is one replica: its volume, the programs that work on it, and its configuration.
 type place struct {
-	cfg          Config
-	volume       *volume.Volume
-	processes    *process.Supervisor
-	installed    []installation
+	*volumeFiles
+	*programs
+	*configFiles
+	// transferred is the progress of the copy or rewind under way, or nil.
+	transferred atomic.Pointer[agentv1.WorkProgress]
+}
+
+// volumeFiles knows the paths and the owner of the replica's files.
+type volumeFiles struct {
+	cfg    Config
+	volume *volume.Volume
+}
+
+// programs runs PostgreSQL's binaries on the replica, and reads its control file and WAL with them.
+type programs struct {
+	*volumeFiles
+	processes *process.Supervisor
+	installed []installation
+}
+
+// configFiles writes the server's configuration, access rules and certificates.
+type configFiles struct {
+	*volumeFiles
 	gate         gate
 	certificates *servertls.Keeper
 	serverConfig serverConfig
-	// transferred is the progress of the copy or rewind under way, or nil.
-	transferred atomic.Pointer[agentv1.WorkProgress]
 	// follows is the primary's address in the configuration that was written last.
 	follows atomic.Pointer[string]
+}
+
+func newPlace(cfg Config, v *volume.Volume, p *process.Supervisor) *place {
+	files := &volumeFiles{cfg: cfg, volume: v}
+	return &place{volumeFiles: files, programs: &programs{files, p, installed(cfg.Programs)}, configFiles: &configFiles{volumeFiles: files}}
 }
 
 // Engine runs the copy. Its methods are called one at a time, except Writable
@@ -95,7 +118,7 @@ type Copies struct{ *place }
 
 // New finishes a swap of copies that a crash interrupted.
 func New(cfg Config, v *volume.Volume, p *process.Supervisor) (*Engine, *Copies, error) {
-	at := &place{cfg: cfg, volume: v, processes: p, installed: installed(cfg.Programs)}
+	at := newPlace(cfg, v, p)
 	at.certificates = at.newCertificateKeeper()
 	copies := &Copies{at}
 	if err := errors.Join(at.claim(), copies.recoverSwap()); err != nil {
@@ -109,7 +132,7 @@ func New(cfg Config, v *volume.Volume, p *process.Supervisor) (*Engine, *Copies,
 // Wait returns when no callback of a database's end is under way.
 func (e *Engine) Wait() { e.waiting.Wait() }
 
-func (p *place) data(names ...string) string {
+func (p *volumeFiles) data(names ...string) string {
 	return p.volume.Path(append([]string{"data"}, names...)...)
 }
 
@@ -241,7 +264,7 @@ func (e *Engine) await(ctx context.Context, what string, met func() (bool, error
 
 // removeLockFile is for a copy that does not run. The volume's lock and a kill of all processes say
 // that no postmaster is left; its file may name a pid that is somebody else's by now.
-func (p *place) removeLockFile() error {
+func (p *volumeFiles) removeLockFile() error {
 	if err := os.Remove(p.data("postmaster.pid")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -249,7 +272,7 @@ func (p *place) removeLockFile() error {
 }
 
 // acceptsConnections reads the status in the eighth line of postmaster.pid.
-func (p *place) acceptsConnections(pid int) (bool, error) {
+func (p *volumeFiles) acceptsConnections(pid int) (bool, error) {
 	b, err := nofollow.ReadFile(p.data("postmaster.pid"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -346,7 +369,7 @@ const (
 
 // state reads the copy's own word from pg_control: after the system identifier
 // and two version numbers.
-func (p *place) state() (uint32, error) {
+func (p *volumeFiles) state() (uint32, error) {
 	b, err := nofollow.ReadFile(p.data("global", "pg_control"))
 	if err != nil {
 		return 0, err
@@ -372,21 +395,15 @@ func (e *Engine) Writable() (bool, error) {
 
 // Listening says whether anything accepts connections on the database's port.
 func (e *Engine) Listening(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(e.cfg.Port)))
-	if err == nil {
-		conn.Close()
-		return true
-	}
+	err := netprobe.TCP(ctx, net.JoinHostPort("127.0.0.1", strconv.Itoa(e.cfg.Port)), time.Second)
 	return !errors.Is(err, syscall.ECONNREFUSED)
 }
 
 // tool runs one of PostgreSQL's programs as the database's user.
-func (p *place) tool(ctx context.Context, stdin, name string, args ...string) ([]byte, error) {
+func (p *programs) tool(ctx context.Context, stdin, name string, args ...string) ([]byte, error) {
 	return p.processes.Output(ctx, p.toolSpec(name, args...), stdin)
 }
 
-func (p *place) toolSpec(name string, args ...string) process.Spec {
+func (p *programs) toolSpec(name string, args ...string) process.Spec {
 	return process.Spec{Path: p.program(name), Args: args, Env: p.environment(), Dir: p.volume.Path("run"), User: p.cfg.User}
 }

@@ -12,6 +12,7 @@ import (
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/sqlquote"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -55,13 +56,13 @@ COMMIT;
 func (p *place) ownSchema() ([]string, error) {
 	c, err := passwords{p}.read()
 	return append([]string{
-		"CREATE ROLE " + ReplicationUser + " LOGIN REPLICATION PASSWORD '" + quote(c.replication) + "'",
-		"CREATE ROLE " + MonitorUser + " LOGIN PASSWORD '" + quote(c.monitor) + "'",
+		"CREATE ROLE " + ReplicationUser + " LOGIN REPLICATION PASSWORD " + sqlquote.PostgresLiteral(c.replication),
+		"CREATE ROLE " + MonitorUser + " LOGIN PASSWORD " + sqlquote.PostgresLiteral(c.monitor),
 	}, schema...), err
 }
 
 // alone runs statements as one transaction in a stopped database, to which nobody can connect.
-func (p *place) alone(ctx context.Context, statements []string, where ...string) error {
+func (p *programs) alone(ctx context.Context, statements []string, where ...string) error {
 	args := append([]string{"--single"}, where...)
 	settings := parameters.Session()
 	// The statements have passwords.
@@ -82,9 +83,8 @@ func (e *Copies) firstStatements() (roles, database []string, err error) {
 	user, err2 := e.secret("client-user")
 	password, err3 := e.secret("client-password")
 	name, err4 := e.secret("database")
-	identifier := func(s string) string { return `"` + strings.ReplaceAll(s, `"`, `""`) + `"` }
-	return append(roles, "CREATE ROLE "+identifier(user)+" LOGIN PASSWORD '"+quote(password)+"'"),
-		[]string{"CREATE DATABASE " + identifier(name) + " OWNER " + identifier(user)}, cmp.Or(err, err2, err3, err4)
+	return append(roles, "CREATE ROLE "+sqlquote.PostgresIdentifier(user)+" LOGIN PASSWORD "+sqlquote.PostgresLiteral(password)),
+		[]string{"CREATE DATABASE " + sqlquote.PostgresIdentifier(name) + " OWNER " + sqlquote.PostgresIdentifier(user)}, cmp.Or(err, err2, err3, err4)
 }
 
 // Form makes the first copy beside its place and moves it there when it is

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // A primary that starts shows every commit in its log to everybody, those that waited
@@ -185,7 +187,7 @@ func (e *Engine) ask(ctx context.Context, statements string) ([]byte, error) {
 func haveLog(standbys []string, needed int) string {
 	names := make([]string, len(standbys))
 	for i, name := range standbys {
-		names[i] = "'" + quote(name) + "'"
+		names[i] = sqlquote.PostgresLiteral(name)
 	}
 	return fmt.Sprintf(`SET client_min_messages = error;
 DO $$

@@ -52,7 +52,7 @@ func (g *Gauge) replay(at segment) *agentv1.WorkProgress {
 }
 
 // Room returns the size of the volume and its free bytes, or zeros.
-func (p *place) Room() (size, free int64) { return diskSpace(p.volume.Path()) }
+func (p *volumeFiles) Room() (size, free int64) { return diskSpace(p.volume.Path()) }
 
 // diskSpace returns the size and the free bytes of the file system that holds path, or zeros.
 func diskSpace(path string) (size, free int64) {
@@ -89,7 +89,7 @@ func (s segment) start(size int64) int64 {
 
 // holdsLog is false for a segment that PostgreSQL has made or recycled for later: the header
 // of its first page has another position than its name. An unreadable segment may hold log.
-func (p *place) holdsLog(s segment, size int64) bool {
+func (p *programs) holdsLog(s segment, size int64) bool {
 	const pageAddress = 8 // offset of xlp_pageaddr
 	file, err := nofollow.Open(p.data("pg_wal", s.name))
 	if err != nil {

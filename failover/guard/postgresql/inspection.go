@@ -21,7 +21,7 @@ func formatInspection(report pginspection.Report) string {
 
 // ensureInspectionFile makes the setting exist from the first start on, so that the driver can
 // tell an inspection that is pending from a guard that never inspects.
-func (p *place) ensureInspectionFile() error {
+func (p *configFiles) ensureInspectionFile() error {
 	path := p.volume.Path("tripod", inspectionFile)
 	if exists(path) {
 		return nil
@@ -49,7 +49,7 @@ func (u *upkeep) publishInspection() error {
 
 // lowVolumes returns the nearly full file systems of pg_wal and of the tablespaces. The data
 // directory's own file system is left out, because the guard's status reports it.
-func (p *place) lowVolumes() []pginspection.Volume {
+func (p *volumeFiles) lowVolumes() []pginspection.Volume {
 	links := []string{"pg_wal"}
 	tablespaces, _ := os.ReadDir(p.data("pg_tblspc")) // the server does not run without it
 	for _, entry := range tablespaces {

@@ -44,7 +44,7 @@ func openAt(cfg Config, at guard.Place) (guard.Database, error) {
 		Parts: guard.Parts{
 			Engine: engine, Copier: copies, Probe: engine.Listening, Waits: engine, Gate: engine,
 			Gauge: NewGauge(engine), Tuner: Tuner{Engine: engine}, Vacant: copies.Vacant, Dialect: dialect{},
-			Verifier: verifier{engine.place}, Cell: engine.cells, Unqueryable: &engine.unqueryable, TestWrite: engine.testWALVolume,
+			Verifier: verifier{engine.programs}, Cell: engine.cells, Unqueryable: &engine.unqueryable, TestWrite: engine.testWALVolume,
 			Certificates: engine.certificates, Stager: copies.newStagingArea(),
 		},
 		Wait: engine.Wait,

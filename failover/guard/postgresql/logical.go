@@ -16,6 +16,7 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -36,7 +37,7 @@ func slotSettings(s *agentv1.DatabaseSettings, replica bool) map[string]string {
 }
 
 // logicalSlots returns the directories of the logical replication slots.
-func (p *place) logicalSlots() (slots []string, _ error) {
+func (p *volumeFiles) logicalSlots() (slots []string, _ error) {
 	const database = 80 // its offset in a slot's state; a physical slot has none
 	states, _ := filepath.Glob(p.data("pg_replslot", "*", "state"))
 	for _, path := range states {
@@ -53,7 +54,7 @@ func (p *place) logicalSlots() (slots []string, _ error) {
 
 // dropLogicalSlots is for a stopped primary that becomes a replica. Its slots would stand still,
 // hold back the new primary's vacuum, and give a consumer old changes after the next move.
-func (p *place) dropLogicalSlots() error {
+func (p *volumeFiles) dropLogicalSlots() error {
 	slots, err := p.logicalSlots()
 	if err != nil {
 		return err
@@ -86,7 +87,7 @@ func (e *Engine) consumerStopper(ctx context.Context) func(context.Context) {
 	}
 	postmaster := e.child.Pid
 	return func(ctx context.Context) {
-		if len(senders) == 0 || !pause(ctx, consumerGrace) {
+		if len(senders) == 0 || retry.Sleep(ctx, consumerGrace) != nil {
 			return
 		}
 		for pid, title := range process.ChildTitles(postmaster) {

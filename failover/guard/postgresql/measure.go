@@ -26,7 +26,7 @@ type control struct {
 	fields     map[string]string
 }
 
-func (p *place) control(ctx context.Context) (control, error) {
+func (p *programs) control(ctx context.Context) (control, error) {
 	out, err := p.tool(ctx, "", "pg_controldata", "-D", p.data())
 	if err != nil {
 		return control{}, fmt.Errorf("cannot read pg_control: %w", err)
@@ -161,7 +161,7 @@ type logStats struct {
 // whichever file it finds first, and reads nothing at all if that is one that
 // PostgreSQL has made beforehand and not written to yet; and where the log ends with
 // its last file it prints nothing of what it has read.
-func (p *place) readLog(ctx context.Context, timeline int64, from wal.LSN) (*logStats, error) {
+func (p *programs) readLog(ctx context.Context, timeline int64, from wal.LSN) (*logStats, error) {
 	segments, size, err := p.segments()
 	if err != nil {
 		return nil, err
@@ -174,7 +174,7 @@ func (p *place) readLog(ctx context.Context, timeline int64, from wal.LSN) (*log
 }
 
 // sum sums up what the files from first to last hold from a position on.
-func (p *place) sum(ctx context.Context, from wal.LSN, first, last string, more ...string) (*logStats, error) {
+func (p *programs) sum(ctx context.Context, from wal.LSN, first, last string, more ...string) (*logStats, error) {
 	text, err := p.dump(ctx, from, first, last, append(more, "--stats=record")...)
 	if err != nil || text == "" {
 		return nil, err
@@ -191,7 +191,7 @@ func (p *place) sum(ctx context.Context, from wal.LSN, first, last string, more 
 
 // dump is what pg_waldump prints of the files from first to last, from a position on;
 // nothing when no record is there. It ends with an error where the log ends.
-func (p *place) dump(ctx context.Context, from wal.LSN, first, last string, more ...string) (string, error) {
+func (p *programs) dump(ctx context.Context, from wal.LSN, first, last string, more ...string) (string, error) {
 	args := append([]string{"--path", p.data("pg_wal"), "--start", from.String()}, more...)
 	out, err := p.tool(ctx, "", "pg_waldump", append(args, first, last)...)
 	switch {

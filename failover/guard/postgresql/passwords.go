@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // passwords brings the passwords of the credentials Secret into use. A primary alters its
@@ -50,10 +51,10 @@ CREATE SCHEMA IF NOT EXISTS tripod_guard;
 `
 	passwordsBegin = ownBegin + `CREATE TABLE IF NOT EXISTS tripod_guard.passwords (role text PRIMARY KEY, digest text NOT NULL);
 `
-	passwordOfRole = `SELECT format('ALTER ROLE %%I PASSWORD %%L', rolname, '%[2]s') FROM pg_roles WHERE rolname = '%[1]s' AND NOT rolsuper
+	passwordOfRole = `SELECT format('ALTER ROLE %%I PASSWORD %%L', rolname, %[2]s) FROM pg_roles WHERE rolname = %[1]s AND NOT rolsuper
 	AND coalesce((SELECT digest <> '%[3]x' FROM tripod_guard.passwords WHERE role = rolname), %[4]t) \gexec
-DELETE FROM tripod_guard.passwords WHERE role = '%[1]s' AND digest <> '%[3]x';
-INSERT INTO tripod_guard.passwords VALUES ('%[1]s', '%[3]x') ON CONFLICT DO NOTHING;
+DELETE FROM tripod_guard.passwords WHERE role = %[1]s AND digest <> '%[3]x';
+INSERT INTO tripod_guard.passwords VALUES (%[1]s, '%[3]x') ON CONFLICT DO NOTHING;
 `
 	ownCommit = `SET LOCAL synchronous_commit = local;
 SET LOCAL ROLE ` + MonitorUser + `;
@@ -73,7 +74,7 @@ func (c credentials) statements(salt string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		fmt.Fprintf(&text, passwordOfRole, quote(role), quote(password), digest, role != c.clientUser)
+		fmt.Fprintf(&text, passwordOfRole, sqlquote.PostgresLiteral(role), sqlquote.PostgresLiteral(password), digest, role != c.clientUser)
 	}
 	return passwordsBegin + text.String() + ownCommit, nil
 }

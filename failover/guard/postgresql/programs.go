@@ -76,7 +76,7 @@ func choose(found []installation, data string) (installation, error) {
 }
 
 // program is the path of a program that fits the copy. A start says when none fits.
-func (p *place) program(name string) string {
+func (p *programs) program(name string) string {
 	i, _ := choose(p.installed, p.data())
 	if name == "pg_basebackup" && len(p.installed) > 0 { // it copies older servers, and no newer one
 		i = slices.MaxFunc(p.installed, func(a, b installation) int { return cmp.Compare(a.major, b.major) })
@@ -86,7 +86,7 @@ func (p *place) program(name string) string {
 
 // environment hands the container's variables on, for an archive_command. Those that would
 // redirect PostgreSQL's programs, or translate their words, stay behind.
-func (p *place) environment() []string {
+func (p *programs) environment() []string {
 	inherited := slices.DeleteFunc(os.Environ(), func(variable string) bool {
 		has := func(prefix string) bool { return strings.HasPrefix(variable, prefix) }
 		return slices.ContainsFunc([]string{"PG", "PSQL", "LC_", "LANG", "PATH=", "HOME="}, has) && !has("PGBACKREST_")

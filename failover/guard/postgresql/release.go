@@ -64,7 +64,7 @@ func (e *Copies) Release(ctx context.Context) error {
 	return e.dropOwn(ctx, "-D", e.volume.Path(releasedFolder))
 }
 
-func (p *place) dropOwn(ctx context.Context, where ...string) error {
+func (p *programs) dropOwn(ctx context.Context, where ...string) error {
 	stale, err := filepath.Glob(p.data("pg_replslot", "tripod_*"))
 	for _, path := range append(stale, p.data(formed), p.data(complete), p.data("postmaster.pid"), p.data("pg_wal", writeTestFile)) {
 		err = errors.Join(err, os.RemoveAll(path))

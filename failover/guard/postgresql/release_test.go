@@ -16,7 +16,7 @@ func adopting(t *testing.T, l datadir.Layout) *Copies {
 	v, err := volume.Open(l.Root)
 	noError(t, err)
 	t.Cleanup(func() { _ = v.Close() })
-	return &Copies{&place{cfg: Config{Adopt: l.Original}, volume: v}}
+	return &Copies{newPlace(Config{Adopt: l.Original}, v, nil)}
 }
 
 func put(t *testing.T, path ...string) {

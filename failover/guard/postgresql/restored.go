@@ -16,6 +16,7 @@ import (
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/process"
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -84,8 +85,8 @@ func ServeRestored(ctx context.Context, at guard.Place, r Recovery) error {
 	return err
 }
 
-func (p *place) watchReplay(ctx context.Context, replaying func(segment string)) {
-	for pause(ctx, 250*time.Millisecond) {
+func (p *volumeFiles) watchReplay(ctx context.Context, replaying func(segment string)) {
+	for retry.Sleep(ctx, 250*time.Millisecond) == nil {
 		var postmaster int
 		lock, _ := nofollow.ReadFile(p.data("postmaster.pid")) // The server may not have started yet.
 		if _, err := fmt.Sscan(string(lock), &postmaster); err != nil {
@@ -100,7 +101,7 @@ func (p *place) watchReplay(ctx context.Context, replaying func(segment string))
 }
 
 // ownTree gives the files that root has downloaded to the database's user.
-func (p *place) ownTree(root string) error {
+func (p *volumeFiles) ownTree(root string) error {
 	if p.cfg.User == nil || !exists(root) {
 		return nil
 	}

@@ -40,7 +40,7 @@ func openSaved(at guard.Place, data guard.SavedData) (server guard.SavedServer, 
 	if err := data.Command(postgres, slices.Concat([]string{"--single"}, args, []string{"postgres"})...).Run(); err != nil {
 		return server, fmt.Errorf("crash recovery failed: %w", err)
 	}
-	p := &place{cfg: Config{Secrets: at.Secrets, User: at.User}}
+	p := &volumeFiles{cfg: Config{Secrets: at.Secrets, User: at.User}}
 	database, _ := p.secret("database") // the key is optional for an adopted database
 	server = guard.SavedServer{Process: data.Command(postgres, args...), StopSignal: syscall.SIGINT}
 	server.Client = func(name string, args ...string) *exec.Cmd {

@@ -19,7 +19,7 @@ type serverConfig struct {
 	verifies bool
 }
 
-func (p *place) writeServerConfig(s *agentv1.DatabaseSettings, replica bool) error {
+func (p *configFiles) writeServerConfig(s *agentv1.DatabaseSettings, replica bool) error {
 	p.serverConfig.mu.Lock()
 	defer p.serverConfig.mu.Unlock()
 	if p.serverConfig.standby = nil; replica {
@@ -30,7 +30,7 @@ func (p *place) writeServerConfig(s *agentv1.DatabaseSettings, replica bool) err
 
 // updateSourceVerification rewrites a standby's primary_conninfo after the verification was turned on or off.
 // The next reload then reconnects the WAL receiver.
-func (p *place) updateSourceVerification() (changed bool, _ error) {
+func (p *configFiles) updateSourceVerification() (changed bool, _ error) {
 	c := &p.serverConfig
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -43,7 +43,7 @@ func (p *place) updateSourceVerification() (changed bool, _ error) {
 	return true, nil
 }
 
-func (p *place) writeServerConfigLocked(s *agentv1.DatabaseSettings, replica bool) error {
+func (p *configFiles) writeServerConfigLocked(s *agentv1.DatabaseSettings, replica bool) error {
 	verifies := p.certificates.Trust().Verifies()
 	own, err := p.ownSettings(s, replica)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 // history reads the copy's own: its timeline is the highest one it has a record of. A
 // replica makes the first file of a timeline before anything of it has arrived, and
 // one that is stopped then has nothing of that timeline, and knows nothing of it.
-func (p *place) history(ctx context.Context, c control) (wal.History, error) {
+func (p *programs) history(ctx context.Context, c control) (wal.History, error) {
 	current := c.timeline
 	segments, _, err := p.segments()
 	if err != nil {
@@ -44,7 +44,7 @@ func (p *place) history(ctx context.Context, c control) (wal.History, error) {
 	}
 }
 
-func (p *place) historyOf(timeline int64) (wal.History, error) {
+func (p *programs) historyOf(timeline int64) (wal.History, error) {
 	text, err := nofollow.ReadFile(p.data("pg_wal", historyName(timeline)))
 	if err != nil && (timeline > 1 || !errors.Is(err, fs.ErrNotExist)) {
 		return wal.History{}, fmt.Errorf("cannot read the history of timeline %d: %w", timeline, err)
@@ -56,7 +56,7 @@ func (p *place) historyOf(timeline int64) (wal.History, error) {
 // record: their histories, and files in which at most a piece of the log before the
 // fork has arrived again. PostgreSQL would read that piece in place of the whole file
 // of the older timeline, and end where the piece does. Not concurrently with the database.
-func (p *place) dropUnwritten(ctx context.Context, c control) error {
+func (p *programs) dropUnwritten(ctx context.Context, c control) error {
 	segments, _, err := p.segments()
 	if err != nil {
 		return err
@@ -92,7 +92,7 @@ func (p *place) dropUnwritten(ctx context.Context, c control) error {
 func historyName(timeline int64) string { return fmt.Sprintf("%08X.history", timeline) }
 
 // histories are the timelines of which the copy has the history.
-func (p *place) histories() ([]int64, error) {
+func (p *programs) histories() ([]int64, error) {
 	entries, err := os.ReadDir(p.data("pg_wal"))
 	if err != nil {
 		return nil, err
@@ -113,7 +113,7 @@ type segment struct {
 }
 
 // segments lists the files of the copy's log; size is that of one, in bytes.
-func (p *place) segments() (segments []segment, size int64, err error) {
+func (p *programs) segments() (segments []segment, size int64, err error) {
 	entries, err := os.ReadDir(p.data("pg_wal"))
 	if err != nil {
 		return nil, 0, err

@@ -15,6 +15,7 @@ import (
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/failover/internal/pginspection"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -152,7 +153,7 @@ func (u unarchivedWAL) archive(ctx context.Context) {
 			logged = err.Error()
 			fmt.Fprintf(os.Stderr, "tripod-guard: cannot archive %s: %v\n", filepath.Join(u.directory(), files[0]), err)
 		}
-		pause(ctx, archiveRetryInterval)
+		_ = retry.Sleep(ctx, archiveRetryInterval)
 	}
 }
 

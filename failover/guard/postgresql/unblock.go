@@ -7,6 +7,9 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"tripod.dev/tripod/internal/retry"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // A standby starts or replaces its WAL receiver, follows a new timeline, and completes a promotion only after
@@ -28,7 +31,7 @@ const (
 // Only a lock conflict shows which sessions cause it. A snapshot conflict can only be caused by a session
 // that holds a snapshot, and any other conflict by a session in a transaction.
 const unblockScript = `SELECT NOT pg_is_in_recovery() OR EXISTS (SELECT FROM pg_stat_wal_receiver
-	WHERE status = 'streaming' AND sender_host = '%s' AND sender_port::text = '%s') AS done \gset
+	WHERE status = 'streaming' AND sender_host = %s AND sender_port::text = %s) AS done \gset
 \if :done
 \echo done
 \else
@@ -57,10 +60,10 @@ type replayUnblocker struct {
 func (r *replayUnblocker) start(source string) {
 	r.stop()
 	host, port, _ := net.SplitHostPort(source)
-	script, recovery := fmt.Sprintf(unblockScript, quote(host), quote(port)), r.recovery
+	script, recovery := fmt.Sprintf(unblockScript, sqlquote.PostgresLiteral(host), sqlquote.PostgresLiteral(port)), r.recovery
 	r.end = r.engine.alongside(func(ctx context.Context) {
 		r.untilDone(ctx, script)
-		for pause(ctx, minUnblockInterval) {
+		for retry.Sleep(ctx, minUnblockInterval) == nil {
 			if recovery.receiverIdle() {
 				r.untilDone(ctx, script)
 			}
@@ -69,7 +72,7 @@ func (r *replayUnblocker) start(source string) {
 }
 
 func (r *replayUnblocker) untilDone(ctx context.Context, script string) {
-	for interval := minUnblockInterval; pause(ctx, interval); {
+	for interval := minUnblockInterval; retry.Sleep(ctx, interval) == nil; {
 		actions := r.attempt(ctx, script)
 		if actions == "done" {
 			return

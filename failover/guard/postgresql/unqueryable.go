@@ -16,6 +16,7 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/postgresql/internal/walserver"
 	"tripod.dev/tripod/failover/guard/process"
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -56,7 +57,7 @@ func (u *unqueryable) begin(ctx context.Context, postmaster *process.Process, re
 	return func(ctx context.Context) {
 		// The swaps fail if ServeWAL or a later start has taken over the report.
 		defer func() { u.state.CompareAndSwap(reported, nil) }()
-		for pause(ctx, unqueryablePoll) {
+		for retry.Sleep(ctx, unqueryablePoll) == nil {
 			next := observe()
 			if ready, _ := u.acceptsConnections(postmaster.Pid); ready || !u.state.CompareAndSwap(reported, next) {
 				return
@@ -66,19 +67,9 @@ func (u *unqueryable) begin(ctx context.Context, postmaster *process.Process, re
 	}, nil
 }
 
-// pause returns true after the duration, and false if ctx ends first.
-func pause(ctx context.Context, duration time.Duration) bool {
-	select {
-	case <-time.After(duration):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // walOnDisk finds the end of the last complete record, and makes the WAL up to there durable. Unlike
 // Position, it fails rather than return too little, because a failover compares the result.
-func (p *place) walOnDisk(ctx context.Context) (walserver.WAL, error) {
+func (p *programs) walOnDisk(ctx context.Context) (walserver.WAL, error) {
 	c, err := p.control(ctx)
 	if err != nil {
 		return walserver.WAL{}, err
@@ -142,7 +133,7 @@ func (u *unqueryable) StopServingWAL() {
 }
 
 // isReplicationPassword accepts the Secret's password, and the last one that the primary accepted. They differ during a rotation.
-func (p *place) isReplicationPassword(password string) bool {
+func (p *volumeFiles) isReplicationPassword(password string) bool {
 	inUse, _ := nofollow.ReadFile(p.passfile())
 	wanted, err := p.secret("replication-password")
 	return subtle.ConstantTimeCompare([]byte(passLine(password)), inUse) == 1 ||

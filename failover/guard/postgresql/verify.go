@@ -32,7 +32,7 @@ const verifiedTables = `FROM pg_class c JOIN pg_namespace n ON n.oid = c.relname
 	AND (n.nspname NOT IN ('pg_catalog', 'information_schema') OR c.oid = 'pg_largeobject'::regclass)`
 
 // verifier implements guard.Verifier. It connects as the superuser over the local socket.
-type verifier struct{ *place }
+type verifier struct{ *programs }
 
 // localConn is a connection that returns all values as text.
 type localConn struct{ *pgconn.PgConn }

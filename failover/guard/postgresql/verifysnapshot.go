@@ -13,6 +13,7 @@ import (
 
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // A physical replica has the same transaction IDs as its primary, so it can read with a snapshot
@@ -162,7 +163,7 @@ func (s *snapshot) Import(ctx context.Context, position []byte) error {
 	if err := errors.Join(nofollow.WriteFile(path, wanted.format(s.protecting.header), 0o600), s.own(path)); err != nil {
 		return err
 	}
-	if err := s.reader.exec(ctx, "ROLLBACK; "+beginSnapshot+"; SET TRANSACTION SNAPSHOT '"+quote(name)+"'"); err != nil {
+	if err := s.reader.exec(ctx, "ROLLBACK; "+beginSnapshot+"; SET TRANSACTION SNAPSHOT "+sqlquote.PostgresLiteral(name)); err != nil {
 		return fmt.Errorf("cannot import the primary's snapshot: %w", err)
 	}
 	return s.helper.exec(ctx, "ROLLBACK")

@@ -29,7 +29,7 @@ func walVolume() string { return os.Getenv(parameters.WALVolumeVariable) }
 
 // testWALVolume overwrites one block on a separate WAL volume, and waits until the storage has it.
 // It may be called at any moment.
-func (p *place) testWALVolume() error {
+func (p *volumeFiles) testWALVolume() error {
 	if sameFileSystem(p.data("pg_wal"), p.volume.Path()) {
 		return nil
 	}
@@ -49,7 +49,7 @@ func (p *place) testWALVolume() error {
 }
 
 // createWALDirectory creates an empty directory on the WAL volume for a new base backup.
-func (p *place) createWALDirectory() (string, error) {
+func (p *volumeFiles) createWALDirectory() (string, error) {
 	if err := dirmode.AllowTraversal(walVolume()); err != nil {
 		return "", err
 	}
@@ -62,7 +62,7 @@ func (p *place) createWALDirectory() (string, error) {
 
 // removeDataDirectory removes a data directory that is no longer needed, with its WAL on the WAL
 // volume. The WAL goes first, so that the link to it survives a crash and the removal can be repeated.
-func (p *place) removeDataDirectory(data string) error { return removeWithWAL(data, p.data()) }
+func (p *volumeFiles) removeDataDirectory(data string) error { return removeWithWAL(data, p.data()) }
 
 // removeWithWAL never removes the WAL of the live data directory.
 func removeWithWAL(data, live string) error {

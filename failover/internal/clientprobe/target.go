@@ -12,6 +12,7 @@ import (
 
 	"tripod.dev/tripod/failover/hook"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/netprobe"
 )
 
 // target is one address with the probe to send to it.
@@ -40,15 +41,8 @@ func (t target) try(ctx context.Context) string {
 }
 
 func (t target) connect(ctx context.Context) error {
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "tcp", t.address.String())
-	}
 	if t.probe.Protocol != v1alpha1.ProtocolHTTP && t.probe.Protocol != v1alpha1.ProtocolHTTPS {
-		conn, err := dial(ctx, "", "")
-		if err != nil {
-			return err
-		}
-		return conn.Close()
+		return netprobe.TCP(ctx, t.address.String(), 0)
 	}
 	trust, err := hook.Trust(t.probe.CABundle)
 	if err != nil {
@@ -60,18 +54,16 @@ func (t target) connect(ctx context.Context) error {
 		return err
 	}
 	request.Header.Set("User-Agent", "tripod-probe")
-	// A transport follows no redirect, so the probe reaches only the authorized address.
-	response, err := (&http.Transport{DialContext: dial, TLSClientConfig: trust, DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10}).RoundTrip(request)
+	status, err := netprobe.HTTP(request, t.address.String(), trust)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = response.Body.Close() }() // The body is not read.
 	firstFailure := http.StatusBadRequest
 	if t.probe.MeasuresApplication() { // A redirect, for example to a sign-in page, does not reach the database.
 		firstFailure = http.StatusMultipleChoices
 	}
-	if response.StatusCode < http.StatusOK || response.StatusCode >= firstFailure {
-		return fmt.Errorf("HTTP status %d", response.StatusCode)
+	if status < http.StatusOK || status >= firstFailure {
+		return fmt.Errorf("HTTP status %d", status)
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func (p *Prober) clientRound(ctx context.Context, services []*v1alpha1.GlobalSer
 	for target := range clusters {
 		before := p.clients.tallies[target]
 		after := clientTally{before.after(!cutOff[target]), before.since}
-		if !before.silent && after.inARow == 1 {
+		if !before.silent && after.Length == 1 {
 			after.since = began
 		}
 		next.tallies[target], different = after, different || after.differs(before.tally)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/netprobe"
 )
 
 func TestOnlyAWorkingEndpointThatNoClientReachesIsCutOff(t *testing.T) {
@@ -52,7 +53,7 @@ func TestOnlyAWorkingEndpointThatNoClientReachesIsCutOff(t *testing.T) {
 					return reachable, nil
 				},
 			})
-			for range failures {
+			for range netprobe.FailureThreshold {
 				p.clientRound(t.Context(), []*v1alpha1.GlobalService{g}, func(*v1alpha1.GlobalService) {})
 			}
 			f := p.Finding(g)

@@ -19,14 +19,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/netprobe"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
 	every   = time.Second
 	timeout = time.Second
-	// An endpoint is silent after so many failures in a row, and answers again after so many successes.
-	failures, successes = 3, 2
-	atOnce              = 256
+	atOnce  = 256
 )
 
 // Config of a Prober.
@@ -52,17 +52,13 @@ type Prober struct {
 
 // tally is the latest run of equal results of one target, and the verdict so far.
 type tally struct {
-	answered bool
-	inARow   int
+	netprobe.Streak
 	// silent counts once judged is true.
 	judged, silent bool
 }
 
 func (t tally) after(answered bool) tally {
-	if answered != t.answered {
-		t.answered, t.inARow = answered, 0
-	}
-	if t.inARow++; answered && t.inARow >= successes || !answered && t.inARow >= failures {
+	if t.Streak = t.After(answered); t.Decisive() {
 		t.judged, t.silent = true, !answered
 	}
 	return t
@@ -87,22 +83,9 @@ func (p *Prober) Run(ctx context.Context, services func() []*v1alpha1.GlobalServ
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	if len(p.config.ClientProbers) > 0 {
-		clients.Go(func() { repeat(ctx, clientsEvery, func() { p.clientRound(ctx, services(), changed) }) })
+		clients.Go(func() { retry.Every(ctx, clientsEvery, func() { p.clientRound(ctx, services(), changed) }) })
 	}
-	repeat(ctx, every, func() { p.round(ctx, services(), changed) })
-}
-
-func repeat(ctx context.Context, interval time.Duration, round func()) {
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
-	for {
-		round()
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-	}
+	retry.Every(ctx, every, func() { p.round(ctx, services(), changed) })
 }
 
 // round asks each target once, however many services have it.

@@ -20,6 +20,7 @@ import (
 	"tripod.dev/tripod/hub/store/peering"
 	"tripod.dev/tripod/hub/store/settings"
 	"tripod.dev/tripod/hub/store/storeerr"
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/internal/retry/backoff"
 )
 
@@ -82,10 +83,8 @@ func (a *Auditor) Run(ctx context.Context) {
 	a.begin(ctx)
 	close(a.first)
 	for pause := auditRetry; ; {
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, pause) != nil {
 			return
-		case <-time.After(pause):
 		}
 		pause = backoff.Exponential{Max: a.interval}.Next(pause)
 		if a.audit(ctx) {
@@ -103,10 +102,8 @@ func (a *Auditor) begin(ctx context.Context) {
 	defer cancel()
 	a.Traces.compare(ctx)
 	for !a.audit(ctx) {
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, auditPause) != nil {
 			return
-		case <-time.After(auditPause):
 		}
 	}
 }
@@ -218,9 +215,7 @@ func (a *Auditor) hashOf(ctx context.Context, name string, revision int64) (mvcc
 		if !errors.Is(rpctypes.Error(err), rpctypes.ErrFutureRev) {
 			return mvcc.KeyValueHash{}, false
 		}
-		select {
-		case <-time.After(peering.RetryPause):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, peering.RetryPause) != nil {
 			return mvcc.KeyValueHash{}, false
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"tripod.dev/tripod/hub/store/admission"
 	"tripod.dev/tripod/hub/store/raftlog"
 	"tripod.dev/tripod/hub/store/settings"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // Patience has a follower stand for election between one and two heartbeat time-outs
@@ -49,10 +50,8 @@ func turn(heartbeat time.Duration, place, n int, luck float64) time.Duration {
 func (p *Patience) Run(ctx context.Context) {
 	wait := p.Heartbeat
 	for {
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, wait) != nil {
 			return
-		case <-time.After(wait):
 		}
 		if wait = p.Heartbeat; !p.Admission.Now.Load().Sleeps() {
 			wait = p.look(time.Now(), rand.Float64())

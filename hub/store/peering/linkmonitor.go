@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net"
 	"time"
+
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -31,9 +33,9 @@ func (m *linkMonitor) run(ctx context.Context) {
 		case err == nil || ctx.Err() != nil:
 		case errors.Is(err, errNoRelayProtocol):
 			m.use(ctx, nil, 0)
-			sleep(ctx, oldMemberInterval)
+			_ = retry.Sleep(ctx, oldMemberInterval)
 		case !m.reroute(ctx):
-			sleep(ctx, m.router.timeout)
+			_ = retry.Sleep(ctx, m.router.timeout)
 		}
 	}
 }
@@ -57,7 +59,7 @@ func (m *linkMonitor) watch(ctx context.Context) error {
 		} else {
 			successes = 0
 		}
-		if !sleep(ctx, m.router.timeout/pingsPerTimeout) || m.link.removed.Load() {
+		if retry.Sleep(ctx, m.router.timeout/pingsPerTimeout) != nil || m.link.removed.Load() {
 			return nil
 		}
 	}
@@ -103,7 +105,7 @@ func (m *linkMonitor) use(ctx context.Context, via *link, grace time.Duration) b
 			"peer", m.link.member.Name, "via", via.member.Name)
 	}
 	m.changed(m.link.member.Name)
-	sleep(ctx, grace)
+	_ = retry.Sleep(ctx, grace)
 	previous.close()
 	return true
 }

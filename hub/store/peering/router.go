@@ -15,6 +15,7 @@ import (
 
 	"tripod.dev/tripod/hub/store/fsm"
 	"tripod.dev/tripod/hub/store/settings"
+	"tripod.dev/tripod/internal/retry"
 )
 
 type dialFunc = func(ctx context.Context, address string) (net.Conn, error)
@@ -168,7 +169,7 @@ func (r *Router) Run(ctx context.Context, changed func(member string)) {
 				monitors.Go(func() { (&linkMonitor{router: r, link: l, changed: changed}).run(ctx) })
 			}
 		}
-		if !sleep(ctx, 2*r.timeout) {
+		if retry.Sleep(ctx, 2*r.timeout) != nil {
 			return
 		}
 	}
@@ -228,14 +229,4 @@ func (r *Router) relaysFor(target *link) []*link {
 		}
 	}
 	return relays
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"tripod.dev/tripod/internal/cells/slots/cellcommand"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // historyTables are where common migration tools record their progress.
@@ -139,10 +140,10 @@ func (c catalog) keyOfParent(t *table) column {
 		}
 		key := quote(parent.key.Name)
 		lookup := fmt.Sprintf("(SELECT parent.%s FROM %s parent WHERE %s)", key, parent.Quoted, strings.Join(matches, " AND "))
-		body := strings.ReplaceAll(fmt.Sprintf("BEGIN new.%s := coalesce(new.%[1]s, %s); RETURN new; END", key, lookup), "'", "''")
+		body := sqlquote.PostgresLiteral(fmt.Sprintf("BEGIN new.%s := coalesce(new.%[1]s, %s); RETURN new; END", key, lookup))
 		t.addKey = fmt.Sprintf(`ALTER TABLE %[1]s ADD %[2]s %[3]s;
 UPDATE %[1]s new SET %[2]s = %[4]s;
-CREATE FUNCTION %[5]s() RETURNS trigger LANGUAGE plpgsql AS '%[6]s';
+CREATE FUNCTION %[5]s() RETURNS trigger LANGUAGE plpgsql AS %[6]s;
 CREATE TRIGGER set_key BEFORE INSERT ON %[1]s FOR EACH ROW EXECUTE FUNCTION %[5]s();`,
 			t.Quoted, key, parent.key.Type, lookup, quote(t.Schema, "set_key_of_"+t.Name), body)
 		return parent.key

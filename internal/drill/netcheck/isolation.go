@@ -12,6 +12,9 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"tripod.dev/tripod/internal/netprobe"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -47,7 +50,7 @@ func (i Isolation) Prove(ctx context.Context, timeout time.Duration) error {
 	if i.Dial == nil {
 		i.Dial = dialTCP
 	}
-	if err := retry(ctx, timeout, func() error { return i.controlled(ctx, i.Denied, i.Production) }); err != nil || len(i.Partners) == 0 {
+	if err := retryFor(ctx, timeout, func() error { return i.controlled(ctx, i.Denied, i.Production) }); err != nil || len(i.Partners) == 0 {
 		return err
 	}
 	return i.controlled(ctx, i.Partners)
@@ -104,26 +107,7 @@ func isBlocked(err error) bool {
 }
 
 func dialTCP(ctx context.Context, address netip.AddrPort) error {
-	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address.String())
-	if err == nil {
-		_ = conn.Close() // The connection was opened, whatever Close returns.
-	}
-	return err
-}
-
-// retry returns the error of the last attempt. It does not interrupt an attempt at the timeout.
-func retry(ctx context.Context, timeout time.Duration, attempt func() error) error {
-	for deadline := time.Now().Add(timeout); ; {
-		err := attempt()
-		if err == nil || !time.Now().Before(deadline) {
-			return err
-		}
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
-			return errors.Join(ctx.Err(), err)
-		}
-	}
+	return netprobe.TCP(ctx, address.String(), dialTimeout)
 }
 
 // Listen accepts and closes connections at both addresses until ctx ends. The allowed address is open only while the denied one is.
@@ -159,4 +143,14 @@ func Listen(ctx context.Context, allowed, denied string) error {
 		return cause
 	}
 	return err
+}
+
+// retryFor returns the error of the last attempt. It does not interrupt an attempt at the timeout.
+func retryFor(ctx context.Context, timeout time.Duration, attempt func() error) (last error) {
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if retry.Until(limited, retryPause, func() error { last = attempt(); return last }) == nil || ctx.Err() == nil {
+		return last
+	}
+	return errors.Join(ctx.Err(), last)
 }

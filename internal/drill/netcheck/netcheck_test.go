@@ -110,7 +110,7 @@ func TestTheListenerShowsThatNothingIsEnforced(t *testing.T) {
 		}
 	})
 	check := Isolation{Allowed: addresses[:1], Denied: addresses[1:]}
-	if err := retry(ctx, time.Minute, func() error { return dialTCP(ctx, addresses[0]) }); err != nil {
+	if err := retryFor(ctx, time.Minute, func() error { return dialTCP(ctx, addresses[0]) }); err != nil {
 		t.Error(err)
 	}
 	if err := check.Prove(ctx, 0); !errors.Is(err, ErrReachable) {

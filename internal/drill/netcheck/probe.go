@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"tripod.dev/tripod/internal/netprobe"
 )
 
 const requestTimeout = 5 * time.Second
@@ -18,20 +20,15 @@ func Probe(ctx context.Context, url, host string, timeout time.Duration) error {
 		return err
 	}
 	request.Host = host
-	client := http.Client{
-		Timeout: requestTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		// The peer is a pod that the drill has just created in an isolated namespace, and the request has no credentials.
-		Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{ServerName: host, InsecureSkipVerify: true}},
-	}
-	return retry(ctx, timeout, func() error {
-		response, err := client.Do(request)
-		if err != nil {
-			return err
+	// The peer is a pod that the drill has just created in an isolated namespace, and the request has no credentials.
+	trust := &tls.Config{ServerName: host, InsecureSkipVerify: true}
+	return retryFor(ctx, timeout, func() error {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		status, err := netprobe.HTTP(request.WithContext(ctx), "", trust)
+		if err == nil && status/100 != 2 {
+			err = fmt.Errorf("GET %s returned the status %d", request.URL.Path, status)
 		}
-		defer response.Body.Close()
-		if response.StatusCode/100 != 2 {
-			return fmt.Errorf("GET %s returned the status %d", request.URL.Path, response.StatusCode)
-		}
-		return nil
+		return err
 	})
 }

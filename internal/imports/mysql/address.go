@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 var reservedDatabases = []string{"mysql", "sys", "information_schema", "performance_schema", "tripod", "tripod_import"}
@@ -67,12 +68,12 @@ func (a Address) clientArguments() []string {
 
 // channelOptions are for CHANGE REPLICATION SOURCE.
 func (a Address) channelOptions() string {
-	options := fmt.Sprintf("SOURCE_HOST = %s, SOURCE_PORT = %d", literal(a.Host), a.Port)
+	options := fmt.Sprintf("SOURCE_HOST = %s, SOURCE_PORT = %d", sqlquote.MySQLLiteral(a.Host), a.Port)
 	switch a.SSLMode {
 	case "DISABLED":
 		return options + ", GET_SOURCE_PUBLIC_KEY = 1"
 	case "VERIFY_IDENTITY":
 		options += ", SOURCE_SSL_VERIFY_SERVER_CERT = 1"
 	}
-	return options + ", SOURCE_SSL = 1, SOURCE_SSL_CA = " + literal(a.SSLCA)
+	return options + ", SOURCE_SSL = 1, SOURCE_SSL_CA = " + sqlquote.MySQLLiteral(a.SSLCA)
 }

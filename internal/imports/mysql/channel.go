@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 const (
@@ -76,21 +77,21 @@ func (c channel) restart(ctx context.Context) error {
 		return err
 	}
 	// The table pattern % would also match ALTER SCHEMA, so reopening the source would open the target. The pattern _% does not.
-	filter := literal(escapeWildcards(c.target.database) + "._%")
+	filter := sqlquote.MySQLLiteral(escapeWildcards(c.target.database) + "._%")
 	if err := c.target.exec(ctx, fmt.Sprintf(`CHANGE REPLICATION SOURCE TO %s, SOURCE_LOG_FILE = %s, SOURCE_LOG_POS = %d, SOURCE_AUTO_POSITION = 0,
-		SOURCE_CONNECT_RETRY = 2, SOURCE_RETRY_COUNT = 1000000000, SOURCE_HEARTBEAT_PERIOD = 1%s`, c.Source.channelOptions(), literal(file), offset, forChannel),
+		SOURCE_CONNECT_RETRY = 2, SOURCE_RETRY_COUNT = 1000000000, SOURCE_HEARTBEAT_PERIOD = 1%s`, c.Source.channelOptions(), sqlquote.MySQLLiteral(file), offset, forChannel),
 		"CHANGE REPLICATION FILTER REPLICATE_WILD_DO_TABLE = ("+filter+")"+forChannel); err != nil {
 		return err
 	}
 	// MySQL keeps the password of START REPLICA only in memory, so no clone or backup has it.
-	return runScript(ctx, c.pod, &scriptLog{}, "with-password", c.workerPrelude()+";\nSTART REPLICA USER = "+literal(c.Source.User)+" PASSWORD =", forChannel)
+	return runScript(ctx, c.pod, &scriptLog{}, "with-password", c.workerPrelude()+";\nSTART REPLICA USER = "+sqlquote.MySQLLiteral(c.Source.User)+" PASSWORD =", forChannel)
 }
 
 // awaitResumePosition lets the applier finish the transactions that the source has purged, but that are still in the relay log.
 func (c channel) awaitResumePosition(ctx context.Context) (file string, offset uint64, err error) {
 	err = workflow.Poll(ctx, time.Second, "the Dataset has applied its relay log", func() (bool, error) {
 		status, statusErr := c.status(ctx)
-		drained, err := c.target.isTrue(ctx, "GTID_SUBSET("+literal(status["Retrieved_Gtid_Set"])+", @@GLOBAL.gtid_executed)")
+		drained, err := c.target.isTrue(ctx, "GTID_SUBSET("+sqlquote.MySQLLiteral(status["Retrieved_Gtid_Set"])+", @@GLOBAL.gtid_executed)")
 		if err := cmp.Or(statusErr, err); err != nil {
 			return false, err
 		}
@@ -112,7 +113,7 @@ func (c channel) resumePosition(ctx context.Context) (file string, offset uint64
 		if file = f["Log_name"]; file == c.Snapshot.File {
 			return file, c.Snapshot.Offset, nil
 		}
-		event, err := c.source.row(ctx, "SHOW BINLOG EVENTS IN "+literal(file)+" LIMIT 1, 1")
+		event, err := c.source.row(ctx, "SHOW BINLOG EVENTS IN "+sqlquote.MySQLLiteral(file)+" LIMIT 1, 1")
 		if err != nil {
 			return "", 0, err
 		}
@@ -128,7 +129,7 @@ func (c channel) resumePosition(ctx context.Context) (file string, offset uint64
 
 // sinceSnapshot returns an SQL expression. The target never has the GTIDs of the transactions that came with the dump.
 func (c channel) sinceSnapshot(gtids string) string {
-	return "GTID_SUBTRACT(" + literal(gtids) + ", " + literal(c.Snapshot.GTIDs) + ")"
+	return "GTID_SUBTRACT(" + sqlquote.MySQLLiteral(gtids) + ", " + sqlquote.MySQLLiteral(c.Snapshot.GTIDs) + ")"
 }
 
 // catchUp returns when the target has applied every transaction that the source had committed before the call.

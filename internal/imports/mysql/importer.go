@@ -11,13 +11,12 @@ import (
 
 	"tripod.dev/tripod/internal/imports/podexec"
 	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 const (
-	fastPoll = 10 * time.Millisecond
-	// stepTimeout limits a step that must not hang while the source's clients wait.
-	stepTimeout = 20 * time.Second
-	startOver   = "Run `tripodctl import abort`, and start again"
+	fastPoll  = 10 * time.Millisecond
+	startOver = "Run `tripodctl import abort`, and start again"
 
 	// The command's main session on the target holds commandLock, and any other session that writes there holds workerLock.
 	commandLock = "tripod_import"
@@ -126,7 +125,7 @@ func (o *operation) save(ctx context.Context, phase workflow.Phase) error {
 		return err
 	}
 	return o.target.exec(ctx, fmt.Sprintf("REPLACE INTO tripod_import.imports (db, state, revision) VALUES (%s, %s, uuid())",
-		literal(o.target.database), literal(string(state))))
+		sqlquote.MySQLLiteral(o.target.database), sqlquote.MySQLLiteral(string(state))))
 }
 
 // Databases lists the databases that have an import.
@@ -194,3 +193,10 @@ func (o *operation) dump(ctx context.Context, log *scriptLog) error {
 }
 
 func (o *operation) printf(format string, values ...any) { fmt.Fprintf(o.out, format+"\n", values...) }
+
+func (o *operation) forWorkflow() workflow.Import {
+	return workflow.Import{
+		Database: o.target.database, Phase: &o.Phase, Pause: &o.Pause, Save: o.save, ConnectSource: o.connectSource,
+		ReopenStatement: o.source.openStatement(), Printf: o.printf,
+	}
+}

@@ -11,6 +11,7 @@ import (
 
 	"tripod.dev/tripod/internal/imports/workflow"
 	"tripod.dev/tripod/internal/mysql/gtidset"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 var versionPattern = regexp.MustCompile(`^8\.([04])\.(\d+)`)
@@ -102,7 +103,7 @@ func missingGrants(grants []string, database string) (problems []string) {
 		held["*"] = append(held["*"], "SHOW_ROUTINE")
 	}
 	require("*", held["*"], "REPLICATION SLAVE", "REPLICATION CLIENT", "PROCESS", "SHOW_ROUTINE")
-	require(identifier(escapeWildcards(database)), slices.Concat(held["*"], held[identifier(database)], held[identifier(escapeWildcards(database))]),
+	require(sqlquote.MySQLIdentifier(escapeWildcards(database)), slices.Concat(held["*"], held[sqlquote.MySQLIdentifier(database)], held[sqlquote.MySQLIdentifier(escapeWildcards(database))]),
 		"SELECT", "SHOW VIEW", "TRIGGER", "EVENT", "LOCK TABLES", "ALTER")
 	return problems
 }
@@ -147,7 +148,7 @@ func (c checker) compatibility(ctx context.Context) (problems []string, err erro
 
 func (c checker) continuity(ctx context.Context) ([]string, error) {
 	problems, err := c.compatibility(ctx)
-	same, sourceErr := c.source.isTrue(ctx, "@@server_uuid = "+literal(c.Snapshot.ServerUUID))
+	same, sourceErr := c.source.isTrue(ctx, "@@server_uuid = "+sqlquote.MySQLLiteral(c.Snapshot.ServerUUID))
 	if !same {
 		problems = append(problems, "the source is not the server that was copied, for example after a failover. "+startOver)
 	}
@@ -186,7 +187,7 @@ func (c checker) definers(ctx context.Context) (problems []string, err error) {
 // schema ends that server's scheduler for all databases.
 func (c checker) events(ctx context.Context) (problems []string, err error) {
 	events, err := c.source.rows(ctx, "SELECT event_name AS name, definer AS account FROM information_schema.EVENTS "+
-		"WHERE status = 'ENABLED' AND event_schema = "+literal(c.source.database))
+		"WHERE status = 'ENABLED' AND event_schema = "+sqlquote.MySQLLiteral(c.source.database))
 	for _, e := range events {
 		problems = append(problems, fmt.Sprintf("an event must not run during the copy or the cutover. As its definer %s, run on the source: ALTER EVENT %s DISABLE",
 			e["account"], c.source.qualified(e["name"])))
@@ -196,7 +197,7 @@ func (c checker) events(ctx context.Context) (problems []string, err error) {
 
 func (c checker) clients(ctx context.Context) (problems []string, err error) {
 	known, targetErr := c.target.column(ctx, "SELECT user FROM mysql.user")
-	connected, err := c.source.column(ctx, "SELECT DISTINCT user FROM information_schema.PROCESSLIST WHERE db = "+literal(c.source.database))
+	connected, err := c.source.column(ctx, "SELECT DISTINCT user FROM information_schema.PROCESSLIST WHERE db = "+sqlquote.MySQLLiteral(c.source.database))
 	for _, user := range connected {
 		if user != c.Source.User && user != "unauthenticated user" && !slices.Contains(known, user) {
 			problems = append(problems, fmt.Sprintf("user %q is connected to the source. Create its account in the Dataset, or disconnect it", user))

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // references refuses stored objects that use a table or a routine of another database, unless the Dataset has that too. MySQL
@@ -23,7 +25,7 @@ func (c checker) references(ctx context.Context) (problems []string, err error) 
 				return nil, err
 			} else if !satisfied {
 				problems = append(problems, fmt.Sprintf("%s %s uses %s.%s, which the Dataset lacks. Import or create that first, or change the %[1]s",
-					strings.ToLower(p["kind"]), identifier(p["name"]), identifier(r.database), identifier(r.name)))
+					strings.ToLower(p["kind"]), sqlquote.MySQLIdentifier(p["name"]), sqlquote.MySQLIdentifier(r.database), sqlquote.MySQLIdentifier(r.name)))
 			}
 		}
 	}
@@ -39,7 +41,7 @@ func (r reference) satisfiedIn(imported string) string {
 	return fmt.Sprintf(`IF(@@lower_case_table_names, lower(%[1]s) = lower(%[3]s), %[1]s = %[3]s) OR lower(%[1]s) = 'information_schema'
 		OR EXISTS (SELECT 1 FROM information_schema.TABLES WHERE table_schema = %[1]s AND table_name = %[2]s)
 		OR EXISTS (SELECT 1 FROM information_schema.ROUTINES WHERE routine_schema = %[1]s AND routine_name = %[2]s)`,
-		literal(r.database), literal(r.name), literal(imported))
+		sqlquote.MySQLLiteral(r.database), sqlquote.MySQLLiteral(r.name), sqlquote.MySQLLiteral(imported))
 }
 
 // namePart also matches a string in double quotes, which is a name under ANSI_QUOTES.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 //go:embed sql
@@ -27,33 +28,33 @@ func (s *server) sql(name string) string {
 	if err != nil {
 		panic(err)
 	}
-	return strings.ReplaceAll(string(text), ":database", literal(s.database))
+	return strings.ReplaceAll(string(text), ":database", sqlquote.MySQLLiteral(s.database))
 }
 
 func (s *server) qualified(table string) string {
-	return identifier(s.database) + "." + identifier(table)
+	return sqlquote.MySQLIdentifier(s.database) + "." + sqlquote.MySQLIdentifier(table)
 }
 
 func (s *server) tables(ctx context.Context) ([]string, error) {
-	return s.column(ctx, "SELECT table_name FROM information_schema.TABLES WHERE table_type = 'BASE TABLE' AND table_schema = "+literal(s.database))
+	return s.column(ctx, "SELECT table_name FROM information_schema.TABLES WHERE table_type = 'BASE TABLE' AND table_schema = "+sqlquote.MySQLLiteral(s.database))
 }
 
 // collation is empty if the database does not exist.
 func (s *server) collation(ctx context.Context) (string, error) {
-	return s.value(ctx, "SELECT default_collation_name FROM information_schema.SCHEMATA WHERE schema_name = "+literal(s.database))
+	return s.value(ctx, "SELECT default_collation_name FROM information_schema.SCHEMATA WHERE schema_name = "+sqlquote.MySQLLiteral(s.database))
 }
 
 func (s *server) isReadOnly(ctx context.Context) (bool, error) {
-	return s.isTrue(ctx, "SELECT options LIKE '%READ ONLY=1%' FROM information_schema.SCHEMATA_EXTENSIONS WHERE schema_name = "+literal(s.database))
+	return s.isTrue(ctx, "SELECT options LIKE '%READ ONLY=1%' FROM information_schema.SCHEMATA_EXTENSIONS WHERE schema_name = "+sqlquote.MySQLLiteral(s.database))
 }
 
 // closeStatement waits for open transactions, and then rejects the writes of every account. Replication threads are exempt.
 func (s *server) closeStatement() string {
-	return "ALTER SCHEMA " + identifier(s.database) + " READ ONLY = 1"
+	return "ALTER SCHEMA " + sqlquote.MySQLIdentifier(s.database) + " READ ONLY = 1"
 }
 
 func (s *server) openStatement() string {
-	return "ALTER SCHEMA " + identifier(s.database) + " READ ONLY = 0"
+	return "ALTER SCHEMA " + sqlquote.MySQLIdentifier(s.database) + " READ ONLY = 0"
 }
 
 // kill ends the sessions whose IDs a query selects, and does not wait for them.
@@ -87,12 +88,12 @@ func (s *server) terminate(ctx context.Context, query string) error {
 
 // lockHolder returns the query for the session that holds a named lock.
 func lockHolder(name string) string {
-	return fmt.Sprintf("SELECT IS_USED_LOCK(%[1]s) AS id HAVING id IS NOT NULL", literal(name))
+	return fmt.Sprintf("SELECT IS_USED_LOCK(%[1]s) AS id HAVING id IS NOT NULL", sqlquote.MySQLLiteral(name))
 }
 
 // acquire takes a named lock until the session ends.
 func (s *session) acquire(ctx context.Context, name string) error {
-	acquired, err := s.isTrue(ctx, "GET_LOCK("+literal(name)+", 10)")
+	acquired, err := s.isTrue(ctx, "GET_LOCK("+sqlquote.MySQLLiteral(name)+", 10)")
 	if err != nil || acquired {
 		return err
 	}

@@ -165,12 +165,6 @@ func (l *scriptLog) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
-func identifier(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
-
-func literal(text string) string {
-	return "'" + strings.NewReplacer(`\`, `\\`, `'`, `''`, "\n", `\n`).Replace(text) + "'"
-}
-
 // escapeWildcards returns the LIKE pattern that matches only name.
 func escapeWildcards(name string) string {
 	return strings.NewReplacer(`\`, `\\`, `_`, `\_`, `%`, `\%`).Replace(name)

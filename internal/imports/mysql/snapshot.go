@@ -80,7 +80,7 @@ func (o *operation) tryWithTablesLocked(ctx context.Context, work func(context.C
 	}
 	defer func() {
 		if blocker.close(); err != nil {
-			cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
+			cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), workflow.StepTimeout)
 			defer cancel()
 			_ = o.source.terminate(cleanup, lockHolder(o.blockerLock())) // The session's timeouts end it otherwise.
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // targetDatabase creates, closes and drops the imported database in the Dataset.
@@ -26,7 +27,7 @@ func (t targetDatabase) register(ctx context.Context) (err error) {
 }
 
 func (t targetDatabase) create(ctx context.Context, collation string) error {
-	return t.target.exec(ctx, "CREATE DATABASE "+identifier(t.target.database)+" COLLATE "+identifier(collation))
+	return t.target.exec(ctx, "CREATE DATABASE "+sqlquote.MySQLIdentifier(t.target.database)+" COLLATE "+sqlquote.MySQLIdentifier(collation))
 }
 
 // drop leaves the accounts locked.
@@ -34,7 +35,7 @@ func (t targetDatabase) drop(ctx context.Context) error {
 	if err := workflow.InOrder(ctx, t.lockAccounts, t.makeWritable); err != nil {
 		return err
 	}
-	return t.alter(ctx, "DROP DATABASE IF EXISTS "+identifier(t.target.database))
+	return t.alter(ctx, "DROP DATABASE IF EXISTS "+sqlquote.MySQLIdentifier(t.target.database))
 }
 
 func (t targetDatabase) makeWritable(ctx context.Context) error {
@@ -68,7 +69,7 @@ func (t targetDatabase) writers(ctx context.Context) (accounts []string, err err
 	rows, err := t.target.rows(ctx, t.target.sql("writers"))
 	for _, r := range rows {
 		if r["locked"] == "N" {
-			accounts = append(accounts, literal(r["name"])+"@"+literal(r["origin"]))
+			accounts = append(accounts, sqlquote.MySQLLiteral(r["name"])+"@"+sqlquote.MySQLLiteral(r["origin"]))
 		}
 	}
 	return accounts, err

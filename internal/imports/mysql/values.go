@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // This file has the checks for values that an import would change. The comparison would find most of them only after the copy.
@@ -39,7 +41,7 @@ func (c checker) dumpedValues(ctx context.Context) (problems []string, err error
 	}
 	columns, err := c.source.rows(ctx, c.source.sql("columns"))
 	for _, column := range columns {
-		name := identifier(column["name"])
+		name := sqlquote.MySQLIdentifier(column["name"])
 		condition := survivesDump(name, column["type"])
 		if condition == "" || column["computed"] == "1" {
 			continue
@@ -59,7 +61,7 @@ func (c checker) generatedValues(ctx context.Context) (problems []string, err er
 	offsets, offsetsErr := c.source.row(ctx, utcOffsets)
 	expressions, err := c.source.rows(ctx, c.source.sql("zone_dependent"))
 	for _, e := range expressions {
-		table, name, isIndex := c.source.qualified(e["tbl"]), identifier(e["name"]), e["type"] == ""
+		table, name, isIndex := c.source.qualified(e["tbl"]), sqlquote.MySQLIdentifier(e["name"]), e["type"] == ""
 		changes := offsets["winter"] != "0" || offsets["summer"] != "0"
 		if !changes && !isIndex {
 			if changes, err = c.source.differsInUTC(ctx, e["tbl"], e["name"], e["type"]); err != nil {
@@ -87,13 +89,13 @@ func (s *server) differsInUTC(ctx context.Context, table, column, resultType str
 	if resultType != "other" {
 		expression = "CAST(" + expression + " AS " + resultType + ")"
 	}
-	return s.hasRowThatFails(ctx, table, identifier(column)+" <=> "+expression)
+	return s.hasRowThatFails(ctx, table, sqlquote.MySQLIdentifier(column)+" <=> "+expression)
 }
 
 // generationExpression reads the table's definition, because information_schema escapes the literals in an expression twice.
 func (s *server) generationExpression(ctx context.Context, table, column string) (string, error) {
 	definition, err := s.row(ctx, "SHOW CREATE TABLE "+s.qualified(table))
-	_, rest, _ := strings.Cut(definition["Create Table"], "\n  "+identifier(column)+" ")
+	_, rest, _ := strings.Cut(definition["Create Table"], "\n  "+sqlquote.MySQLIdentifier(column)+" ")
 	_, rest, _ = strings.Cut(rest, " GENERATED ALWAYS AS ")
 	expression, _, found := strings.Cut(rest, ") STORED")
 	if err == nil && !found {

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 const beginSnapshot = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY"
@@ -56,7 +57,7 @@ func (c comparison) takeSnapshots(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() {
-		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
+		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), workflow.StepTimeout)
 		defer cancel()
 		err = cmp.Or(err, worker.exec(cleanup, stopApplier, "START REPLICA SQL_THREAD"+forChannel))
 		worker.close()
@@ -73,7 +74,7 @@ func (c comparison) takeSnapshots(ctx context.Context) (err error) {
 	}
 	missing, err := c.target.value(ctx, "GTID_SUBTRACT("+channel(c).sinceSnapshot(executed)+", @@GLOBAL.gtid_executed)")
 	if missing != "" {
-		err = worker.exec(ctx, "START REPLICA SQL_THREAD UNTIL SQL_AFTER_GTIDS = "+literal(missing)+forChannel)
+		err = worker.exec(ctx, "START REPLICA SQL_THREAD UNTIL SQL_AFTER_GTIDS = "+sqlquote.MySQLLiteral(missing)+forChannel)
 	}
 	if err != nil {
 		return err
@@ -128,7 +129,7 @@ func (c comparison) compareRows(ctx context.Context) error {
 	}
 	hashes := map[string][]string{}
 	for _, column := range columns {
-		table, value := c.source.qualified(column["tbl"]), identifier(column["name"])
+		table, value := c.source.qualified(column["tbl"]), sqlquote.MySQLIdentifier(column["name"])
 		switch column["type"] {
 		case "float": // Its text has only six digits.
 			value = "CAST(" + value + " AS DOUBLE)"

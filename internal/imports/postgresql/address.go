@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // Address holds the libpq parameters of a source database. It never contains a password.
@@ -81,7 +82,7 @@ func (a Address) connectTo(database string) string {
 func conninfo(parameters map[string]string) string {
 	var pairs []string
 	for _, name := range slices.Sorted(maps.Keys(parameters)) {
-		pairs = append(pairs, name+"='"+strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(parameters[name])+"'")
+		pairs = append(pairs, name+"="+sqlquote.ConnInfoValue(parameters[name]))
 	}
 	return strings.Join(pairs, " ")
 }

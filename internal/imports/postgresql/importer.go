@@ -177,3 +177,10 @@ func sqlState(err error) string {
 	}
 	return ""
 }
+
+func (o *operation) forWorkflow() workflow.Import {
+	return workflow.Import{
+		Database: o.database, Phase: &o.Phase, Pause: &o.Pause, ConnectSource: o.connectSource, ReopenStatement: reopenStatement(o.database), Printf: o.printf,
+		Save: func(ctx context.Context, phase workflow.Phase) error { return o.save(ctx, phase) },
+	}
+}

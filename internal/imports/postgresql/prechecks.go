@@ -7,6 +7,7 @@ import (
 
 	"tripod.dev/tripod/internal/imports/psql"
 	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 const oldestSource = 13
@@ -79,7 +80,7 @@ func (s starter) missingInImage(ctx context.Context, info databaseInfo) ([]strin
 		return problems, err
 	}
 	for _, locale := range slices.Compact(info.LibcLocales) {
-		if err := s.target.admin.Exec(ctx, "SELECT set_config('lc_time', "+psql.Literal(locale)+", true)"); sqlState(err) != "" {
+		if err := s.target.admin.Exec(ctx, "SELECT set_config('lc_time', "+sqlquote.PostgresLiteral(locale)+", true)"); sqlState(err) != "" {
 			problems = append(problems, fmt.Sprintf("locale %s is not in the Dataset's image. Add it, or pass --dataset-locale to accept another sort order", locale))
 		} else if err != nil {
 			return nil, err

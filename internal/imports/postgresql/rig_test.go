@@ -20,6 +20,7 @@ import (
 	"tripod.dev/tripod/internal/imports/podexectest"
 	"tripod.dev/tripod/internal/imports/psql"
 	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 var (
@@ -63,7 +64,7 @@ func newRig(t *testing.T) *rig {
 	r.must(os.WriteFile(r.source.Path("data/pg_hba.conf"),
 		[]byte("local all all trust\nhost all app 127.0.0.1/32 trust\nhostssl all all 127.0.0.1/32 scram-sha-256\n"), 0o600))
 	r.admin(r.source, "SELECT pg_reload_conf(); CREATE ROLE auditor; "+
-		"CREATE ROLE importer LOGIN REPLICATION IN ROLE app, pg_signal_backend, pg_read_all_stats PASSWORD "+psql.Literal(sourcePassword))
+		"CREATE ROLE importer LOGIN REPLICATION IN ROLE app, pg_signal_backend, pg_read_all_stats PASSWORD "+sqlquote.PostgresLiteral(sourcePassword))
 	t.Setenv("POSTGRESQL_PROGRAMS", programs)
 	r.source.Exec("CREATE TABLE orders (id bigserial PRIMARY KEY, note text)")
 	r.admin(r.target, "ALTER ROLE app PASSWORD 'app'")

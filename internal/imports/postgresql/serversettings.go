@@ -7,6 +7,7 @@ import (
 
 	"tripod.dev/tripod/internal/imports/psql"
 	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // serverSetting is a default of the server that changes the meaning of clients' values, such as the time zone.
@@ -36,7 +37,7 @@ func (o *operation) differentServerSettings(ctx context.Context) (different []se
 		case slices.Contains(defaults, s):
 			continue
 		case s.Name != "default_text_search_config": // That configuration may be part of the imported schema.
-			err := o.target.admin.Exec(ctx, fmt.Sprintf("SELECT set_config(%s, %s, true)", psql.Literal(s.Name), psql.Literal(s.Value)))
+			err := o.target.admin.Exec(ctx, fmt.Sprintf("SELECT set_config(%s, %s, true)", sqlquote.PostgresLiteral(s.Name), sqlquote.PostgresLiteral(s.Value)))
 			if sqlState(err) != "" {
 				reason = "the Dataset rejects its value " + s.Value
 			} else if err != nil {
@@ -61,7 +62,7 @@ func (c cutover) copyServerSettings(ctx context.Context) error {
 		return err
 	}
 	for _, s := range settings {
-		if err := c.target.db.Exec(ctx, fmt.Sprintf(`ALTER DATABASE :"database" SET %s = %s`, s.Name, psql.Literal(s.Value))); err != nil {
+		if err := c.target.db.Exec(ctx, fmt.Sprintf(`ALTER DATABASE :"database" SET %s = %s`, s.Name, sqlquote.PostgresLiteral(s.Value))); err != nil {
 			return err
 		}
 		c.printf("The database keeps the source's %s, which is %s.", s.Name, s.Value)

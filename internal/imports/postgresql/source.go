@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/internal/imports/psql"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 const (
@@ -84,7 +85,7 @@ func (s *source) terminate(ctx context.Context, condition string) error {
 
 // dropSlots drops the import's slot, and those that PostgreSQL has created to copy tables to the target with this system identifier.
 func (s *source) dropSlots(ctx context.Context, targetID string) error {
-	pattern := "('^(' || :'import' || " + psql.Literal("|pg_[0-9]+_sync_[0-9]+_"+targetID+")$") + ")"
+	pattern := "('^(' || :'import' || " + sqlquote.PostgresLiteral("|pg_[0-9]+_sync_[0-9]+_"+targetID+")$") + ")"
 	// A subscription's walsenders use the name of their slot as application_name.
 	if err := s.terminate(ctx, "datname = :'database' AND application_name ~ "+pattern); err != nil {
 		return err
@@ -127,7 +128,7 @@ func (s *source) confirmFence(ctx context.Context) error {
 	}
 	return await(ctx, s.db, "the source's standbys have received the WAL that closes the database",
 		`SELECT count(*) = 0 FROM pg_stat_replication JOIN pg_stat_activity USING (pid)
-		WHERE datid IS NULL AND replay_lsn IS NOT NULL AND flush_lsn < `+psql.Literal(position))
+		WHERE datid IS NULL AND replay_lsn IS NOT NULL AND flush_lsn < `+sqlquote.PostgresLiteral(position))
 }
 
 // sequenceValues returns the statements that give the target's sequences their current values.
@@ -143,7 +144,7 @@ func (s *source) sequenceValues(ctx context.Context) ([]string, error) {
 	}
 	text, err := s.db.Text(ctx, statements...)
 	for i, arguments := range strings.Fields(text) {
-		statements[i] = "SELECT setval(" + psql.Literal(names[i]) + ", " + arguments + ")"
+		statements[i] = "SELECT setval(" + sqlquote.PostgresLiteral(names[i]) + ", " + arguments + ")"
 	}
 	return statements, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"tripod.dev/tripod/internal/imports/psql"
 	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // StartOptions describe an import.
@@ -162,7 +163,7 @@ func (s starter) createDatabase(ctx context.Context, info databaseInfo) error {
 		info.Locale = ""
 	}
 	if err := s.target.admin.Exec(ctx, fmt.Sprintf(`CREATE DATABASE :"database" TEMPLATE template0 CONNECTION LIMIT 0 OWNER %s ENCODING %s %s`,
-		info.Owner, psql.Literal(info.Encoding), info.Locale)); err != nil {
+		info.Owner, sqlquote.PostgresLiteral(info.Encoding), info.Locale)); err != nil {
 		return err
 	}
 	if err := s.target.restoreSchema(ctx, s.Source); err != nil {

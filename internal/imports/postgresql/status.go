@@ -11,6 +11,7 @@ import (
 
 	"tripod.dev/tripod/internal/imports/psql"
 	"tripod.dev/tripod/internal/imports/workflow"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 const (
@@ -167,6 +168,6 @@ func (o *operation) catchUp(ctx context.Context) error {
 		return err
 	}
 	return o.awaitReplication(ctx, fastPoll, "the Dataset has caught up with the source", func() (bool, error) {
-		return psql.Value[bool](ctx, o.target.db, "SELECT token = "+psql.Literal(token)+` FROM :"import".marker`)
+		return psql.Value[bool](ctx, o.target.db, "SELECT token = "+sqlquote.PostgresLiteral(token)+` FROM :"import".marker`)
 	})
 }

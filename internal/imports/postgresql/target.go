@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"tripod.dev/tripod/internal/imports/psql"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // target is the Dataset's primary. admin is connected to its maintenance database, and db to the imported one.
@@ -53,7 +54,7 @@ func (t *target) dropDatabase(ctx context.Context) error {
 // restoreSchema runs in the session that holds the lock, so that an abandoned restore cannot overlap with the next command.
 func (t *target) restoreSchema(ctx context.Context, from Address) error {
 	if _, err := t.admin.Script(ctx, fmt.Sprintf(`SELECT %s AS source, %s AS target \gset`,
-		psql.Literal(from.connectTo(from.Database())), psql.Literal(conninfo(map[string]string{"dbname": from.Database()})))); err != nil {
+		sqlquote.PostgresLiteral(from.connectTo(from.Database())), sqlquote.PostgresLiteral(conninfo(map[string]string{"dbname": from.Database()})))); err != nil {
 		return err
 	}
 	// pg_restore fails if the archive is incomplete, so the exit status of pg_dump is not needed.

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/internal/imports/podexec"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 //go:embed session.sh
@@ -106,25 +107,20 @@ func Value[T any](ctx context.Context, s *Session, query string) (value T, err e
 	return value, err
 }
 
-// Literal quotes a string for SQL.
-func Literal(text string) string {
-	return "E'" + strings.NewReplacer(`\`, `\\`, `'`, `''`, "\n", `\n`).Replace(text) + "'"
-}
-
 // JSON returns a jsonb constant. It panics if the value's type has no JSON encoding.
 func JSON(value any) string {
 	text, err := json.Marshal(value)
 	if err != nil {
 		panic(err)
 	}
-	return Literal(string(text)) + "::jsonb"
+	return sqlquote.PostgresLiteral(string(text)) + "::jsonb"
 }
 
 // Array returns a text[] constant.
 func Array(values []string) string {
 	quoted := make([]string, len(values))
 	for i, v := range values {
-		quoted[i] = Literal(v)
+		quoted[i] = sqlquote.PostgresLiteral(v)
 	}
 	return "ARRAY[" + strings.Join(quoted, ", ") + "]::text[]"
 }

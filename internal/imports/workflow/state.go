@@ -1,4 +1,4 @@
-// Package workflow has the phases, options and control flow that the PostgreSQL and MySQL importers share.
+// Package workflow has the phases of an import, and the state machines of its cutover and its abort.
 package workflow
 
 import (

@@ -6,11 +6,36 @@ import (
 	"strings"
 	"time"
 
-	"tripod.dev/tripod/internal/exit"
+	"tripod.dev/tripod/internal/retry"
 )
 
+// StepTimeout limits a step that must not hang while the source's clients wait.
+const StepTimeout = 20 * time.Second
+
+// Step is a database's part of a command. The command may be killed during any step, and then repeated.
+type Step = func(context.Context) error
+
+// Import is one command's access to the import of a database.
+type Import struct {
+	Database string
+	// Phase and Pause point into the import's record. The phase is empty if there is no import.
+	Phase *Phase
+	Pause *time.Duration
+	// Save stores the record with a phase. It returns when the target's synchronous standbys have it.
+	Save func(context.Context, Phase) error
+	// ConnectSource also rolls back an interrupted cutover, unless the command is a dry run.
+	ConnectSource Step
+	// ReopenStatement is the SQL that lets a closed source accept writes again.
+	ReopenStatement string
+	Printf          func(format string, values ...any)
+}
+
+func (i Import) describe(steps string) {
+	i.Printf("%s\nNothing was changed: add --yes to perform these steps.", steps)
+}
+
 // InOrder runs steps until one fails.
-func InOrder(ctx context.Context, steps ...func(context.Context) error) error {
+func InOrder(ctx context.Context, steps ...Step) error {
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return err
@@ -19,19 +44,13 @@ func InOrder(ctx context.Context, steps ...func(context.Context) error) error {
 	return nil
 }
 
-// Poll calls check until it returns true or an error.
+// Poll is retry.Poll with an error that names the goal if ctx ends.
 func Poll(ctx context.Context, interval time.Duration, goal string, check func() (bool, error)) error {
-	for {
-		done, err := check()
-		if done || err != nil && ctx.Err() == nil {
-			return err
-		}
-		select {
-		case <-time.After(interval):
-		case <-ctx.Done():
-			return fmt.Errorf("the command stopped waiting until %s: %w", goal, context.Cause(ctx))
-		}
+	err := retry.Poll(ctx, interval, check)
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("the command stopped waiting until %s: %w", goal, context.Cause(ctx))
 	}
+	return err
 }
 
 // Refusal is nil if there are no problems.
@@ -56,19 +75,4 @@ func AwaitLowLag(ctx context.Context, maxPause time.Duration, catchUp func(conte
 	}
 	return fmt.Errorf("the cutover has not started, because the Dataset is %v behind the source. Reduce the write load, or raise --max-pause",
 		lag.Round(time.Millisecond))
-}
-
-// Reconnect repeats attempt after a cutover has lost a server. After the timeout, it returns exit.ErrUnknown.
-func Reconnect(ctx context.Context, timeout time.Duration, reopenStatement string, attempt func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	var last error
-	if Poll(ctx, 250*time.Millisecond, "both servers respond", func() (bool, error) {
-		last = attempt(ctx)
-		return last == nil, nil
-	}) != nil {
-		return fmt.Errorf("%w the outcome of the cutover, and both databases may be closed: %w. Repeat the command. "+
-			"If the Dataset is permanently lost, run this on the source: %s", exit.ErrUnknown, last, reopenStatement)
-	}
-	return nil
 }

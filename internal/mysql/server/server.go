@@ -140,15 +140,6 @@ func PasswordHash(password string) string {
 	return fmt.Sprintf("*%X", sha1.Sum(once[:]))
 }
 
-// Quote makes one identifier of each name, and joins them by dots.
-func Quote(names ...string) string {
-	quoted := make([]string, len(names))
-	for i, name := range names {
-		quoted[i] = "`" + strings.ReplaceAll(name, "`", "``") + "`"
-	}
-	return strings.Join(quoted, ".")
-}
-
 // UserTables ends a query for the tables that are neither MariaDB's own nor views. Its columns
 // table_schema, table_name and engine are read without opening a table.
 const UserTables = ` FROM information_schema.TABLES WHERE table_type <> 'VIEW'

@@ -19,11 +19,12 @@ import (
 	utilcache "k8s.io/apimachinery/pkg/util/cache"
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/tools/record"
-	"k8s.io/client-go/util/retry"
+	clientretry "k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/controller/component"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -65,10 +66,8 @@ func (c *controller) run(ctx context.Context) error {
 	}
 	last := lastRound{ended: time.Now()}
 	for {
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, minPause) != nil {
 			return nil
-		case <-time.After(minPause):
 		}
 		started := time.Now()
 		f, err := readFleet(ctx, c.Cache)
@@ -208,7 +207,7 @@ func (c *controller) publish(ctx context.Context, cluster *v1alpha1.Cluster, sta
 	if ctx.Err() != nil || equality.Semantic.DeepEqual(cluster.Status.Capacity, status) {
 		return nil
 	}
-	err := retry.RetryOnConflict(retry.DefaultRetry, func() error {
+	err := clientretry.RetryOnConflict(clientretry.DefaultRetry, func() error {
 		var current v1alpha1.Cluster
 		if err := c.Client.Get(ctx, client.ObjectKeyFromObject(cluster), &current); err != nil || current.UID != cluster.UID {
 			return err

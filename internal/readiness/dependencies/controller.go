@@ -13,11 +13,12 @@ import (
 	"golang.org/x/sync/errgroup"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/client-go/util/retry"
+	clientretry "k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/controller/component"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -51,10 +52,8 @@ func (c controller) run(ctx context.Context) error {
 	}
 	previous := time.Now()
 	for pause := minPause; ; {
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, pause) != nil {
 			return nil
-		case <-time.After(pause):
 		}
 		started := time.Now()
 		if err := c.round(ctx, previous); err != nil && ctx.Err() == nil {
@@ -141,7 +140,7 @@ func (c controller) publish(ctx context.Context, app *v1alpha1.Application, next
 	if ctx.Err() != nil || equality.Semantic.DeepEqual(app.Status.Dependencies, next) {
 		return nil
 	}
-	return client.IgnoreNotFound(retry.RetryOnConflict(retry.DefaultBackoff, func() error {
+	return client.IgnoreNotFound(clientretry.RetryOnConflict(clientretry.DefaultBackoff, func() error {
 		var current v1alpha1.Application
 		if err := c.Client.Get(ctx, client.ObjectKeyFromObject(app), &current); err != nil || current.UID != app.UID {
 			return err

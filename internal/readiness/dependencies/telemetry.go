@@ -3,11 +3,8 @@ package dependencies
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -15,6 +12,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/promquery"
 )
 
 const maxResponseBytes = 16 << 20
@@ -34,12 +32,12 @@ type format struct {
 // workloadLabels lists the label of a workload's namespace, and then those of which one has its name.
 type workloadLabels []string
 
-func (l workloadLabels) of(series map[string]string) (key name) {
+func (l workloadLabels) of(series model.Metric) (key name) {
 	for i, label := range l {
 		if i == 0 {
-			key.Namespace = series[label]
+			key.Namespace = string(series[model.LabelName(label)])
 		} else {
-			key.Name = cmp.Or(key.Name, series[label])
+			key.Name = cmp.Or(key.Name, string(series[model.LabelName(label)]))
 		}
 	}
 	return key
@@ -87,7 +85,7 @@ func (o *observation) addTelemetry(ctx context.Context, cluster *rest.Config, so
 		for _, series := range calls {
 			caller := f.caller.of(series)
 			o.observed.Insert(caller)
-			for host := range strings.SplitSeq(series[f.host], ",") { // Hubble lists all names of an address.
+			for host := range strings.SplitSeq(string(series[model.LabelName(f.host)]), ",") { // Hubble lists all names of an address.
 				o.addCall(caller, cmp.Or(o.workload(f.callee.of(series)), o.resolve(caller.Namespace, host)))
 			}
 		}
@@ -99,31 +97,15 @@ func (o *observation) addTelemetry(ctx context.Context, cluster *rest.Config, so
 	return err
 }
 
-// query returns the labels of each series. It calls the transport directly, because a client would follow a pod's
-// redirect with the agent's permissions.
-func query(ctx context.Context, cluster *rest.Config, source v1alpha1.DependencySource, promQL string) (all []map[string]string, _ error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("%s/api/v1/namespaces/%s/services/%s:%d/proxy/api/v1/query?query=%s",
-		cluster.Host, source.Namespace, source.Service, source.Port, url.QueryEscape(promQL)), nil)
-	if err != nil {
-		return nil, err
+// query returns the labels of each series.
+func query(ctx context.Context, cluster *rest.Config, source v1alpha1.DependencySource, promQL string) (all []model.Metric, _ error) {
+	result, _, err := promquery.Server{APIServer: cluster.Host, Transport: cluster.Transport, Namespace: source.Namespace, Service: source.Service,
+		Port: source.Port, MaxBytes: maxResponseBytes}.Query(ctx, promQL)
+	vector, isVector := result.(model.Vector)
+	if err != nil || !isVector {
+		return nil, cmp.Or(err, errors.New("the result is not a vector"))
 	}
-	response, err := cluster.Transport.RoundTrip(request)
-	if err != nil {
-		return nil, err
-	}
-	defer response.Body.Close()
-	var body struct {
-		Error, Message string
-		Data           struct {
-			ResultType string
-			Result     []struct{ Metric map[string]string }
-		}
-	}
-	if err := json.NewDecoder(io.LimitReader(response.Body, maxResponseBytes)).Decode(&body); err != nil || body.Data.ResultType != "vector" {
-		return nil, fmt.Errorf("the response has the status %d, and no vector of at most %d MiB: %.200s",
-			response.StatusCode, maxResponseBytes>>20, cmp.Or(body.Error, body.Message, fmt.Sprint(err)))
-	}
-	for _, series := range body.Data.Result {
+	for _, series := range vector {
 		all = append(all, series.Metric)
 	}
 	return all, nil

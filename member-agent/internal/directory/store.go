@@ -19,6 +19,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/proto/agent/delta"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -118,10 +119,8 @@ func (s *Store) Run(ctx context.Context) error {
 			}
 			s.markDirty()
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(writeInterval):
+		if err := retry.Sleep(ctx, writeInterval); err != nil {
+			return err
 		}
 	}
 }

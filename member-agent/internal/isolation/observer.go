@@ -20,6 +20,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/isolation/record"
+	"tripod.dev/tripod/internal/netprobe"
 	"tripod.dev/tripod/member-agent/internal/isolation/plan"
 )
 
@@ -28,9 +29,6 @@ const (
 	// maxLineBytes is the part of a log line that is matched.
 	maxLineBytes = 16 << 10
 )
-
-// probeTransport uses no proxy, and follows no redirect. Like the kubelet, it opens a connection for each probe.
-var probeTransport = &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10}
 
 type observerKey struct {
 	pod               types.UID
@@ -137,13 +135,12 @@ func get(ctx context.Context, url string) error {
 		return err
 	}
 	request.Header.Set("User-Agent", "tripod-probe")
-	response, err := probeTransport.RoundTrip(request)
+	status, err := netprobe.HTTP(request, "", nil)
 	if err != nil {
 		return err
 	}
-	defer response.Body.Close()
-	if response.StatusCode < http.StatusOK || response.StatusCode >= http.StatusBadRequest {
-		return fmt.Errorf("HTTP status %d", response.StatusCode)
+	if status < http.StatusOK || status >= http.StatusBadRequest {
+		return fmt.Errorf("HTTP status %d", status)
 	}
 	return nil
 }

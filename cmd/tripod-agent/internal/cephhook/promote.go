@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -22,9 +24,10 @@ func (r *replica) promote(ctx context.Context) error {
 	}
 	force, err := r.planPromotion()
 	if force {
-		if err := poll(ctx, demotionTimeout, func() (bool, error) {
+		deadline := time.Now().Add(demotionTimeout)
+		if err := retry.Poll(ctx, pollInterval, func() (bool, error) {
 			err := r.refresh(ctx)
-			return r.cleanlyDemoted(), err
+			return r.cleanlyDemoted() || time.Now().After(deadline), err
 		}); err != nil {
 			return err
 		}

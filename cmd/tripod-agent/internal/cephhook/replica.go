@@ -9,6 +9,7 @@ import (
 
 	"tripod.dev/tripod/cmd/tripod-agent/internal/rbd"
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -60,12 +61,13 @@ func (r *replica) demote(ctx context.Context) error {
 		return nil
 	}
 	var clients []string
-	err := poll(ctx, unmapTimeout, func() (bool, error) {
+	deadline := time.Now().Add(unmapTimeout)
+	err := retry.Poll(ctx, pollInterval, func() (bool, error) {
 		watchers, err := r.Image.Watchers(ctx)
 		if err == nil {
 			clients = watchers.Clients
 		}
-		return len(clients) == 0, err
+		return len(clients) == 0 || time.Now().After(deadline), err
 	})
 	if len(clients) > 0 {
 		return fmt.Errorf("RBD image %s cannot be demoted while it is in use by %s. Unmap the image there", r.Image, strings.Join(clients, ", "))
@@ -78,18 +80,4 @@ func (r *replica) demote(ctx context.Context) error {
 		return err
 	}
 	return r.refresh(ctx)
-}
-
-// poll calls check until it returns true or an error. Reaching the timeout is not an error, and interrupts no check.
-func poll(ctx context.Context, timeout time.Duration, check func() (bool, error)) error {
-	for deadline := time.Now().Add(timeout); ; {
-		if done, err := check(); done || err != nil || time.Now().After(deadline) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pollInterval):
-		}
-	}
 }

@@ -19,6 +19,7 @@ import (
 	"tripod.dev/tripod/internal/archive/bucket"
 	"tripod.dev/tripod/internal/archive/restorejob"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // A store is listed every listInterval while it lacks a target that is less than uploadTimeout old.
@@ -129,10 +130,8 @@ func listThrough(ctx context.Context, driver archiver.Restorer, store bucket.Buc
 		if err != nil || !store.AsOf.IsZero() || time.Since(t) > uploadTimeout || !restorejob.IsImminent(catalog.Intervals, t, time.Now()) {
 			return catalog, err
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, listInterval) != nil {
 			return catalog, ctx.Err()
-		case <-time.After(listInterval):
 		}
 	}
 }

@@ -6,7 +6,6 @@ package semisync
 import (
 	"context"
 	"fmt"
-	"net"
 	"sync"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/internal/mysql/mycnf"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/netprobe"
 )
 
 // Driver implements driver.Driver.
@@ -124,7 +124,7 @@ func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, 
 	if err := g.Fence(ctx); err != nil {
 		return driver.Observation{}, err
 	}
-	if dial(ctx, g.Address) == nil {
+	if netprobe.TCP(ctx, g.Address, time.Second) == nil {
 		return driver.Observation{}, fmt.Errorf("dataset %s: the pod reports the database as stopped, but the address %s still responds",
 			c.Dataset.Key(), g.Address)
 	}
@@ -138,17 +138,9 @@ func (d *Driver) Probe(ctx context.Context, c driver.Call) (driver.Probed, error
 		return driver.Probed{}, err
 	}
 	if err := d.prove(ctx, g); err != nil {
-		return driver.Probed{Listening: dial(ctx, g.Address) == nil, Message: err.Error()}, nil
+		return driver.Probed{Listening: netprobe.TCP(ctx, g.Address, time.Second) == nil, Message: err.Error()}, nil
 	}
 	return driver.Probed{Listening: true, Writable: true}, nil
-}
-
-func dial(ctx context.Context, address string) error {
-	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", address)
-	if err == nil {
-		_ = conn.Close()
-	}
-	return err
 }
 
 // within asks until met says yes, or for limit.

@@ -7,6 +7,7 @@ import (
 	"context"
 
 	moved "tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // These constants have the implementation's values.
@@ -60,7 +61,7 @@ func ParseVersion(text string) (Version, error) { return moved.ParseVersion(text
 func PasswordHash(password string) string { return moved.PasswordHash(password) }
 
 // Quote forwards to the implementation.
-func Quote(names ...string) string { return moved.Quote(names...) }
+func Quote(names ...string) string { return sqlquote.MySQLIdentifier(names...) }
 
 // RandomPassword forwards to the implementation.
 func RandomPassword() string { return moved.RandomPassword() }

@@ -20,6 +20,7 @@ import (
 	"tripod.dev/tripod/internal/archive"
 	"tripod.dev/tripod/internal/archive/bucket"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -213,7 +214,7 @@ func (d *Driver) runSupervised(ctx context.Context, job BackupJob, parts *spool)
 
 func (d *Driver) watchBackup(ctx context.Context, db *server.Client, parts *spool) error {
 	guardRan, clientsRan := time.Now(), time.Now()
-	return mysqlfamily.Every(ctx, backupPoll, func() (bool, error) {
+	return retry.Poll(ctx, backupPoll, func() (bool, error) {
 		waits, err := d.dialect.BackupWaits(ctx, db)
 		if err != nil {
 			return false, fmt.Errorf("cannot supervise the base backup: %w", err)

@@ -19,6 +19,7 @@ import (
 	"tripod.dev/tripod/internal/archive"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -201,7 +202,7 @@ func scanRelayFile(format Format, path string, visit func(transaction) bool) (si
 }
 
 func (r *recovery) awaitReplayed(ctx context.Context, db *server.Client, p pending, report func(archive.Progress)) error {
-	return mysqlfamily.Every(ctx, mysqlfamily.PollInterval, func() (bool, error) {
+	return retry.Poll(ctx, mysqlfamily.PollInterval, func() (bool, error) {
 		// The status comes first, so the applied transactions are final if the thread has stopped or is idle.
 		status, statusErr := db.Row(ctx, "SHOW REPLICA STATUS")
 		applied, err := r.dialect.Applied(ctx, db)

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/archive/bucket"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -82,7 +82,7 @@ func (s *spool) nextPart(ctx context.Context, full *os.File) (*os.File, error) {
 		}
 		s.written.Add(1)
 	}
-	err := mysqlfamily.Every(ctx, spoolPoll, func() (bool, error) {
+	err := retry.Poll(ctx, spoolPoll, func() (bool, error) {
 		if s.canceled.Load() {
 			return false, context.Canceled
 		}
@@ -96,7 +96,7 @@ func (s *spool) nextPart(ctx context.Context, full *os.File) (*os.File, error) {
 
 // upload returns when the store has all parts.
 func (s *spool) upload(ctx context.Context, store bucket.Bucket, backup string) error {
-	return mysqlfamily.Every(ctx, spoolPoll, func() (bool, error) {
+	return retry.Poll(ctx, spoolPoll, func() (bool, error) {
 		complete := s.complete.Load()
 		for number := s.uploaded.Load(); number < s.written.Load(); number = s.uploaded.Add(1) {
 			if err := s.uploadPart(ctx, store, partName(backup, int(number)), s.file(number)); err != nil {
@@ -115,7 +115,7 @@ func (s *spool) uploadPart(ctx context.Context, store bucket.Bucket, name, path 
 	defer os.Remove(path)
 	defer file.Close()
 	started := time.Now()
-	return mysqlfamily.Every(ctx, partRetryDelay, func() (bool, error) {
+	return retry.Poll(ctx, partRetryDelay, func() (bool, error) {
 		err := store.Put(ctx, name, io.NewSectionReader(file, 0, wholeFile))
 		if time.Since(started) < partRetryPeriod {
 			return err == nil, nil

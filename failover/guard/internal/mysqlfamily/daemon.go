@@ -14,6 +14,7 @@ import (
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // Daemon is one server process, and the guard's client of it.
@@ -52,7 +53,7 @@ func Launch(ctx context.Context, p *Place, spec process.Spec, setup ...string) (
 		return nil, err
 	}
 	d := &Daemon{Client: server.Open(p.Local()), Child: child}
-	err = Every(ctx, 20*time.Millisecond, func() (bool, error) {
+	err = retry.Poll(ctx, 20*time.Millisecond, func() (bool, error) {
 		if d.Ended() {
 			return false, errors.Join(errors.New(p.Product+" did not start; see the pod's log for the cause"), child.Err())
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // EventKeeper runs scheduled events on one primary. A replica stores every replicated event as
@@ -68,7 +69,7 @@ func (k *EventKeeper) restore(ctx context.Context) error {
 	}
 	for _, event := range events {
 		action := map[string]string{"ENABLED": "ENABLE", "DISABLED": "DISABLE"}[event["status"]]
-		name := server.Quote(event["db"], event["name"])
+		name := sqlquote.MySQLIdentifier(event["db"], event["name"])
 		// Without the definer the event would run with the guard's permissions from now on.
 		if failure := k.DB.Exec(ctx, "ALTER DEFINER = "+QuoteAccount(event["definer"])+" EVENT "+name+" "+action); failure != nil {
 			err = errors.Join(err, fmt.Errorf("cannot restore the event %s: %w", name, failure))
@@ -108,7 +109,7 @@ func (k *EventKeeper) record(ctx context.Context, logged *server.Client) error {
 func QuoteAccount(definer string) string {
 	at := strings.LastIndex(definer, "@")
 	if at < 0 || at == len(definer)-1 {
-		return server.Quote(strings.TrimSuffix(definer, "@"))
+		return sqlquote.MySQLIdentifier(strings.TrimSuffix(definer, "@"))
 	}
-	return server.Quote(definer[:at]) + "@" + server.Quote(definer[at+1:])
+	return sqlquote.MySQLIdentifier(definer[:at]) + "@" + sqlquote.MySQLIdentifier(definer[at+1:])
 }

@@ -12,6 +12,7 @@ import (
 
 	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // A primary accepts the acknowledgement of any replica that offers one, and no setting restricts that. So the guard
@@ -78,7 +79,7 @@ type foreignReplicas struct {
 func (f *foreignReplicas) run(ctx context.Context) {
 	f.known = asynchronousSessions{}
 	KeepUp(ctx, PollInterval, "disconnect foreign semi-synchronous replicas", func() error {
-		err := Every(ctx, fastPoll, func() (bool, error) {
+		err := retry.Poll(ctx, fastPoll, func() (bool, error) {
 			err := f.step(ctx)
 			return time.Since(f.disconnected) > fastPollPeriod, err
 		})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // Flavor holds what the lifecycles of MariaDB and MySQL differ in.
@@ -112,7 +113,7 @@ func (in *Instance) Run(task func(context.Context)) (stop func()) {
 }
 
 func (in *Instance) watch(ctx context.Context) {
-	_ = Every(ctx, PollInterval, func() (bool, error) { // until ctx ends
+	_ = retry.Poll(ctx, PollInterval, func() (bool, error) { // until ctx ends
 		if writable, err := in.Writable(ctx); err == nil {
 			in.writable.Store(writable)
 		}
@@ -166,7 +167,7 @@ func (in *Instance) StartPrimary(ctx context.Context, standbys []string, acceptW
 	in.Run(func(ctx context.Context) {
 		logged := server.Open(in.lifecycle.place.Logged())
 		defer logged.Close()
-		if Every(ctx, PollInterval, func() (bool, error) {
+		if retry.Poll(ctx, PollInterval, func() (bool, error) {
 			return flavor.CanCommit(ctx, logged) && logged.All(ctx, server.Mark, flavor.AdmitClients) == nil, nil
 		}) == nil {
 			in.gate.Store(nil)
@@ -211,7 +212,7 @@ func (in *Instance) StartPrimaryTasks() {
 	events := &EventKeeper{Place: l.place, DB: in.Client, Catalog: l.flavor.EventCatalog, Scheduler: l.Options.RunsEvents()}
 	in.stopEvents = in.Run(func(ctx context.Context) {
 		// Events are clients, too.
-		if Every(ctx, PollInterval, func() (bool, error) { return in.AdmitsClients(), nil }) == nil {
+		if retry.Poll(ctx, PollInterval, func() (bool, error) { return in.AdmitsClients(), nil }) == nil {
 			events.Run(ctx)
 		}
 	})

@@ -25,6 +25,7 @@ import (
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/netprobe"
 )
 
 // Place is one replica's volume and its environment.
@@ -120,10 +121,7 @@ func (p *Place) Tool(program string, args ...string) process.Spec {
 
 // Listening implements guard.Probe.
 func (p *Place) Listening(ctx context.Context) bool {
-	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(p.Port)))
-	if err == nil {
-		_ = conn.Close()
-	}
+	err := netprobe.TCP(ctx, net.JoinHostPort("127.0.0.1", strconv.Itoa(p.Port)), time.Second)
 	return !errors.Is(err, syscall.ECONNREFUSED)
 }
 

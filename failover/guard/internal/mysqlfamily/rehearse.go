@@ -8,6 +8,7 @@ import (
 
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/sqlquote"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -68,7 +69,7 @@ func (r Rehearsal) count(ctx context.Context, db *server.Client, m *measured) er
 	tables, err := db.Rows(ctx, `SELECT table_name AS name FROM information_schema.TABLES
 		WHERE table_schema = ? AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') ORDER BY data_length DESC LIMIT 32`, database)
 	for _, table := range tables {
-		row, err := db.Row(ctx, "SELECT count(*) AS n FROM "+server.Quote(database, table["name"]))
+		row, err := db.Row(ctx, "SELECT count(*) AS n FROM "+sqlquote.MySQLIdentifier(database, table["name"]))
 		if err != nil {
 			return err
 		}

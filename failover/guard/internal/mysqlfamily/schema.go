@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // schema reaches every copy. Only mark is written through the log: the other tables are each
@@ -41,10 +42,10 @@ func CreateSchema(ctx context.Context, login server.Login, secrets map[string]st
 			return fmt.Errorf("cannot create the account %s: %w", user, err)
 		}
 	}
-	database := server.Quote(secrets["database"])
+	database := sqlquote.MySQLIdentifier(secrets["database"])
 	if err := db.All(ctx, slices.Concat([]string{"CREATE DATABASE " + database}, schema, extra)...); err != nil {
 		return err
 	}
 	// In a grant, a database's name is a pattern.
-	return db.Exec(ctx, "GRANT ALL ON "+strings.NewReplacer("_", `\_`, "%", `\%`).Replace(database)+".* TO "+server.Quote(secrets["client-user"]))
+	return db.Exec(ctx, "GRANT ALL ON "+strings.NewReplacer("_", `\_`, "%", `\%`).Replace(database)+".* TO "+sqlquote.MySQLIdentifier(secrets["client-user"]))
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -28,7 +29,7 @@ const clientSessions = `SELECT id AS id, user AS name, host AS host FROM informa
 // During the grace period it only interrupts their commands.
 func EndSessions(ctx context.Context, db *server.Client, grace time.Duration, query string, args ...any) error {
 	began := time.Now()
-	return Every(ctx, 10*time.Millisecond, func() (bool, error) {
+	return retry.Poll(ctx, 10*time.Millisecond, func() (bool, error) {
 		what := "CONNECTION"
 		if time.Since(began) < grace {
 			what = "QUERY"
@@ -55,10 +56,8 @@ func kill(ctx context.Context, db *server.Client, what string, id int64) error {
 // Even an idle reader can hold a metadata lock or a row lock that the replica's applier needs.
 func (in *Instance) EndClientSessionsAfter(grace time.Duration) (stop func()) {
 	return in.Run(func(ctx context.Context) {
-		select {
-		case <-time.After(grace):
+		if retry.Sleep(ctx, grace) == nil {
 			in.endClientSessions(ctx, clientSessions)
-		case <-ctx.Done():
 		}
 	})
 }

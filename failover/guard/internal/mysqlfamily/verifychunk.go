@@ -12,7 +12,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/go-sql-driver/mysql"
 
-	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/sqlquote"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -65,7 +65,7 @@ func stateOf(err error) (agentv1.ChunkState, string) {
 
 func (s *Reader) readChunk(ctx context.Context, r *agentv1.VerifyRequest) (*agentv1.VerifyChunk, error) {
 	if s.scan != nil {
-		if s.scan.table.name != server.Quote(s.database, r.GetTable().GetName()) || string(r.GetCursor()) != strconv.FormatInt(s.scan.read, 10) {
+		if s.scan.table.name != sqlquote.MySQLIdentifier(s.database, r.GetTable().GetName()) || string(r.GetCursor()) != strconv.FormatInt(s.scan.read, 10) {
 			return nil, errors.New("rows were requested out of order. Run tripodctl verify again")
 		}
 		return s.scan.next(ctx, r.GetLimit())
@@ -102,7 +102,7 @@ func (s *Reader) readChunk(ctx context.Context, r *agentv1.VerifyRequest) (*agen
 func (s *Reader) lockTable(ctx context.Context, r *agentv1.VerifyRequest) (table *tableDefinition, err error) {
 	const noSuchTable, noSuchDatabase = 1146, 1049
 	name := r.GetTable().GetName()
-	err = s.exec(ctx, "SELECT 1 FROM "+server.Quote(s.database, name)+" LIMIT 0")
+	err = s.exec(ctx, "SELECT 1 FROM "+sqlquote.MySQLIdentifier(s.database, name)+" LIMIT 0")
 	var failure *mysql.MySQLError
 	if errors.As(err, &failure) && (failure.Number == noSuchTable || failure.Number == noSuchDatabase) {
 		err = nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/sqlquote"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -53,7 +54,7 @@ func (s *Reader) checkIndexes(ctx context.Context, t *tableDefinition, r *agentv
 		}
 		if len(missing) > 0 {
 			return &agentv1.VerifyChunk{State: agentv1.ChunkState_CHUNK_STATE_CORRUPT,
-				Reason: fmt.Sprintf("index %s lacks rows of the table", server.Quote(index.name))}, nil
+				Reason: fmt.Sprintf("index %s lacks rows of the table", sqlquote.MySQLIdentifier(index.name))}, nil
 		}
 	}
 	return nil, nil
@@ -67,7 +68,7 @@ func (t *tableDefinition) selectMissing(index secondaryIndex, cursor []byte, lim
 	}
 	var columns, equal, filters []string
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		name = server.Quote(name)
+		name = sqlquote.MySQLIdentifier(name)
 		columns, equal = append(columns, name), append(equal, fmt.Sprintf("entry.%s <=> chunk.%[1]s", name))
 		if index.unique { // The server cannot seek to one of many NULLs in a unique index.
 			filters = append(filters, "chunk."+name+" IS NOT NULL")
@@ -75,6 +76,6 @@ func (t *tableDefinition) selectMissing(index secondaryIndex, cursor []byte, lim
 	}
 	rows, err := t.selectAfter("SELECT "+strings.Join(columns, ", ")+" FROM "+t.name, cursor, limit)
 	filters = append(filters, fmt.Sprintf("(SELECT 1 FROM %s entry FORCE INDEX (%s) WHERE %s LIMIT 1) IS NULL",
-		t.name, server.Quote(index.name), strings.Join(equal, " AND ")))
+		t.name, sqlquote.MySQLIdentifier(index.name), strings.Join(equal, " AND ")))
 	return fmt.Sprintf("SELECT 1 FROM (%s) chunk WHERE %s LIMIT 1", rows, strings.Join(filters, " AND ")), err
 }

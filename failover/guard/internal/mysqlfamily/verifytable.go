@@ -14,7 +14,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/sqlquote"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -50,7 +50,7 @@ func (s *Reader) describe(ctx context.Context, name string, scope agentv1.Verify
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
-	t := &tableDefinition{name: server.Quote(s.database, name), engine: found[0][0]}
+	t := &tableDefinition{name: sqlquote.MySQLIdentifier(s.database, name), engine: found[0][0]}
 	_, _ = fmt.Sscan(found[0][1], &t.rowBytes) // only an estimate of the progress depends on it
 	compared := s.scanner.NotGenerated
 	if scope >= agentv1.VerifyScope_VERIFY_SCOPE_OBJECTS {
@@ -89,7 +89,7 @@ func (t *tableDefinition) checksum() uint64 { return xxhash.Sum64String(fmt.Spri
 func (t *tableDefinition) selectAll() string {
 	values := make([]string, len(t.columns))
 	for i, c := range t.columns {
-		if values[i] = server.Quote(c.name); largeType.MatchString(c.dataType) {
+		if values[i] = sqlquote.MySQLIdentifier(c.name); largeType.MatchString(c.dataType) {
 			values[i] = "SHA1(" + values[i] + ")"
 		} else if c.dataType == "float" { // the server prints only six digits of it
 			values[i] = "CAST(" + values[i] + " AS DOUBLE)"
@@ -107,7 +107,7 @@ func (t *tableDefinition) selectAfter(query string, cursor []byte, limit int64) 
 	var order, alternatives []string
 	equal := ""
 	for part, i := range t.key {
-		name := server.Quote(t.columns[i].name)
+		name := sqlquote.MySQLIdentifier(t.columns[i].name)
 		if order = append(order, name); after == nil {
 			continue
 		}
@@ -152,7 +152,7 @@ func (t *tableDefinition) keyOf(row []sql.RawBytes) (cursor []byte, text string)
 		case slices.Contains(binaryKeyTypes, c.dataType) || !utf8.ValidString(value):
 			value = "0x" + hex.EncodeToString(row[i])
 		default:
-			value = "'" + strings.ReplaceAll(value, "'", "''") + "'"
+			value = sqlquote.MySQLLiteral(value)
 		}
 		values, parts = append(values, row[i]), append(parts, c.name+" = "+value)
 	}

@@ -17,6 +17,7 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/archive"
 	"tripod.dev/tripod/internal/archive/bucket"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // restoredSettings are those that the replay of WAL needs, or that change the results of queries. Others may name
@@ -53,7 +54,7 @@ func (d *driver) Backup(ctx context.Context, _ archive.Config, store bucket.Buck
 		return err
 	}
 	for shipment.ArchivedThrough.Before(b.FinishedAt) {
-		if err := pause(ctx, time.Until(b.FinishedAt)+time.Millisecond); err != nil {
+		if err := retry.Sleep(ctx, time.Until(b.FinishedAt)+time.Millisecond); err != nil {
 			return err
 		}
 		if shipment, _, err = d.ship(ctx, store); err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -85,7 +86,7 @@ func (db *database) awaitStandbys(ctx context.Context, lsn wal.LSN) (confirmed w
 		if confirmed = max(confirmed, reported); confirmed >= lsn || time.Since(started) > confirmTimeout {
 			return confirmed, nil
 		}
-		if err := pause(ctx, delay); err != nil {
+		if err := retry.Sleep(ctx, delay); err != nil {
 			return 0, err
 		}
 	}

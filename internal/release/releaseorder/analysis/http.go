@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/util/workqueue"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -119,9 +120,7 @@ func (p prober) probe(ctx context.Context, pod *corev1.Pod) (failure string, _ e
 	var control sync.WaitGroup
 	for _, works := range []func() bool{func() bool { return isReachable(ctx, t, pod, check.Port) }, func() bool { return p.othersRespond(ctx) }} {
 		control.Go(func() {
-			select {
-			case <-ctx.Done():
-			case <-time.After(timeout / 2):
+			if retry.Sleep(ctx, timeout/2) == nil {
 				reachable.CompareAndSwap(false, works())
 			}
 		})

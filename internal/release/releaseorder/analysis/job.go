@@ -20,6 +20,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/controller/clusterjob"
 	"tripod.dev/tripod/internal/release/releaseorder"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // A Job is polled at a tenth of the time that the call has waited, within these bounds.
@@ -120,10 +121,8 @@ func (a Analyzer) runJob(ctx context.Context, t *target, want *batchv1.Job, onRu
 			onRunning()
 			onRunning = nil
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, min(max(time.Since(start)/10, minPollInterval), maxPollInterval)) != nil {
 			return nil, fmt.Errorf("%s has not finished", describe(t, want))
-		case <-time.After(min(max(time.Since(start)/10, minPollInterval), maxPollInterval)):
 		}
 		switch job, err = t.api.BatchV1().Jobs(want.Namespace).Get(ctx, want.Name, metav1.GetOptions{}); {
 		case apierrors.IsNotFound(err), err == nil && job.UID != uid:

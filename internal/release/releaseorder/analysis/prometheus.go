@@ -3,18 +3,16 @@ package analysis
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
-	"net/http"
-	"net/url"
-	"strconv"
 	"strings"
 
+	"github.com/prometheus/common/model"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/promquery"
 )
 
 // queryPrometheus evaluates an instant query for the selected pods.
@@ -38,15 +36,18 @@ func queryPrometheus(ctx context.Context, t *target, check *v1alpha1.PrometheusC
 
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	answer, err := t.get(ctx, fmt.Sprintf("/api/v1/namespaces/%s/services/%s:%d/proxy/api/v1/query?query=%s",
-		namespace, check.Service, check.Port, url.QueryEscape(query)))
-	if message := answer.apiError(); message != "" {
-		err = errors.New(message)
-	}
-	if err != nil {
+	server := promquery.Server{APIServer: t.host, Transport: t.transport, Namespace: namespace, Service: check.Service, Port: check.Port,
+		MaxBytes: maxResponseBytes}
+	result, warnings, err := server.Query(ctx, query)
+	var value float64
+	switch {
+	case err == nil:
+		value, err = onlyNumber(result, warnings)
+	case errors.Is(err, promquery.ErrTooLarge):
+		err = errors.New("returned more than 1 MiB. Aggregate the query to one number, for example with sum()")
+	case !errors.As(err, new(promquery.ResponseError)):
 		return sample{}, t.cannot(fmt.Sprintf("reach the Prometheus Service %s/%s", namespace, check.Service), err)
 	}
-	value, err := parseQueryResponse(answer)
 	if err != nil {
 		return sample{}, fmt.Errorf("Prometheus in cluster %s %w", t.cluster, err)
 	}
@@ -74,51 +75,27 @@ func authorizeQuery(ctx context.Context, t *target, namespace, name string) erro
 	return nil
 }
 
-// parseQueryResponse returns the only number in a response. Its errors continue a sentence whose subject is Prometheus.
-func parseQueryResponse(r response) (float64, error) {
-	var body struct {
-		Status, ErrorType, Error string
-		Warnings                 []string
-		Data                     struct {
-			ResultType string
-			Result     json.RawMessage
-		}
-	}
-	switch err := json.Unmarshal(r.body, &body); {
-	case len(r.body) == maxResponseBytes:
-		return 0, errors.New("returned more than 1 MiB. Aggregate the query to one number, for example with sum()")
-	case err == nil && body.Status == "error" && body.ErrorType != "":
-		return 0, fmt.Errorf("rejected the query with the error %q", body.Error)
-	case err != nil || r.code != http.StatusOK || body.Status != "success":
-		return 0, fmt.Errorf("returned HTTP status %d without a query result. Check the Service and its port", r.code)
-	}
-	for _, warning := range body.Warnings {
+// onlyNumber returns the only number in a result. Its errors continue a sentence whose subject is Prometheus.
+func onlyNumber(result model.Value, warnings []string) (float64, error) {
+	for _, warning := range warnings {
 		if !strings.HasPrefix(warning, "PromQL ") { // Other warnings report a storage that did not answer.
 			return 0, fmt.Errorf("may have used incomplete data, because it returned the warning %q", warning)
 		}
 	}
-	return parseQueryResult(body.Data.ResultType, body.Data.Result)
-}
-
-func parseQueryResult(resultType string, result json.RawMessage) (float64, error) {
-	var point [2]any // A timestamp, and the value as a string.
-	var vector []struct{ Value [2]any }
+	vector, isVector := result.(model.Vector)
+	if scalar, isScalar := result.(*model.Scalar); isScalar {
+		vector, isVector = model.Vector{{Value: scalar.Value}}, true
+	}
 	switch {
-	case resultType == "scalar" && json.Unmarshal(result, &point) == nil:
-	case resultType != "vector" || json.Unmarshal(result, &vector) != nil:
+	case !isVector:
 		return 0, errors.New("returned neither a scalar nor an instant vector. Change the query so that it returns one number")
 	case len(vector) == 0:
 		return 0, errors.New("returned an empty result. Check the query, and that Prometheus scrapes the pods. " +
 			"If it finds them through the DNS name of a Service, that Service needs the annotation " + v1alpha1.AnnotationSkipDrain + "=true")
 	case len(vector) > 1:
 		return 0, fmt.Errorf("returned %d series. Aggregate the query to one number, for example with sum()", len(vector))
-	default:
-		point = vector[0].Value
-	}
-	text, _ := point[1].(string)
-	value, err := strconv.ParseFloat(text, 64)
-	if err != nil || math.IsNaN(value) {
+	case vector[0].Histogram != nil || math.IsNaN(float64(vector[0].Value)):
 		return 0, errors.New("returned a value that is not a number (NaN). A ratio has this result if the pods receive no requests")
 	}
-	return value, nil
+	return float64(vector[0].Value), nil
 }

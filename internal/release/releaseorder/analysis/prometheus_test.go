@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/common/model"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
@@ -94,13 +95,8 @@ func TestPrometheusCheck(t *testing.T) {
 	}
 }
 
-func TestPartialAndForeignResponsesHaveNoValue(t *testing.T) {
-	for _, body := range []string{
-		`{"status":"success","warnings":["remote_read: timeout"],"data":{"resultType":"scalar","result":[1,"0"]}}`,
-		`{"status":"error","error":"confidential"}`, "confidential", "",
-	} {
-		if _, err := parseQueryResponse(response{code: http.StatusOK, body: []byte(body)}); err == nil || strings.Contains(err.Error(), "confidential") {
-			t.Errorf("the response %q gives the error %v", body, err)
-		}
+func TestAPartialResponseHasNoValue(t *testing.T) {
+	if value, err := onlyNumber(&model.Scalar{}, []string{"remote_read: timeout"}); err == nil {
+		t.Errorf("the value is %v", value)
 	}
 }

@@ -23,6 +23,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/netprobe"
 	"tripod.dev/tripod/internal/release/podport"
 )
 
@@ -84,9 +85,5 @@ func Check(ctx context.Context, pod *corev1.Pod, ports []Port) error {
 }
 
 func dial(ctx context.Context, ip string, port int32) error {
-	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", net.JoinHostPort(ip, strconv.Itoa(int(port))))
-	if err != nil {
-		return err
-	}
-	return conn.Close()
+	return netprobe.TCP(ctx, net.JoinHostPort(ip, strconv.Itoa(int(port))), dialTimeout)
 }

@@ -23,9 +23,10 @@ import (
 // sendsTo reports whether the entry route and the peer route of "api" send requests to a Service.
 func (c *cluster) sendsTo(t *testing.T, service string) (both bool) {
 	return !slices.ContainsFunc([]string{entryRole, peerRole}, func(role string) bool {
-		object, stored := reconcile.Empty(httpRouteKind), storedRoute{}
+		object := reconcile.Empty(httpRouteKind)
 		must(t, c.api.Get(t.Context(), client.ObjectKey{Namespace: "pay", Name: reconcile.ObjectName("api", role)}, object))
-		must(t, reconcile.Decode(object, &stored))
+		stored, err := decodeRoute(object)
+		must(t, err)
 		return !stored.sendsTo(service)
 	})
 }

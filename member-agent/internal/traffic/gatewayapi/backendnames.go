@@ -70,8 +70,8 @@ func (u *update) checkBackendConflict(ctx context.Context, kind schema.GroupVers
 		if other.GetNamespace() == u.Service.Namespace {
 			continue
 		}
-		var stored storedRoute
-		if err := reconcile.Decode(other, &stored); err != nil {
+		stored, err := decodeRoute(other)
+		if err != nil {
 			return err
 		}
 		if stored.accepted() && stored.attachedTo(u.gateway, other.GetNamespace(), u.gateway.Spec.Listeners) {

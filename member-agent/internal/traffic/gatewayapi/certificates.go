@@ -3,7 +3,9 @@ package gatewayapi
 import (
 	"cmp"
 
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"tripod.dev/tripod/member-agent/internal/traffic/certificates"
 	"tripod.dev/tripod/member-agent/internal/traffic/httproute"
@@ -16,17 +18,18 @@ const (
 	peerSecretName = "tripod-peer-tls"
 )
 
-func (u *update) secret(ref reference) certificates.Secret {
-	return certificates.Secret{Cluster: u.Cluster, Name: client.ObjectKey{Namespace: cmp.Or(ref.Namespace, u.gateway.Metadata.Namespace), Name: ref.Name}}
+func (u *update) secret(ref gatewayv1.SecretObjectReference) certificates.Secret {
+	namespace := cmp.Or(string(ptr.Deref(ref.Namespace, "")), u.gateway.Namespace)
+	return certificates.Secret{Cluster: u.Cluster, Name: client.ObjectKey{Namespace: namespace, Name: string(ref.Name)}}
 }
 
 // peerSecret holds the certificate that the gateway presents to other gateways.
 func (u *update) peerSecret() certificates.Secret {
-	ref := u.gateway.Spec.TLS.Backend.ClientCertificateRef
-	if u.gateway.traefik || ref.Name == "" {
-		ref = reference{Name: peerSecretName}
+	ref := u.gateway.clientCertificate()
+	if u.gateway.traefik || ref == nil {
+		ref = &gatewayv1.SecretObjectReference{Name: peerSecretName}
 	}
-	key := u.secret(ref)
+	key := u.secret(*ref)
 	key.PeerName = peerServerName
 	return key
 }
@@ -44,7 +47,7 @@ func (u *update) checkCertificates(listeners []listener) (problem error) {
 	u.driver.certificates.Subscribe(u.Key, keys, u.requeue())
 	if forwards {
 		_, problem = u.driver.certificates.Valid(u.peerSecret())
-		if !u.gateway.traefik && u.gateway.Spec.TLS.Backend.ClientCertificateRef.Name == "" {
+		if !u.gateway.traefik && u.gateway.clientCertificate() == nil {
 			problem = reconcile.Failed("CertificateMissing",
 				"Gateway %s has no client certificate to authenticate to the gateways of other clusters. Set its spec.tls.backend.clientCertificateRef",
 				u.gateway)
@@ -57,7 +60,7 @@ func (u *update) checkCertificates(listeners []listener) (problem error) {
 }
 
 func (u *update) listenerSecrets(l listener) (secrets []certificates.Secret) {
-	for _, ref := range l.TLS.CertificateRefs {
+	for _, ref := range ptr.Deref(l.TLS, gatewayv1.ListenerTLSConfig{}).CertificateRefs {
 		secrets = append(secrets, u.secret(ref))
 	}
 	return secrets

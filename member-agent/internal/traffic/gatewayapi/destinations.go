@@ -39,7 +39,7 @@ func (u *update) chooseDestinations(peers []peer, current storedRoute) (usable [
 		case p.health.Down:
 			unreachable = append(unreachable, p.cluster)
 			u.Status.Message = fmt.Sprintf("the gateway of cluster %s fails its health check: %s", p.cluster, p.health.Cause)
-		case len(current.Spec.Rules) > 0 && !current.sendsTo(p.name) && (!p.health.Up || now.Before(loadedAt[p.cluster])):
+		case current.hasRules && !current.sendsTo(p.name) && (!p.health.Up || now.Before(loadedAt[p.cluster])):
 			starting = append(starting, p.cluster)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/traffic/routereport"
 	"tripod.dev/tripod/member-agent/internal/traffic/httproute"
@@ -91,7 +93,7 @@ func (g *gateway) probesFor(ctx context.Context, p *reconcile.Pass, listeners []
 		problem = reconcile.MostSevere(problem, err)
 		for _, pod := range pods {
 			for _, probe := range templates {
-				if probe.Pod, probe.Address = pod.ID, pod.Address; l.Protocol == protocolHTTPS {
+				if probe.Pod, probe.Address = pod.ID, pod.Address; l.Protocol == gatewayv1.HTTPSProtocolType {
 					probe.ServerName = probe.Host
 				}
 				probes = append(probes, probe)

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/internal/traffic/gatewaypods"
@@ -17,18 +18,9 @@ import (
 
 const traefikController = "traefik.io/gateway-controller"
 
-// gateway has the fields of a Gateway that the driver reads.
+// gateway is a Gateway, with what the driver knows about its controller.
 type gateway struct {
-	Metadata reference
-	Spec     struct {
-		GatewayClassName string
-		Listeners        []listener
-		TLS              struct {
-			Backend struct{ ClientCertificateRef reference }
-		}
-	}
-	Status struct{ Addresses []struct{ Value string } }
-
+	gatewayv1.Gateway
 	object *unstructured.Unstructured
 	// traefik selects the rendering for Traefik, which ignores spec.tls.
 	traefik bool
@@ -38,7 +30,7 @@ type gateway struct {
 	routeNamespace labels.Set
 }
 
-func (g *gateway) String() string { return g.Metadata.Namespace + "/" + g.Metadata.Name }
+func (g *gateway) String() string { return g.Namespace + "/" + g.Name }
 
 func readGateway(ctx context.Context, p *reconcile.Pass) (*gateway, error) {
 	if p.Service.Spec.HTTP == nil {
@@ -52,11 +44,11 @@ func readGateway(ctx context.Context, p *reconcile.Pass) (*gateway, error) {
 	case err != nil:
 		return nil, explainMissingCRD(gatewayKind, err)
 	}
-	if err := reconcile.Decode(g.object, g); err != nil {
+	if err := reconcile.Decode(g.object, &g.Gateway); err != nil {
 		return nil, err
 	}
 	class, namespace := reconcile.Empty(gatewayClassKind), &corev1.Namespace{}
-	switch err := p.Get(ctx, "", g.Spec.GatewayClassName, class); {
+	switch err := p.Get(ctx, "", string(g.Spec.GatewayClassName), class); {
 	case apierrors.IsNotFound(err):
 		return nil, reconcile.Failed("GatewayMissing", "GatewayClass %s of Gateway %s does not exist: install the gateway's controller", g.Spec.GatewayClassName, g)
 	case err != nil:
@@ -80,6 +72,14 @@ func (g *gateway) routeKind(service *v1alpha1.GlobalService, role string) schema
 
 // pods returns at least one ready pod of a listener, and the listener's port number in the gateway's Service.
 func (g *gateway) pods(ctx context.Context, p *reconcile.Pass, l listener) ([]gatewaypods.Pod, int32, error) {
-	finder := gatewaypods.Finder{Gateway: g.object, FallbackService: g.Metadata.Name + "-" + g.Spec.GatewayClassName, ListenerTerm: "listener"}
-	return finder.Pods(ctx, p, l.Name, l.Port)
+	finder := gatewaypods.Finder{Gateway: g.object, FallbackService: g.Name + "-" + string(g.Spec.GatewayClassName), ListenerTerm: "listener"}
+	return finder.Pods(ctx, p, string(l.Name), l.Port)
+}
+
+// clientCertificate returns the Secret that the Gateway presents to backends, or nil.
+func (g *gateway) clientCertificate() *gatewayv1.SecretObjectReference {
+	if g.Spec.TLS == nil || g.Spec.TLS.Backend == nil {
+		return nil
+	}
+	return g.Spec.TLS.Backend.ClientCertificateRef
 }

@@ -47,7 +47,7 @@ func (u *update) applyLimiters(ctx context.Context, backend httproute.Backend, b
 		return err
 	}
 	entry, err := u.readRoute(ctx, entryRole)
-	if stored.Spec.Rules = append(stored.Spec.Rules, entry.Spec.Rules...); err != nil {
+	if stored.backends = append(stored.backends, entry.backends...); err != nil {
 		return err
 	}
 	for _, pool := range append([]string{""}, b.split.Pools()...) {

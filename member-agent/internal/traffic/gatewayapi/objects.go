@@ -3,12 +3,13 @@ package gatewayapi
 import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"tripod.dev/tripod/member-agent/internal/traffic/reconcile"
 )
 
 var (
-	gatewayAPI = schema.GroupVersion{Group: "gateway.networking.k8s.io", Version: "v1"}
+	gatewayAPI = schema.GroupVersion(gatewayv1.GroupVersion)
 
 	gatewayKind        = gatewayAPI.WithKind("Gateway")
 	gatewayClassKind   = gatewayAPI.WithKind("GatewayClass")
@@ -25,9 +26,6 @@ type fields = map[string]any
 func traefikServiceRef(name string) fields {
 	return fields{"group": traefikServiceKind.Group, "kind": traefikServiceKind.Kind, "name": name}
 }
-
-// reference names an object. An empty namespace is that of the object that holds the reference.
-type reference struct{ Namespace, Name string }
 
 // explainMissingCRD returns any other error unchanged.
 func explainMissingCRD(kind schema.GroupVersionKind, err error) error {

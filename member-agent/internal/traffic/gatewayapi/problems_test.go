@@ -11,6 +11,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/internal/traffic/certificates"
@@ -166,12 +167,12 @@ func TestTheEntryRouteUsesTheListenersThatReceiveItsHost(t *testing.T) {
 	g, service := &gateway{}, &v1alpha1.GlobalService{Spec: v1alpha1.GlobalServiceSpec{Host: "API.example.test", HTTP: &v1alpha1.HTTPRouting{}}}
 	g.Spec.Listeners = []listener{
 		{Name: "any", Port: 80, Protocol: "HTTP"},
-		{Name: "other", Port: 81, Protocol: "HTTP", Hostname: "*.api.example.test"},
-		{Name: "shadowed", Port: 443, Protocol: "HTTPS", Hostname: "*.example.test"},
-		{Name: "exact", Port: 443, Protocol: "HTTPS", Hostname: testHost},
+		{Name: "other", Port: 81, Protocol: "HTTP", Hostname: new(gatewayv1.Hostname("*.api.example.test"))},
+		{Name: "shadowed", Port: 443, Protocol: "HTTPS", Hostname: new(gatewayv1.Hostname("*.example.test"))},
+		{Name: "exact", Port: 443, Protocol: "HTTPS", Hostname: new(gatewayv1.Hostname(testHost))},
 		{Name: "tcp", Port: 5432, Protocol: "TCP"},
 		{Name: "peer", Port: 9443, Protocol: "HTTPS"},
-		{Name: "beside-peer", Port: 9443, Protocol: "HTTPS", Hostname: testHost},
+		{Name: "beside-peer", Port: 9443, Protocol: "HTTPS", Hostname: new(gatewayv1.Hostname(testHost))},
 	}
 	listeners, err := g.clientListeners(service)
 	must(t, err)

@@ -4,10 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -40,33 +37,6 @@ type route struct {
 	version string
 }
 
-// storedRoute has the fields of a route that the driver reads.
-type storedRoute struct {
-	Spec struct {
-		ParentRefs []parentRef
-		Rules      []storedRule
-	}
-	Status struct {
-		Parents []struct{ Conditions []metav1.Condition }
-	}
-}
-
-type parentRef struct {
-	Namespace, Name, SectionName string
-	Port                         int32
-}
-
-type storedRule struct {
-	Matches []struct {
-		Path                         struct{ Type, Value string }
-		Method, Headers, QueryParams any
-	}
-	BackendRefs []struct {
-		Name   string
-		Weight int32
-	}
-}
-
 func (u *update) newRoute(role string, listeners ...listener) *route {
 	r := &route{
 		kind: u.gateway.routeKind(u.Service, role), name: reconcile.ObjectName(u.Service.Name, role), role: role, hostnames: []string{httproute.Host(u.Service)},
@@ -75,7 +45,7 @@ func (u *update) newRoute(role string, listeners ...listener) *route {
 		r.hostnames = []string{u.Service.Status.Keys.Host}
 	}
 	for _, l := range listeners {
-		r.parents = append(r.parents, fields{"namespace": u.gateway.Metadata.Namespace, "name": u.gateway.Metadata.Name, "sectionName": l.Name})
+		r.parents = append(r.parents, fields{"namespace": u.gateway.Namespace, "name": u.gateway.Name, "sectionName": l.Name})
 	}
 	return r
 }
@@ -87,8 +57,7 @@ func (u *update) readRoute(ctx context.Context, role string) (stored storedRoute
 	if err := u.Get(ctx, u.Service.Namespace, reconcile.ObjectName(u.Service.Name, role), object); err != nil {
 		return stored, explainMissingCRD(kind, client.IgnoreNotFound(err))
 	}
-	err := reconcile.Decode(object, &stored)
-	return stored, err
+	return decodeRoute(object)
 }
 
 // hasRoomForProbe reports whether a rule for a path fits before the last rule, which holds the route's token.
@@ -112,13 +81,14 @@ func (u *update) applyRoute(ctx context.Context, r *route) error {
 
 // apply writes the route, and returns what the gateway's controller has objected to.
 func (r *route) apply(ctx context.Context, p *reconcile.Pass) error {
-	object, stored := reconcile.NewObject(r.kind, r.name, r.spec()), storedRoute{}
+	object := reconcile.NewObject(r.kind, r.name, r.spec())
 	if err := p.Apply(ctx, object); err != nil {
 		return explainMissingCRD(r.kind, err)
 	}
 	r.version = fmt.Sprint(object.GetUID(), "/", object.GetGeneration())
-	problem := cmp.Or(r.deleteOtherKind(ctx, p), reconcile.Decode(object, &stored))
-	for _, parent := range stored.Status.Parents {
+	stored, err := decodeRoute(object)
+	problem := cmp.Or(r.deleteOtherKind(ctx, p), err)
+	for _, parent := range stored.Parents {
 		for _, c := range parent.Conditions {
 			if c.Status != metav1.ConditionFalse || c.ObservedGeneration != object.GetGeneration() || c.Type != "Accepted" && c.Type != "ResolvedRefs" {
 				continue
@@ -160,60 +130,16 @@ func (u *update) checkConflicts(ctx context.Context, r *route, listeners ...list
 		if other.GetNamespace() == u.Service.Namespace && u.Created(other) {
 			continue
 		}
-		var stored storedRoute
-		if err := reconcile.Decode(other, &stored); err != nil {
+		stored, err := decodeRoute(other)
+		if err != nil {
 			return err
 		}
 		attached := stored.attachedTo(u.gateway, other.GetNamespace(), listeners)
-		if attached && stored.accepted() && slices.ContainsFunc(stored.Spec.Rules, storedRule.matchesEverything) {
+		if attached && stored.accepted() && stored.matchesEverything {
 			return reconcile.Failed("HostConflict", "%s %s conflicts with this GlobalService, because it also routes all requests for %s on Gateway %s. "+
 				"Delete that route, or attach it to another listener",
 				r.kind.Kind, client.ObjectKeyFromObject(other), httproute.Host(u.Service), u.gateway)
 		}
 	}
 	return explainMissingCRD(r.kind, err)
-}
-
-// attachedTo reports whether the route, which is in namespace, names one of the Gateway's listeners.
-func (r storedRoute) attachedTo(g *gateway, namespace string, listeners []listener) bool {
-	return slices.ContainsFunc(r.Spec.ParentRefs, func(ref parentRef) bool {
-		return g.Metadata == reference{cmp.Or(ref.Namespace, namespace), ref.Name} && slices.ContainsFunc(listeners, ref.selects)
-	})
-}
-
-func (ref parentRef) selects(l listener) bool {
-	return cmp.Or(ref.SectionName, l.Name) == l.Name && cmp.Or(ref.Port, l.Port) == l.Port
-}
-
-func (r storedRoute) accepted() bool {
-	for _, parent := range r.Status.Parents {
-		if meta.IsStatusConditionTrue(parent.Conditions, "Accepted") {
-			return true
-		}
-	}
-	return false
-}
-
-// sendsTo reports whether a backend receives requests other than probes.
-func (r storedRoute) sendsTo(backend string) bool {
-	for _, rule := range r.Spec.Rules {
-		if len(rule.Matches) > 0 && strings.HasPrefix(rule.Matches[0].Path.Value, reservedPath) {
-			continue
-		}
-		for _, ref := range rule.BackendRefs {
-			if ref.Name == backend && ref.Weight > 0 {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-func (r storedRule) matchesEverything() bool {
-	for _, m := range r.Matches {
-		if m.Path.Type != "Exact" && cmp.Or(m.Path.Value, "/") == "/" && m.Method == nil && m.Headers == nil && m.QueryParams == nil {
-			return true
-		}
-	}
-	return len(r.Matches) == 0
 }

@@ -9,15 +9,14 @@ import (
 	"syscall"
 	"time"
 
+	"tripod.dev/tripod/internal/netprobe"
 	"tripod.dev/tripod/member-agent/internal/traffic/poll"
 )
 
-// docs/gateway-api.md publishes these parameters. The thresholds count consecutive results.
+// docs/gateway-api.md publishes these parameters.
 const (
-	interval         = time.Second
-	timeout          = time.Second
-	failureThreshold = 3
-	successThreshold = 2
+	interval = time.Second
+	timeout  = time.Second
 )
 
 // Health is the state of one target. The zero value means that the checks have not decided yet.
@@ -34,16 +33,16 @@ type Health struct {
 func New[Target comparable](check func(context.Context, Target) error) *poll.Group[Target, Health] {
 	return poll.New(interval, func(target Target) func(context.Context) Health {
 		var health Health
-		var failures, successes int
+		var streak netprobe.Streak
 		return func(ctx context.Context) Health {
 			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
-			if err := check(ctx, target); err != nil {
-				if failures, successes = failures+1, 0; failures >= failureThreshold && !health.Down {
-					health = Health{Down: true, Lost: health.Up && unresponsive(err), Cause: err.Error()}
-				}
-			} else if failures, successes = 0, successes+1; successes >= successThreshold || !health.Down {
+			err := check(ctx, target)
+			switch streak = streak.After(err == nil); {
+			case err == nil && (streak.Decisive() || !health.Down):
 				health = Health{Up: true}
+			case err != nil && streak.Decisive() && !health.Down:
+				health = Health{Down: true, Lost: health.Up && unresponsive(err), Cause: err.Error()}
 			}
 			return health
 		}

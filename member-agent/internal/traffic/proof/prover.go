@@ -9,6 +9,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -150,10 +152,8 @@ func repeat(ctx context.Context, probe Probe, slots chan struct{}, report func(e
 	transport := probe.transport()
 	defer transport.CloseIdleConnections()
 	for start := time.Now(); ; {
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, min(max(time.Since(start)/8, minPause), maxPause)) != nil {
 			return
-		case <-time.After(min(max(time.Since(start)/8, minPause), maxPause)):
 		}
 		select {
 		case <-ctx.Done():

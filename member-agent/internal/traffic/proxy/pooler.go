@@ -21,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/member-agent/internal/traffic/reconcile"
 )
 
@@ -163,10 +164,7 @@ func awaitPause(ctx context.Context, pod, address, id string) error {
 		default:
 			return fmt.Errorf("the agent cannot reach pod %s at %s. Check that no firewall or network policy blocks it", pod, address)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pauseInterval):
-		}
+		_ = retry.Sleep(ctx, pauseInterval)
 	}
 }
 

@@ -3,13 +3,13 @@ package proxy
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/netprobe"
 	"tripod.dev/tripod/member-agent/internal/traffic/peerhealth"
 	"tripod.dev/tripod/member-agent/internal/traffic/poll"
 	"tripod.dev/tripod/member-agent/internal/traffic/reconcile"
@@ -28,11 +28,7 @@ func NewProber(check func(context.Context, netip.AddrPort) error) Prober {
 
 // Dial succeeds if the address accepts a TCP connection.
 func Dial(ctx context.Context, address netip.AddrPort) error {
-	connection, err := new(net.Dialer).DialContext(ctx, "tcp", address.String())
-	if err != nil {
-		return err
-	}
-	return connection.Close()
+	return netprobe.TCP(ctx, address.String(), 0)
 }
 
 func healthAddress(spec *v1alpha1.ServiceProxy, pod *corev1.Pod) netip.AddrPort {

@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/wait"
-	"k8s.io/client-go/util/retry"
+	clientretry "k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/internal/retry"
 )
 
 // Steps are the changes of one procedure, in their order.
@@ -83,7 +85,7 @@ func (s *Steps) printNotes(out io.Writer) {
 
 // Edit patches an object as it is now.
 func Edit(ctx context.Context, api client.Client, object client.Object, change func() error) error {
-	return retry.RetryOnConflict(wait.Backoff{Steps: 20, Duration: 50 * time.Millisecond, Jitter: 1}, func() error {
+	return clientretry.RetryOnConflict(wait.Backoff{Steps: 20, Duration: 50 * time.Millisecond, Jitter: 1}, func() error {
 		if err := api.Get(ctx, client.ObjectKeyFromObject(object), object); err != nil {
 			return err
 		}
@@ -95,10 +97,10 @@ func Edit(ctx context.Context, api client.Client, object client.Object, change f
 	})
 }
 
-// Await asks until met is true. An error of met is asked about again, and told at the end.
+// Await polls until met is true. It retries after an error of met, and reports the last one if ctx ends.
 func Await(ctx context.Context, what string, met func() (bool, error)) error {
 	var last error
-	err := wait.PollUntilContextCancel(ctx, 250*time.Millisecond, true, func(context.Context) (done bool, _ error) {
+	err := retry.Poll(ctx, 250*time.Millisecond, func() (done bool, _ error) {
 		done, last = met()
 		return done && last == nil, nil
 	})

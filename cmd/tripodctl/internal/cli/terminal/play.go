@@ -20,6 +20,7 @@ import (
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/output"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/exit"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // longestPause is the longest idle time that a replay keeps.
@@ -135,10 +136,8 @@ func (p player) play(ctx context.Context, recording io.Reader) error {
 			continue // the header
 		}
 		if screen.allowDrawing && p.speed > 0 && at > before {
-			select {
-			case <-time.After(min(time.Duration((at-before)/p.speed*float64(time.Second)), longestPause)):
-			case <-ctx.Done():
-				return ctx.Err()
+			if err := retry.Sleep(ctx, min(time.Duration((at-before)/p.speed*float64(time.Second)), longestPause)); err != nil {
+				return err
 			}
 		}
 		switch before = at; {

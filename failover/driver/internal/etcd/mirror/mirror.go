@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/internal/retry/backoff"
 	"tripod.dev/tripod/syncer"
 )
@@ -63,10 +64,8 @@ func (m *Mirror) Run(ctx context.Context) error {
 			delay = 0
 		}
 		delay = retryDelay.Next(delay)
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(delay):
+		if err := retry.Sleep(ctx, delay); err != nil {
+			return err
 		}
 	}
 }

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
+
+	"tripod.dev/tripod/internal/retry"
 )
 
 // Clients keep revisions of the primary, to resume a watch or to compare a key's mod_revision. A target counts its own revisions,
@@ -206,10 +207,8 @@ func (m *Mirror) keepRevisionAhead(ctx context.Context) {
 		if err := m.target.advanceRevision(ctx, 2*m.RevisionMargin); err != nil {
 			delay *= 10
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, delay) != nil {
 			return
-		case <-time.After(delay):
 		}
 	}
 }

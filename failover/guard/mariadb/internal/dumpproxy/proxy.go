@@ -21,10 +21,11 @@ import (
 	"sync"
 
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // Columns are the names of the FLOAT columns of each table. Tables and columns are quoted as
-// server.Quote does it, and a table has its database.
+// sqlquote.MySQLIdentifier does it, and a table has its database.
 type Columns map[string][]string
 
 // Serve relays one connection from listener to the server of login, over TLS, and returns when
@@ -161,7 +162,7 @@ var (
 
 func (r *rewriter) rewrite(command []byte) []byte {
 	if database, changes := bytes.CutPrefix(command, []byte(initDB)); changes {
-		r.database = server.Quote(string(database))
+		r.database = sqlquote.MySQLIdentifier(string(database))
 	}
 	query, reads := strings.CutPrefix(string(command), readRows)
 	parts := rowsQuery.FindStringSubmatch(query)

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"tripod.dev/tripod/internal/cells/slots/cellcommand"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 const (
@@ -68,7 +69,7 @@ func (r *references) maintain(ctx context.Context, c *command) error {
 func (r *references) serve(ctx context.Context, c *command, oids []uint32) error {
 	if r.password == "" {
 		password := rand.Text()
-		if err := c.db.exec(ctx, createReferenceUser+"; ALTER ROLE "+ReferenceUser+" LOGIN BYPASSRLS PASSWORD "+literal(password)); err != nil {
+		if err := c.db.exec(ctx, createReferenceUser+"; ALTER ROLE "+ReferenceUser+" LOGIN BYPASSRLS PASSWORD "+sqlquote.PostgresLiteral(password)); err != nil {
 			return err
 		}
 		r.password = password

@@ -15,6 +15,7 @@ import (
 	"tripod.dev/tripod/internal/cells/schemarules"
 	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 	"tripod.dev/tripod/internal/pgroles"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // maxDumpBytes keeps a compressed dump below the size of a gRPC message.
@@ -73,7 +74,7 @@ func (c schemaCopier) export(ctx context.Context) error {
 func dumpSchema(ctx context.Context, cfg Config, database string, seeded []cellcommand.Table) (dump schemaDump, err error) {
 	run := func(args ...string) (string, error) {
 		out, err := cfg.RunTool(ctx, "pg_dump", append(args, "--encoding=UTF8", "--lock-wait-timeout=60000", fmt.Sprintf(
-			"--dbname=host='%s' port=%d user=%s dbname='%s' options='-c role=none'", quoteOption(cfg.SocketDirectory), cfg.Port, superuser, quoteOption(database)))...)
+			"--dbname=host=%s port=%d user=%s dbname=%s options='-c role=none'", sqlquote.ConnInfoValue(cfg.SocketDirectory), cfg.Port, superuser, sqlquote.ConnInfoValue(database)))...)
 		return psqlCommand.ReplaceAllString(string(out), ""), err
 	}
 	dump.Schema, err = run("--schema-only", "--no-tablespaces", "--no-subscriptions", "--exclude-schema=tripod", "--exclude-schema=tripod_*")

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"tripod.dev/tripod/internal/cells/slots/cellcommand"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // Roles that the server's pg_hba.conf must admit.
@@ -108,9 +109,7 @@ func (s *Service) Do(ctx context.Context, request cellcommand.Request) (cellcomm
 		if err != nil || c.response.Outcome != cellcommand.Pending || waited > longPoll {
 			return c.response, err
 		}
-		select {
-		case <-time.After(pollInterval(request.Step, waited)):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, pollInterval(request.Step, waited)) != nil {
 			return c.response, nil
 		}
 	}

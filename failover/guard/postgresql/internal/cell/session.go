@@ -14,6 +14,7 @@ import (
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/internal/cells/slots"
 	"tripod.dev/tripod/internal/cells/slots/cellcommand"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 const superuser = "postgres"
@@ -27,7 +28,7 @@ var outputSettings = map[string]string{
 // outputClauses returns outputSettings for the definition of a function.
 func outputClauses() (clauses string) {
 	for _, name := range slices.Sorted(maps.Keys(outputSettings)) {
-		clauses += " SET " + name + " = " + literal(outputSettings[name])
+		clauses += " SET " + name + " = " + sqlquote.PostgresLiteral(outputSettings[name])
 	}
 	return clauses
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"strings"
+
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // source has the steps of the cell that gives slots away.
@@ -97,7 +99,7 @@ func (c source) createRole(ctx context.Context) error {
 		return err
 	}
 	return c.db.transaction(ctx, func() error {
-		if err := c.db.exec(ctx, "CREATE ROLE "+MoveUser+" LOGIN REPLICATION BYPASSRLS PASSWORD "+literal(password)+
+		if err := c.db.exec(ctx, "CREATE ROLE "+MoveUser+" LOGIN REPLICATION BYPASSRLS PASSWORD "+sqlquote.PostgresLiteral(password)+
 			"; GRANT INSERT ON tripod_cell.subscribers TO "+MoveUser); err != nil {
 			return err
 		}

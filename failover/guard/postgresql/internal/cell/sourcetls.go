@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // authenticateSource returns the options of a connection string that authenticate another cell's primary. That server must always
@@ -20,5 +21,5 @@ func (c *command) authenticateSource(name string) (string, error) {
 			return "", fmt.Errorf("cannot store the CA of the database to copy from: %w", err)
 		}
 	}
-	return fmt.Sprintf("sslmode=verify-full sslrootcert='%s' channel_binding=require", quoteOption(path)), nil
+	return fmt.Sprintf("sslmode=verify-full sslrootcert=%s channel_binding=require", sqlquote.ConnInfoValue(path)), nil
 }

@@ -12,6 +12,7 @@ import (
 	"tripod.dev/tripod/internal/cells/schemarules"
 	"tripod.dev/tripod/internal/cells/slots"
 	"tripod.dev/tripod/internal/cells/slots/cellcommand"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // The first keys of the two-key advisory locks. Their bytes begin with "TRP".
@@ -28,7 +29,7 @@ const (
 var files embed.FS
 
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
-	"literal": literal, "array": array, "multirange": multirange, "remainders": remainders, "outputSettings": outputClauses,
+	"literal": sqlquote.PostgresLiteral, "array": array, "multirange": multirange, "remainders": remainders, "outputSettings": outputClauses,
 	"keySQL": func() string { return schemarules.KeySQL }, "keyColumns": func() string { return schemarules.KeyColumns },
 	"relationsSQL": func() string { return schemarules.RelationsSQL }, "migrationSession": func() string { return cellcommand.MigrationSession },
 }).ParseFS(files, "sql/*.sql"))
@@ -38,18 +39,15 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 func render(file string, data any) string {
 	var text strings.Builder
 	if err := templates.ExecuteTemplate(&text, file, data); err != nil {
-		return "DO " + literal("BEGIN RAISE '%', "+literal(err.Error())+"; END")
+		return "DO " + sqlquote.PostgresLiteral("BEGIN RAISE '%', "+sqlquote.PostgresLiteral(err.Error())+"; END")
 	}
 	return text.String()
 }
 
-// literal quotes text. The result must not be placed inside dollar quotes.
-func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
-
 func array(texts []string) string {
 	quoted := make([]string, len(texts))
 	for i, text := range texts {
-		quoted[i] = literal(text)
+		quoted[i] = sqlquote.PostgresLiteral(text)
 	}
 	return "ARRAY[" + strings.Join(quoted, ",") + "]::text[]"
 }
@@ -102,7 +100,7 @@ func expressionsFor(scheme slots.Scheme, keyType, key string) keyExpressions {
 	if len(scheme.Pinned) > 0 {
 		position := array(scheme.Pinned) + ", " + text
 		if !scheme.Hashed {
-			position = literal("{"+strings.Join(scheme.Pinned, ",")+"}") + "::bigint[], " + number + "::bigint"
+			position = sqlquote.PostgresLiteral("{"+strings.Join(scheme.Pinned, ",")+"}") + "::bigint[], " + number + "::bigint"
 		}
 		e.PinnedSlot = fmt.Sprintf("coalesce(array_position(%s) + %d, %s)", position, scheme.Slots-1, slot)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"tripod.dev/tripod/internal/cells/slots/cellcommand"
+	"tripod.dev/tripod/internal/sqlquote"
 )
 
 const (
@@ -189,11 +190,9 @@ func (c target) connectionString() (string, error) {
 		return "", err
 	}
 	authentication, err := c.authenticateSource("move-ca.crt")
-	return fmt.Sprintf("%s passfile='%s' user=%s %s application_name=%s connect_timeout=3 options='%s'",
-		server, quoteOption(c.cfg.Passfile), MoveUser, authentication, objectName(c.Move), sourceOptions), err
+	return fmt.Sprintf("%s passfile=%s user=%s %s application_name=%s connect_timeout=3 options='%s'",
+		server, sqlquote.ConnInfoValue(c.cfg.Passfile), MoveUser, authentication, objectName(c.Move), sourceOptions), err
 }
-
-var quoteOption = strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace
 
 // sourceServer returns the part of a connection string that names the database to copy from.
 func (c *command) sourceServer() (string, error) {
@@ -201,7 +200,7 @@ func (c *command) sourceServer() (string, error) {
 	if err != nil || host == "" || strings.ContainsAny(host, "/@,") || c.Password == "" {
 		return "", invalidCommand("lacks the password or a HOST:PORT address (got %q) of the database to copy from", c.SourceAddress)
 	}
-	return fmt.Sprintf("host='%s' port='%s' dbname='%s'", quoteOption(host), quoteOption(port), quoteOption(c.Database)), nil
+	return fmt.Sprintf("host=%s port=%s dbname=%s", sqlquote.ConnInfoValue(host), sqlquote.ConnInfoValue(port), sqlquote.ConnInfoValue(c.Database)), nil
 }
 
 func (c target) connectToSource(ctx context.Context, connection string) (remote conn, _ error) {

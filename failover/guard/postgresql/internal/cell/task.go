@@ -3,6 +3,8 @@ package cell
 import (
 	"context"
 	"time"
+
+	"tripod.dev/tripod/internal/retry"
 )
 
 // task is work that outlasts a command.
@@ -52,10 +54,8 @@ func (t *task[T]) stop() {
 
 // rest waits for some time, unless the context ends first.
 func rest(ctx context.Context, duration time.Duration) error {
-	select {
-	case <-time.After(duration):
-		return nil
-	case <-ctx.Done():
+	if retry.Sleep(ctx, duration) != nil {
 		return ctx.Err()
 	}
+	return nil
 }

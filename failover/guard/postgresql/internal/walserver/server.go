@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -50,10 +52,7 @@ func (s Server) Run(ctx context.Context, listener net.Listener) {
 	for ctx.Err() == nil {
 		conn, err := listener.Accept()
 		if err != nil {
-			select {
-			case <-time.After(acceptRetry):
-			case <-ctx.Done():
-			}
+			_ = retry.Sleep(ctx, acceptRetry)
 			continue
 		}
 		sessions.Go(func() {
