@@ -48,7 +48,7 @@ func (c AuditConfig) validate() error {
 const publishEvery = time.Minute
 
 // openAudit opens this member's audit log.
-func (m *Member) openAudit(context.Context) error {
+func (m *endpoints) openAudit(context.Context) error {
 	c := m.config.Audit
 	path := c.Path
 	if path == "" {
@@ -66,13 +66,13 @@ func (m *Member) openAudit(context.Context) error {
 	return m.audit.Register(m.metrics)
 }
 
-func (m *Member) auditing() apiserver.Audit {
+func (m *endpoints) auditing() apiserver.Audit {
 	return apiserver.Audit{Log: m.audit, PolicyFile: m.config.AuditPolicyFile, WebhookConfigFile: m.config.Audit.WebhookConfigFile}
 }
 
 // publishAudit publishes the heads of this member's audit log in the hub's store, so
 // that the log cannot be cut or replaced on this member's disk unseen.
-func (m *Member) publishAudit(ctx context.Context) error {
+func (m *endpoints) publishAudit(ctx context.Context) error {
 	api, err := corev1client.NewForConfig(m.apiserver.Loopback())
 	if err != nil {
 		return fmt.Errorf("cannot create a client of the hub's API: %w", err)

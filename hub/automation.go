@@ -33,7 +33,7 @@ func (m *Member) front(filters http.Handler) http.Handler {
 }
 
 // newNotices makes the leader's sender of notices.
-func (m *Member) newNotices() (*notice.Sender, error) {
+func (m *controllers) newNotices() (*notice.Sender, error) {
 	api, err := kubernetes.NewForConfig(m.apiserver.Loopback())
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the client for notifications: %w", err)

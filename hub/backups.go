@@ -20,7 +20,7 @@ func backupConfig(m component.Member) backupcontroller.Config {
 }
 
 // restoreBeside is the engine's Restorer.
-func (m *Member) restoreBeside(ctx context.Context, b failover.Beside) failover.Result {
+func (m *controllers) restoreBeside(ctx context.Context, b failover.Beside) failover.Result {
 	report := backupConfig(m.componentMember()).RestoreBeside(ctx, b.Cluster,
 		velero.Beside{Key: string(b.RunUID), Backup: b.Backup, Namespace: b.Namespace, Classes: b.Classes})
 	outcomes := map[backup.Outcome]failover.Outcome{backup.Succeeded: failover.Done, backup.Failed: failover.Refused, backup.Pending: failover.Failed}

@@ -43,7 +43,7 @@ var components = []component.Component{
 	archiving.Component,
 }
 
-func (m *Member) componentMember() component.Member {
+func (m *controllers) componentMember() component.Member {
 	return component.Member{
 		RESTConfig: m.apiserver.Loopback(), Client: m.client, Feed: m.apiserver.Feeds().Of, WriteStatus: m.apiserver.Statuses().Update,
 		Catalog: m.services.catalog, Clusters: m.clusters, Metrics: m.metrics, Log: m.logger, VerifyLeader: m.store.VerifyLeader,
@@ -51,7 +51,7 @@ func (m *Member) componentMember() component.Member {
 	}
 }
 
-func (m *Member) componentRunnables() (runnables []term.Runnable, _ error) {
+func (m *controllers) componentRunnables() (runnables []term.Runnable, _ error) {
 	member := m.componentMember()
 	member.Cache, member.Forecast = m.services.engine.Cache(), m.services.placements.AfterLoss
 	member.Observation = func(dataset types.NamespacedName, cluster string) (*agentv1.DatasetObservation, time.Duration) {

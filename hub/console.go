@@ -19,7 +19,7 @@ func (m *Member) openConsole(context.Context) (err error) {
 	return err
 }
 
-func (m *Member) memberHosts() (hosts []string) {
+func (m *replica) memberHosts() (hosts []string) {
 	for _, info := range m.store.Membership().List() {
 		if info.Address != "" {
 			hosts = append(hosts, info.Address)
@@ -28,7 +28,7 @@ func (m *Member) memberHosts() (hosts []string) {
 	return hosts
 }
 
-func (m *Member) pulse() console.Pulse {
+func (m *endpoints) pulse() console.Pulse {
 	leadership := m.store.Leadership()
 	pulse := console.Pulse{Led: leadership.Leader != "", Term: leadership.Term}
 	select {
@@ -40,16 +40,16 @@ func (m *Member) pulse() console.Pulse {
 }
 
 // memberStatus is what `tripodctl hub status` shows, for a request that the API server has allowed.
-func (m *Member) memberStatus(ctx context.Context) (*hubv1.StatusResponse, error) {
+func (m *controllers) memberStatus(ctx context.Context) (*hubv1.StatusResponse, error) {
 	return m.authorizedAdmin().Status(ctx, &hubv1.StatusRequest{})
 }
 
 // memberCertificates is what `tripodctl hub certificates` shows, for a request that the API server has allowed.
-func (m *Member) memberCertificates(ctx context.Context) (*hubv1.CertificatesResponse, error) {
+func (m *controllers) memberCertificates(ctx context.Context) (*hubv1.CertificatesResponse, error) {
 	return m.authorizedAdmin().Certificates(ctx, &hubv1.CertificatesRequest{})
 }
 
-func (m *Member) authorizedAdmin() *rpc.Admin {
+func (m *controllers) authorizedAdmin() *rpc.Admin {
 	return rpc.NewAdmin(rpc.Config{
 		Self: m.config.Name, Port: RPCPort, PeerTLS: m.peerTLS, Store: m.standing(), Restored: m.newRestoreReview(),
 		Authorizer: allowedAlready{}, Version: Version, Logger: m.logger, Certificates: m.certificates,

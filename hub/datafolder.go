@@ -11,7 +11,7 @@ import (
 	"tripod.dev/tripod/internal/filelock"
 )
 
-func (m *Member) openDataFolder(context.Context) (err error) {
+func (m *environment) openDataFolder(context.Context) (err error) {
 	m.lock, err = lockDataDirectory(m.config.DataDir)
 	return err
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // newDirectory publishes what agents store for an outage of the hub.
-func (m *Member) newDirectory(drivers traffic.List) *directory.Publisher {
+func (m *replica) newDirectory(drivers traffic.List) *directory.Publisher {
 	config := directory.Config{
 		Fleet: m.senses.committed, Interval: m.lease.Tick, Log: m.logger,
 		Applied: func() (uint64, int64) { return m.store.Incarnation(), m.store.Revision() },

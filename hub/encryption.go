@@ -16,7 +16,7 @@ import (
 
 // openEncryption opens the keys with which the API server and the senses read and
 // write: the hub's own, or an operator's configuration.
-func (m *Member) openEncryption(context.Context) (err error) {
+func (m *keys) openEncryption(context.Context) (err error) {
 	path := m.config.EncryptionConfigFile
 	if path == "" {
 		path = m.identity.Files().Encryption

@@ -16,7 +16,7 @@ import (
 
 // publishEvidenceKey publishes the public key that verifies the heads of the
 // evidence, for auditors, and then waits for the end of the term.
-func (m *Member) publishEvidenceKey(ctx context.Context) error {
+func (m *endpoints) publishEvidenceKey(ctx context.Context) error {
 	der, err := x509.MarshalPKIXPublicKey(m.identity.EvidenceKey().Public())
 	if err != nil {
 		return fmt.Errorf("cannot encode the public key that verifies run reports: %w", err)

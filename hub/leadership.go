@@ -10,7 +10,7 @@ import (
 
 // leaderships tells the runner of leader work of each change of this member's
 // leadership; what was not read when the next change came is dropped.
-func (m *Member) leaderships(ctx context.Context) <-chan term.Leadership {
+func (m *replica) leaderships(ctx context.Context) <-chan term.Leadership {
 	out := make(chan term.Leadership, 1)
 	go func() {
 		defer close(out)
@@ -26,7 +26,7 @@ func (m *Member) leaderships(ctx context.Context) <-chan term.Leadership {
 }
 
 // currentTerm is the term of this member's leadership.
-func (m *Member) currentTerm() uint64 { return m.store.Leadership().Term }
+func (m *replica) currentTerm() uint64 { return m.store.Leadership().Term }
 
 // leaderName follows who leads, for heartbeats that look for the leader.
 type leaderName struct {

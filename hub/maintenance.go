@@ -49,7 +49,7 @@ func (r raftMembers) TransferLeadership(ctx context.Context, member string) erro
 }
 
 // maintainedCenters keeps preferredCenter from moving the leadership back into a drained center.
-type maintainedCenters struct{ member *Member }
+type maintainedCenters struct{ member *replica }
 
 func (m maintainedCenters) UnderMaintenance(ctx context.Context, center string) bool {
 	clusters, _, err := m.member.senses.committed.Clusters(ctx)

@@ -42,19 +42,43 @@ var Version = "dev"
 // members fill it again.
 var ErrStartAgain = hubstore.ErrStartAgain
 
-// Member is one hub member. New makes it, Run runs it once.
+// Member is one hub member. New creates it, and Run runs it once.
+//
+// It is built in layers, each of which owns some components and can reach only the layers below it: environment, keys,
+// replica, endpoints and controllers. Member itself owns what users connect to, which needs them all.
 type Member struct {
+	controllers
+	routes    *gateway.Routes
+	logTail   logtail.Buffer
+	terminals *terminal.Terminals
+	entrance  *entrance.Entrance
+	console   *console.Console
+	rules     *access.Rules
+	regions   regions
+}
+
+// environment is the configuration, and what the process provides.
+type environment struct {
 	config Config
 	logger *slog.Logger
 	clock  fleetstate.Clock
 	lease  lease.Config
 	// metrics is what the API server exposes under /metrics.
 	metrics prometheus.Registerer
-	// lock keeps other processes out of the data folder.
+	// lock keeps other processes out of the data directory.
 	lock *filelock.Lock
+}
 
-	identity     *identity.Identity
-	box          *encryption.Box
+// keys has the member's certificates, and the keys that encrypt its data.
+type keys struct {
+	environment
+	identity *identity.Identity
+	box      *encryption.Box
+}
+
+// replica is the member's part of the replicated store, and what it observes of the fleet.
+type replica struct {
+	keys
 	store        *hubstore.Store
 	etcd         *etcdapi.Server
 	autopilot    *member.Autopilot
@@ -62,23 +86,26 @@ type Member struct {
 	seal         *restore.Seal
 	caRotation   *carotation.Rotation
 	senses       senses
-	audit        *audit.Log
-	monitoring   monitoring
-	routes       *gateway.Routes
-	logTail      logtail.Buffer
-	terminals    *terminal.Terminals
-	entrance     *entrance.Entrance
-	console      *console.Console
-	apiserver    *apiserver.Server
-	client       client.Client
-	sessions     *session.Server
-	clusters     *clustercache.Cache
-	services     services
-	directory    *directory.Publisher
-	limits       reach.Limits
-	rules        *access.Rules
-	runner       *term.Runner
-	regions      regions
+}
+
+// endpoints has the Kubernetes API with its audit log, and the connections to agents and clusters.
+type endpoints struct {
+	replica
+	audit     *audit.Log
+	apiserver *apiserver.Server
+	client    client.Client
+	sessions  *session.Server
+	clusters  *clustercache.Cache
+	limits    reach.Limits
+}
+
+// controllers has the features that work through the API, on every member or on the leader.
+type controllers struct {
+	endpoints
+	services   services
+	directory  *directory.Publisher
+	runner     *term.Runner
+	monitoring monitoring
 }
 
 // New puts a member together. It blocks until this member has an identity: on a
@@ -92,10 +119,8 @@ func newMember(ctx context.Context, config Config, logger *slog.Logger, metrics 
 	if err := config.Validate(); err != nil {
 		return nil, err
 	}
-	m := &Member{
-		config: config, logger: logger, clock: fleetstate.Monotonic(), lease: config.leaseTiming(),
-		metrics: metrics,
-	}
+	m := &Member{}
+	m.environment = environment{config: config, clock: fleetstate.Monotonic(), lease: config.leaseTiming(), metrics: metrics}
 	m.clusters = clustercache.New(m.dialCluster)
 	m.logger = slog.New(slog.NewMultiHandler(logger.Handler(), slog.NewTextHandler(&m.logTail, nil)))
 	if err := m.lease.Validate(); err != nil {
@@ -178,7 +203,7 @@ func (m *Member) Run(ctx context.Context) error {
 }
 
 // announce tells the operator that this member serves everything.
-func (m *Member) announce(ctx context.Context) error {
+func (m *replica) announce(ctx context.Context) error {
 	m.logger.Info("hub member is ready", "member", m.config.Name, "leader", m.store.Leadership().Leader,
 		"kubeconfig", m.identity.Files().AdminKubeconfig)
 	<-ctx.Done()

@@ -15,7 +15,7 @@ type monitoring struct {
 	tracer *tracing.Tracer
 }
 
-func (m *Member) openMonitoring(ctx context.Context) (err error) {
+func (m *controllers) openMonitoring(ctx context.Context) (err error) {
 	m.monitoring.fleet = monitor.New(m.committedFleet, m.logger)
 	if err := m.metrics.Register(m.monitoring.fleet); err != nil {
 		return fmt.Errorf("cannot register the fleet's metrics: %w", err)
@@ -24,7 +24,7 @@ func (m *Member) openMonitoring(ctx context.Context) (err error) {
 	return err
 }
 
-func (m *Member) committedFleet(ctx context.Context) (fleet monitor.Fleet, err error) {
+func (m *controllers) committedFleet(ctx context.Context) (fleet monitor.Fleet, err error) {
 	var errs [6]error
 	fleet.Clusters, _, errs[0] = m.senses.committed.Clusters(ctx)
 	fleet.Datasets, _, errs[1] = m.senses.committed.Datasets(ctx)
@@ -37,6 +37,6 @@ func (m *Member) committedFleet(ctx context.Context) (fleet monitor.Fleet, err e
 }
 
 // traceRuns is the leader's.
-func (m *Member) traceRuns(ctx context.Context) error {
+func (m *controllers) traceRuns(ctx context.Context) error {
 	return m.monitoring.tracer.Lead(ctx, m.services.engine.Runs)
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // openPlacement makes the parts that bring templates to clusters.
-func (m *Member) openPlacement(jobKey []byte) (err error) {
+func (m *controllers) openPlacement(jobKey []byte) (err error) {
 	s, api := &m.services, m.apiserver.Loopback()
 	if s.catalog, err = catalog.New(catalog.Config{RESTConfig: api, Feed: m.apiserver.Feeds().Of, Log: m.logger}); err != nil {
 		return err
@@ -38,20 +38,20 @@ func (m *Member) openPlacement(jobKey []byte) (err error) {
 }
 
 // canStage reports whether every member renders staged placements from their revisions.
-func (m *Member) canStage() bool { return m.store.Level() >= hubstore.LevelReleases }
+func (m *replica) canStage() bool { return m.store.Level() >= hubstore.LevelReleases }
 
 // supportsOrders reports whether every member supports ReleaseOrders, FreezeWindows and spec.release.pods.
-func (m *Member) supportsOrders() bool { return m.store.Level() >= hubstore.LevelReleaseOrders }
+func (m *replica) supportsOrders() bool { return m.store.Level() >= hubstore.LevelReleaseOrders }
 
 // supportsApprovals reports whether every member enforces the approvals that a namespace requires.
-func (m *Member) supportsApprovals() bool { return m.store.Level() >= hubstore.LevelApprovals }
+func (m *replica) supportsApprovals() bool { return m.store.Level() >= hubstore.LevelApprovals }
 
 // supportsArchiving reports whether every member knows spec.continuous of a BackupPolicy.
-func (m *Member) supportsArchiving() bool { return m.store.Level() >= hubstore.LevelArchiving }
+func (m *replica) supportsArchiving() bool { return m.store.Level() >= hubstore.LevelArchiving }
 
 // explainPlacement answers a GET of one placement that asks for its explanation, behind
 // authorization, and returns false for any other request.
-func (m *Member) explainPlacement(w http.ResponseWriter, r *http.Request) bool {
+func (m *controllers) explainPlacement(w http.ResponseWriter, r *http.Request) bool {
 	asked, known := request.RequestInfoFrom(r.Context())
 	if !known || asked.Verb != "get" || asked.APIGroup != v1alpha1.GroupVersion.Group || asked.Resource != "placements" || asked.Subresource != "" ||
 		!r.URL.Query().Has(explanation.Parameter) || m.services.catalog.WaitSynced(r.Context()) != nil {

@@ -10,7 +10,7 @@ import (
 
 // The operators' long procedures have packages of their own. This file wires them.
 
-func (m *Member) openCARotation(context.Context) error {
+func (m *replica) openCARotation(context.Context) error {
 	m.caRotation = &carotation.Rotation{
 		Member: m.config.Name, APIAddress: m.config.listenOn(APIPort), RPCPort: RPCPort,
 		Store: m.store, Identity: m.identity, Fleet: m.senses.committed, Agents: carotation.NewAgentProgress(m.clock), Log: m.logger,
@@ -25,7 +25,7 @@ func (m *Member) newKeyRotation() *keyrotation.Rotation {
 	}
 }
 
-func (m *Member) newRestoreReview() *restore.Review {
+func (m *controllers) newRestoreReview() *restore.Review {
 	return &restore.Review{
 		Store: m.store, Client: m.client, Fleet: m.senses.committed, Observations: m.senses.observations,
 		WaitSynced: m.services.catalog.WaitSynced, Desired: m.services.renderer, Applied: m.services.reports.Latest, Log: m.logger,

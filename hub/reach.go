@@ -51,7 +51,7 @@ func networks(field string, texts []string) ([]netip.Prefix, error) {
 }
 
 // reach is what the gateway and the steps of plans may connect to.
-func (m *Member) reach() (reach.Limits, error) {
+func (m *replica) reach() (reach.Limits, error) {
 	limits, err := m.config.allowedNetworks()
 	if err != nil {
 		return reach.Limits{}, err

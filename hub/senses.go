@@ -29,7 +29,7 @@ type senses struct {
 // missedTicks is after how many silent ticks a cluster is not heard steadily.
 const missedTicks = 3
 
-func (m *Member) openIdentity(ctx context.Context) (err error) {
+func (m *keys) openIdentity(ctx context.Context) (err error) {
 	if m.identity, err = openIdentity(ctx, m.config, m.logger); err != nil {
 		return err
 	}
@@ -41,7 +41,7 @@ func (m *Member) openIdentity(ctx context.Context) (err error) {
 
 // openStore starts counting leases before the store applies anything: a member
 // that has just started counts every lease from its start.
-func (m *Member) openStore(context.Context) (err error) {
+func (m *replica) openStore(context.Context) (err error) {
 	m.senses.leases = fleetstate.NewLeases(m.lease, m.clock)
 	m.store, m.etcd, err = newStore(m.config, m.identity, m.senses.leases, m.metrics, m.logger)
 	if err != nil {
@@ -58,7 +58,7 @@ func (m *Member) openStore(context.Context) (err error) {
 	return nil
 }
 
-func (m *Member) openSenses(ctx context.Context) error {
+func (m *endpoints) openSenses(ctx context.Context) error {
 	s := &m.senses
 	s.committed = fleetstate.NewCommitted(decrypted{m.store, m.box}, fleetstate.DefaultPrefix, m.clock, pledgers)
 	s.vantages = term.NewVantages(missedTicks*m.lease.Tick, m.clock)

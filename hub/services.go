@@ -51,7 +51,7 @@ func (s *services) parts(m *Member) []part {
 	}
 }
 
-func (m *Member) openServices(context.Context) (err error) {
+func (m *controllers) openServices(context.Context) (err error) {
 	s := &m.services
 	s.leader = &leaderName{changed: make(chan struct{})}
 	api := m.apiserver.Loopback()
@@ -112,7 +112,7 @@ func (f directives) Direct(ctx context.Context, cluster string, d *agentv1.Direc
 
 // openLeaderWork lists what exactly one member does, in the order in which each
 // term starts it.
-func (m *Member) openLeaderWork(context.Context) error {
+func (m *controllers) openLeaderWork(context.Context) error {
 	signer, err := identity.NewSigner(m.identity, m.apiserver.Loopback())
 	if err != nil {
 		return err
@@ -159,13 +159,13 @@ func (m *Member) openLeaderWork(context.Context) error {
 }
 
 // inTerm is leader work that starts when the API server serves.
-func (m *Member) inTerm(name string, run func(context.Context) error) term.Runnable {
+func (m *endpoints) inTerm(name string, run func(context.Context) error) term.Runnable {
 	served := m.whenServed(run)
 	return term.Runnable{Name: name, Run: func(ctx context.Context, _ uint64) error { return served(ctx) }}
 }
 
 // behindSeal makes each runnable wait for the seal: a restored hub changes nothing before it is approved.
-func (m *Member) behindSeal(runnables []term.Runnable) []term.Runnable {
+func (m *replica) behindSeal(runnables []term.Runnable) []term.Runnable {
 	for i, r := range runnables {
 		runnables[i].Run = func(ctx context.Context, term uint64) error {
 			if err := m.seal.Wait(ctx); err != nil {
@@ -178,7 +178,7 @@ func (m *Member) behindSeal(runnables []term.Runnable) []term.Runnable {
 }
 
 // whenServed has run start when this member's API server serves Tripod's kinds.
-func (m *Member) whenServed(run func(context.Context) error) func(context.Context) error {
+func (m *endpoints) whenServed(run func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		select {
 		case <-ctx.Done():

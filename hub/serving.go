@@ -96,7 +96,7 @@ func again(ctx context.Context) gateway.Judge {
 }
 
 // dialCluster may be passed around before the sessions are opened.
-func (m *Member) dialCluster(ctx context.Context, cluster string) (net.Conn, error) {
+func (m *endpoints) dialCluster(ctx context.Context, cluster string) (net.Conn, error) {
 	return m.sessions.Dial(ctx, cluster)
 }
 
@@ -156,10 +156,10 @@ func (m *Member) openSessions(ctx context.Context) error {
 }
 
 // peerTLS dials another member, which must show a member's certificate.
-func (m *Member) peerTLS(string) *tls.Config { return m.identity.PeerTLS(identity.KindMember) }
+func (m *keys) peerTLS(string) *tls.Config { return m.identity.PeerTLS(identity.KindMember) }
 
 // identify reads a certificate that TLS has verified, and keeps it for the list.
-func (m *Member) identify(certificate *x509.Certificate) (session.Identity, error) {
+func (m *keys) identify(certificate *x509.Certificate) (session.Identity, error) {
 	m.identity.Shown(certificate)
 	return identify(certificate)
 }
@@ -194,12 +194,12 @@ func (m *Member) newAdmin(authorizer rpc.Authorizer) *rpc.Admin {
 	})
 }
 
-func (m *Member) standing() standing {
+func (m *replica) standing() standing {
 	return standing{View: member.New(m.store), autopilot: m.autopilot, defragmenter: m.defragmenter, store: m.store, identity: m.identity, box: m.box}
 }
 
 // sessionMembers are the members now, as agents and other members dial them.
-func (m *Member) sessionMembers() []session.Member {
+func (m *replica) sessionMembers() []session.Member {
 	var members []session.Member
 	for _, info := range m.store.Membership().List() {
 		if info.Address != "" {
@@ -212,7 +212,7 @@ func (m *Member) sessionMembers() []session.Member {
 }
 
 // memberNames are the members now.
-func (m *Member) memberNames() []string {
+func (m *replica) memberNames() []string {
 	var names []string
 	for _, info := range m.store.Membership().List() {
 		names = append(names, info.Name)
@@ -221,7 +221,7 @@ func (m *Member) memberNames() []string {
 }
 
 // certificates are those that this member holds or was shown.
-func (m *Member) certificates() []*hubv1.Certificate {
+func (m *keys) certificates() []*hubv1.Certificate {
 	var list []*hubv1.Certificate
 	for _, c := range m.identity.Certificates() {
 		entry := &hubv1.Certificate{
@@ -237,7 +237,7 @@ func (m *Member) certificates() []*hubv1.Certificate {
 }
 
 // dialStore is how the member's API server reaches the member's store.
-func (m *Member) dialStore(ctx context.Context, network, address string) (net.Conn, error) {
+func (m *keys) dialStore(ctx context.Context, network, address string) (net.Conn, error) {
 	config := m.identity.PeerTLS(identity.KindMember)
 	config.NextProtos = []string{"h2"}
 	return (&tls.Dialer{Config: config}).DialContext(ctx, network, address)

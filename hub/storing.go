@@ -124,7 +124,7 @@ func openIdentity(ctx context.Context, c Config, logger *slog.Logger) (*identity
 // AllowFounding lets the bootstrap member form a hub at its next start although the other
 // members do not run. A person says that none of them has one.
 func AllowFounding(ctx context.Context, config Config) error {
-	m := &Member{config: config.withDefaults()}
+	m := &environment{config: config.withDefaults()}
 	if !config.Bootstrap {
 		return fmt.Errorf("member %s is not the bootstrap member: run this command on the hub member that has `bootstrap: true` in its configuration file",
 			config.Name)

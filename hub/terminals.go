@@ -82,7 +82,7 @@ func (m *Member) guardTerminals(w http.ResponseWriter, r *http.Request, cluster 
 }
 
 // terminalPolicies are read below the API server: no cache can be empty or late, and no majority is needed.
-func (m *Member) terminalPolicies(ctx context.Context) (policies []v1alpha1.TerminalPolicy, err error) {
+func (m *replica) terminalPolicies(ctx context.Context) (policies []v1alpha1.TerminalPolicy, err error) {
 	err = m.store.Each(ctx, fleetstate.DefaultPrefix+"terminalpolicies/", func(kv mvccpb.KeyValue) error {
 		text, err := decrypted{m.store, m.box}.Decrypt(ctx, kv)
 		if err != nil {
@@ -98,7 +98,7 @@ func (m *Member) terminalPolicies(ctx context.Context) (policies []v1alpha1.Term
 }
 
 // askPeer sends a request to another member's API, on a connection of its own.
-func (m *Member) askPeer(member string, r *http.Request) (*http.Response, error) {
+func (m *replica) askPeer(member string, r *http.Request) (*http.Response, error) {
 	for _, info := range m.store.Membership().List() {
 		if info.Name != member || info.Address == "" {
 			continue

@@ -76,7 +76,7 @@ func (c Config) validateTraffic() error {
 }
 
 // authorizeProbe is nil if the configuration allows no probes.
-func (m *Member) authorizeProbe() func(cluster string, target netip.AddrPort) error {
+func (m *endpoints) authorizeProbe() func(cluster string, target netip.AddrPort) error {
 	allowed, err := m.config.probeable()
 	if err != nil || len(allowed) == 0 { // Validate has reported the error
 		return nil
@@ -85,7 +85,7 @@ func (m *Member) authorizeProbe() func(cluster string, target netip.AddrPort) er
 }
 
 // openTraffic makes the traffic drivers and the watch that gives them routes.
-func (m *Member) openTraffic() error {
+func (m *controllers) openTraffic() error {
 	probes := probe.Config{Refusal: m.authorizeProbe(), ClientProbers: m.config.clientProberNames(),
 		AskClientProber: func(ctx context.Context, name string, targets []string) ([]bool, error) {
 			return m.sessions.AskClientProber(ctx, name, targets) // the sessions are opened later
@@ -115,7 +115,7 @@ func (m *Member) openTraffic() error {
 }
 
 // namespaceUID asks the API server about a namespace that is newer than the catalog.
-func (m *Member) namespaceUID(ctx context.Context, name string) (types.UID, error) {
+func (m *controllers) namespaceUID(ctx context.Context, name string) (types.UID, error) {
 	if cached := m.services.catalog.Namespace(name); cached != nil {
 		return cached.UID, nil
 	}
@@ -125,12 +125,12 @@ func (m *Member) namespaceUID(ctx context.Context, name string) (types.UID, erro
 }
 
 // serviceRefusals asks the traffic drivers, which are opened after the API server.
-func (m *Member) serviceRefusals(before, after *v1alpha1.GlobalService) []string {
+func (m *controllers) serviceRefusals(before, after *v1alpha1.GlobalService) []string {
 	return m.services.traffic.Refusals(before, after)
 }
 
 // trafficMember is what the traffic drivers may know of this member.
-func (m *Member) trafficMember() traffic.Member {
+func (m *endpoints) trafficMember() traffic.Member {
 	given := traffic.Member{Stored: storedRoutes{m.store, m.senses.committed}, ClusterConfig: m.clusters.RESTConfig, Registerer: m.metrics, Log: m.logger}
 	for _, member := range m.config.Members {
 		given.Configured = append(given.Configured, traffic.Peer{Name: member.Name, Address: member.Address})

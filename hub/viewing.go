@@ -41,12 +41,12 @@ func (c ViewConfig) validate() error {
 }
 
 // fileKeys wrap the keys of a member's own files, which so are encrypted wherever Secrets are.
-func (m *Member) fileKeys() value.Transformer {
+func (m *keys) fileKeys() value.Transformer {
 	return m.box.Transformers().TransformerForResource(corev1.Resource("secrets"))
 }
 
 // openView makes the view of what this member knew when it stopped.
-func (m *Member) openView(ctx context.Context) (err error) {
+func (m *endpoints) openView(ctx context.Context) (err error) {
 	config := view.Config{
 		Expected: m.senses.expected, Past: m.config.View.History.Duration,
 		Folder: filepath.Join(m.config.DataDir, viewFolder), Keys: m.fileKeys(),

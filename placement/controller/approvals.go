@@ -15,10 +15,10 @@ import (
 // outside the revisions only if it already does. Admission protects the templates of those objects.
 
 // readRequiredApprovals updates the placement's copy of the namespace's setting.
-func (n *namespace) readRequiredApprovals(b *placementState) error {
-	home := n.catalog.Namespace(n.name)
+func (rl *releaser) readRequiredApprovals(b *placementState) error {
+	home := rl.catalog.Namespace(rl.name)
 	if home == nil {
-		return fmt.Errorf("namespace %s: %w", n.name, errStaleCache)
+		return fmt.Errorf("namespace %s: %w", rl.name, errStaleCache)
 	}
 	if required := releaseorder.RequiredApprovals(home); required != b.staging.requiredApprovals {
 		b.staging.requiredApprovals, b.undecided = required, true
@@ -71,7 +71,7 @@ func (b *placementState) dropUnapprovedBaselines(excluded map[string]int64) {
 }
 
 // hasTakenOver reports whether a placement owns a template, and deploys the object without another release.
-func (n *namespace) hasTakenOver(b *placementState, id delta.ID) bool {
+func (as *assignment) hasTakenOver(b *placementState, id delta.ID) bool {
 	if b.templates()[id] == nil {
 		return false
 	}
@@ -79,7 +79,7 @@ func (n *namespace) hasTakenOver(b *placementState, id delta.ID) bool {
 		return true
 	}
 	if status := b.p.Status.Release; status != nil {
-		stable := n.catalog.ContentFor(status, status.StableRevision, id)
+		stable := as.catalog.ContentFor(status, status.StableRevision, id)
 		return stable != nil && stable.Templates[id] != nil
 	}
 	return false
@@ -87,12 +87,12 @@ func (n *namespace) hasTakenOver(b *placementState, id delta.ID) bool {
 
 // handedOver reports whether another placement has completed the approved takeover of an object. Until then, the
 // object keeps running from this placement's revisions.
-func (n *namespace) handedOver(b *placementState, id delta.ID) bool {
+func (as *assignment) handedOver(b *placementState, id delta.ID) bool {
 	return b.staging.requiresApprovals() &&
-		slices.ContainsFunc(n.placements, func(other *placementState) bool { return other != b && n.hasTakenOver(other, id) })
+		slices.ContainsFunc(as.placements, func(other *placementState) bool { return other != b && as.hasTakenOver(other, id) })
 }
 
 // awaitsApprovedTakeover reports whether a deleted placement must keep an object for a successor that has not released it yet.
-func (n *namespace) awaitsApprovedTakeover(b, successor *placementState, id delta.ID) bool {
-	return b.deleting() && successor.staging != nil && successor.needsApproval(id) && !n.hasTakenOver(successor, id)
+func (as *assignment) awaitsApprovedTakeover(b, successor *placementState, id delta.ID) bool {
+	return b.deleting() && successor.staging != nil && successor.needsApproval(id) && !as.hasTakenOver(successor, id)
 }

@@ -29,7 +29,7 @@ func (b *placementState) isAutoscaled(id delta.ID) bool {
 }
 
 // observeAutoscalers returns the pods of each autoscaled workload in the clusters of the shares, sorted by autoscaler.
-func (n *namespace) observeAutoscalers(b *placementState, shares []v1alpha1.PlacementDecision) (all []v1alpha1.AutoscalerStatus) {
+func (sw *statusWriter) observeAutoscalers(b *placementState, shares []v1alpha1.PlacementDecision) (all []v1alpha1.AutoscalerStatus) {
 	byTarget := map[string][]placement.Template{}
 	for _, d := range b.requirements {
 		if d.Autoscaler != nil {
@@ -44,7 +44,7 @@ func (n *namespace) observeAutoscalers(b *placementState, shares []v1alpha1.Plac
 			continue
 		}
 		for _, autoscaler := range byTarget[workload.Key()] {
-			all = append(all, n.observeAutoscaler(b, shares, autoscaler, catalog.IDOf(workload.Ref)))
+			all = append(all, sw.observeAutoscaler(b, shares, autoscaler, catalog.IDOf(workload.Ref)))
 		}
 		delete(byTarget, workload.Key()) // Kinds of different API groups can have the same key.
 	}
@@ -52,17 +52,17 @@ func (n *namespace) observeAutoscalers(b *placementState, shares []v1alpha1.Plac
 	return all
 }
 
-func (n *namespace) observeAutoscaler(b *placementState, shares []v1alpha1.PlacementDecision, t placement.Template,
+func (sw *statusWriter) observeAutoscaler(b *placementState, shares []v1alpha1.PlacementDecision, t placement.Template,
 	workload delta.ID) v1alpha1.AutoscalerStatus {
 	status := v1alpha1.AutoscalerStatus{Name: t.Ref.Name, Target: t.Autoscaler.Target, ReplicaBounds: t.Autoscaler.Bounds}
 	for _, share := range shares {
 		c := lastObserved(&b.p.Status, status.Name, share.Cluster) // A new leader has no report from a disconnected cluster.
 		c.ReplicaBounds, c.Report = ptr.Deref(placement.BoundsFor(share, t.Ref), status.ReplicaBounds), v1alpha1.ReportStale
-		desired, ready, known := mirror.Pods(workload.Kind, n.reports.of(share.Cluster, workload).GetObject().GetState())
+		desired, ready, known := mirror.Pods(workload.Kind, sw.reports.of(share.Cluster, workload).GetObject().GetState())
 		if known {
 			c.Replicas, c.ReadyReplicas = int32(desired), int32(ready)
 		}
-		switch lease := n.cluster(share.Cluster).Lease; {
+		switch lease := sw.cluster(share.Cluster).Lease; {
 		case lease == placement.LeaseOver:
 			c.Report = v1alpha1.ReportLost
 		case lease == placement.LeaseHeld && known:
@@ -91,8 +91,8 @@ func lastObserved(s *v1alpha1.PlacementStatus, autoscaler, cluster string) v1alp
 	return v1alpha1.AutoscalerClusterStatus{Cluster: cluster}
 }
 
-func (n *namespace) describeAutoscalers(b *placementState, p *v1alpha1.Placement) {
-	all := n.observeAutoscalers(b, p.Status.Decisions)
+func (sw *statusWriter) describeAutoscalers(b *placementState, p *v1alpha1.Placement) {
+	all := sw.observeAutoscalers(b, p.Status.Decisions)
 	p.Status.Autoscalers = all[:min(len(all), maxAutoscalers)]
 }
 

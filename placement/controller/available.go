@@ -16,12 +16,12 @@ import (
 
 // describeAvailability sets the condition Available: each workload that wants pods has a ready one
 // in a cluster that is not lost. Pods in a lost cluster may still run, so they make the condition Unknown.
-func (n *namespace) describeAvailability(b *placementState, p *v1alpha1.Placement) {
+func (sw *statusWriter) describeAvailability(b *placementState, p *v1alpha1.Placement) {
 	var lost []string
 	suspects := sets.New[delta.ID]()
 	for _, share := range p.Status.Decisions {
 		suspects = suspects.Union(sets.KeySet(b.counters[share.Cluster].troubled))
-		if n.cluster(share.Cluster).Lease == placement.LeaseOver {
+		if sw.cluster(share.Cluster).Lease == placement.LeaseOver {
 			lost = append(lost, share.Cluster)
 		}
 	}
@@ -33,7 +33,7 @@ func (n *namespace) describeAvailability(b *placementState, p *v1alpha1.Placemen
 		if !mirror.IsWorkload(id.Group, id.Kind) {
 			continue
 		}
-		if inConnected, inLost := n.lacksPods(b, p, id, lost); inConnected {
+		if inConnected, inLost := sw.lacksPods(b, p, id, lost); inConnected {
 			down = append(down, id.Kind+" "+id.Name)
 		} else if inLost {
 			unobserved = append(unobserved, id.Kind+" "+id.Name)
@@ -41,25 +41,25 @@ func (n *namespace) describeAvailability(b *placementState, p *v1alpha1.Placemen
 	}
 	switch slices.Sort(down); {
 	case len(p.Status.Decisions) == 0:
-		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "NothingPlaced",
+		sw.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "NothingPlaced",
 			"the Placement has not deployed objects to any cluster. The condition \"Scheduled\" gives the reason")
 	case len(lost) == len(p.Status.Decisions):
-		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionUnknown, v1alpha1.ReasonClustersLost, "the hub has lost contact with all of the "+
+		sw.set(p, v1alpha1.ConditionAvailable, metav1.ConditionUnknown, v1alpha1.ReasonClustersLost, "the hub has lost contact with all of the "+
 			"placement's clusters: "+strings.Join(lost, ", "))
 	case len(down) > 0:
-		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "NoReadyPod",
+		sw.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "NoReadyPod",
 			fmt.Sprintf("no reachable cluster has a ready pod of %s", strings.Join(down[:min(len(down), maxFailures)], ", ")))
 	case len(unobserved) > 0:
-		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionUnknown, v1alpha1.ReasonClustersLost,
+		sw.set(p, v1alpha1.ConditionAvailable, metav1.ConditionUnknown, v1alpha1.ReasonClustersLost,
 			fmt.Sprintf("the hub has lost contact with all clusters that run %s: %s", slices.Min(unobserved), strings.Join(lost, ", ")))
 	default:
-		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionTrue, "Available", "every workload that the clusters have reported on has a ready pod")
+		sw.set(p, v1alpha1.ConditionAvailable, metav1.ConditionTrue, "Available", "every workload that the clusters have reported on has a ready pod")
 	}
 }
 
 // lacksPods reports where a workload should have pods: in a connected cluster, and in a lost one. Both are false if a
 // connected cluster has a ready pod, or has reported no status and so may have one.
-func (n *namespace) lacksPods(b *placementState, p *v1alpha1.Placement, id delta.ID, lost []string) (inConnected, inLost bool) {
+func (sw *statusWriter) lacksPods(b *placementState, p *v1alpha1.Placement, id delta.ID, lost []string) (inConnected, inLost bool) {
 	for _, share := range p.Status.Decisions {
 		switch c := b.counters[share.Cluster].counted[id]; {
 		case slices.Contains(lost, share.Cluster):

@@ -18,12 +18,12 @@ func (s *selection) storedRevisionsOnly() bool {
 }
 
 // canReleaseWhileBlocked is false if the hub cannot read a placed kind.
-func (n *namespace) canReleaseWhileBlocked(b *placementState) bool {
+func (as *assignment) canReleaseWhileBlocked(b *placementState) bool {
 	if b.pending() || b.staging == nil || b.placed == nil || b.p.Status.Release == nil {
 		return false
 	}
 	for kind := range b.placed.kinds {
-		if n.catalog.Kind(kind) != catalog.KindServed {
+		if as.catalog.Kind(kind) != catalog.KindServed {
 			return false
 		}
 	}
@@ -31,9 +31,9 @@ func (n *namespace) canReleaseWhileBlocked(b *placementState) bool {
 }
 
 // retainedTemplate returns a placed template that the invalid spec.resources may have been meant to select, or nil.
-func (n *namespace) retainedTemplate(b *placementState, id delta.ID) *unstructured.Unstructured {
+func (as *assignment) retainedTemplate(b *placementState, id delta.ID) *unstructured.Unstructured {
 	if entry, placed := b.placed.get(id); placed && b.storedRevisionsOnly() {
-		if template := n.catalog.Template(entry.TemplateReference); alive(template) && template.GetUID() == entry.UID {
+		if template := as.catalog.Template(entry.TemplateReference); alive(template) && template.GetUID() == entry.UID {
 			return template
 		}
 	}

@@ -25,7 +25,7 @@ func (t *term) namespacesOfLocked(id delta.ID) []string {
 }
 
 // subscribeClusterScoped subscribes the namespace to cluster-scoped objects, if id is one.
-func (n *namespace) subscribeClusterScoped(id delta.ID) {
+func (n *scope) subscribeClusterScoped(id delta.ID) {
 	if id.Namespace == "" {
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -40,7 +40,7 @@ func namespaceOf(t *v1alpha1.Tombstone) string {
 }
 
 // otherDecisions returns the decisions of other namespaces that place an object in a cluster.
-func (n *namespace) otherDecisions(id delta.ID, cluster string) []catalog.Entry {
+func (n *scope) otherDecisions(id delta.ID, cluster string) []catalog.Entry {
 	if id.Namespace != "" {
 		return nil
 	}
@@ -51,6 +51,6 @@ func (n *namespace) otherDecisions(id delta.ID, cluster string) []catalog.Entry 
 }
 
 // wantedElsewhere reports whether one of those decisions will remain.
-func (n *namespace) wantedElsewhere(o *dropped, cluster string) bool {
+func (n *scope) wantedElsewhere(o *dropped, cluster string) bool {
 	return slices.ContainsFunc(n.otherDecisions(catalog.IDOf(o.Object), cluster), func(e catalog.Entry) bool { return matches(e.Placement, o.template) })
 }

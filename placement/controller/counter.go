@@ -54,7 +54,7 @@ func boolToInt(yes bool) int32 {
 }
 
 // count updates the counts from a status.
-func (n *namespace) count(b *placementState, p *v1alpha1.Placement) {
+func (sw *statusWriter) count(b *placementState, p *v1alpha1.Placement) {
 	s, had, joined := &p.Status, b.counters, false
 	b.counters = map[string]*clusterCounter{}
 	for _, share := range s.Decisions {
@@ -62,28 +62,28 @@ func (n *namespace) count(b *placementState, p *v1alpha1.Placement) {
 		if !known {
 			joined, t = true, &clusterCounter{counted: map[delta.ID]counts{}, troubled: map[delta.ID]*agentv1.AppliedObject{}, refused: map[delta.ID]string{}}
 		}
-		if events := n.reports.hasReported(share.Cluster); events != t.reported || t.sum.unversioned > 0 && t.revision != s.Revision {
+		if events := sw.reports.hasReported(share.Cluster); events != t.reported || t.sum.unversioned > 0 && t.revision != s.Revision {
 			t.reported, t.stale = events, t.stale.Union(sets.KeySet(b.placed.entries))
 		}
 		for id := range t.stale {
-			n.recount(b, p, share.Cluster, t, id)
+			sw.recount(b, p, share.Cluster, t, id)
 		}
 		b.counters[share.Cluster], t.stale, t.revision = t, sets.New[delta.ID](), s.Revision
 	}
 	if joined {
 		for id := range b.selected {
-			n.tryRender(b, p, id)
+			sw.tryRender(b, p, id)
 		}
 	}
 }
 
-func (n *namespace) recount(b *placementState, p *v1alpha1.Placement, cluster string, t *clusterCounter, id delta.ID) {
+func (sw *statusWriter) recount(b *placementState, p *v1alpha1.Placement, cluster string, t *clusterCounter, id delta.ID) {
 	t.sum.add(t.counted[id], -1)
 	delete(t.counted, id)
 	delete(t.troubled, id)
-	o := n.reports.of(cluster, id).GetObject()
+	o := sw.reports.of(cluster, id).GetObject()
 	entry, placed := b.placed.get(id)
-	if n.catalog.Omits(p, entry, cluster) {
+	if sw.catalog.Omits(p, entry, cluster) {
 		t.counted[id] = counts{omitted: 1}
 		t.sum.omitted++
 		return
@@ -116,19 +116,19 @@ func isCurrent(o *agentv1.AppliedObject, key string, s *v1alpha1.PlacementStatus
 
 // tryRender renders a template as the members will, and records the clusters for which that fails. Without
 // overrides one rendering serves all clusters.
-func (n *namespace) tryRender(b *placementState, p *v1alpha1.Placement, id delta.ID) {
+func (sw *statusWriter) tryRender(b *placementState, p *v1alpha1.Placement, id delta.ID) {
 	var err error
 	template, tried := b.selected[id], false
 	entry, _ := b.placed.get(id)
 	for cluster, t := range b.counters {
 		source := p
 		if entry.StagedVersion != 0 {
-			source, template = n.catalog.Released(p, entry, cluster)
+			source, template = sw.catalog.Released(p, entry, cluster)
 			tried, err = false, nil
 		}
 		if template != nil && (!tried || len(b.p.Spec.Overrides) > 0) {
 			share, _ := v1alpha1.ShareOf(b.next.Shares, cluster)
-			tried, err = true, n.renderError(source, template, n.cluster(cluster), share)
+			tried, err = true, sw.renderError(source, template, sw.cluster(cluster), share)
 		}
 		if delete(t.refused, id); err != nil {
 			t.refused[id] = err.Error()

@@ -24,7 +24,7 @@ func (b *placementState) previous() placement.Previous {
 
 // schedule computes the placement's next decision.
 func (n *namespace) schedule(ctx context.Context, b *placementState) (err error) {
-	previous := n.inherited(b)
+	previous := n.assignment.inherited(b)
 	if b.required, err = n.requiredClusters(ctx, b, previous); err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func (n *namespace) schedule(ctx context.Context, b *placementState) (err error)
 	}
 	b.next = placement.Schedule(placement.Snapshot{
 		Placement: b.p, Templates: scaled, Others: len(b.selected) - len(scaled), Clusters: n.fleet, Previous: previous,
-		Required: slices.Collect(maps.Keys(b.required)), Observed: n.observeAutoscalers(b, previous.Shares),
+		Required: slices.Collect(maps.Keys(b.required)), Observed: n.status.observeAutoscalers(b, previous.Shares),
 	})
 	if b.storedRevisionsOnly() {
 		b.retainClusters()
@@ -45,7 +45,7 @@ func (n *namespace) schedule(ctx context.Context, b *placementState) (err error)
 		return err
 	}
 	if b.staging != nil && b.staging.next != nil {
-		n.releaseStep(b, placement.Previous{Shares: b.next.Shares, Left: b.next.Left}).Assign()
+		n.releaser.releaseStep(b, placement.Previous{Shares: b.next.Shares, Left: b.next.Left}).Assign()
 	}
 	return nil
 }
@@ -58,7 +58,7 @@ func (n *namespace) commit(ctx context.Context, b *placementState) (err error) {
 	case b.due():
 		err = n.decide(ctx, b)
 	case b.undescribed:
-		err = n.writeStatus(ctx, b, b.p.DeepCopy())
+		err = n.status.writeStatus(ctx, b, b.p.DeepCopy())
 	}
 	if err == nil && b.deleting() {
 		return n.release(ctx, b)
@@ -68,7 +68,7 @@ func (n *namespace) commit(ctx context.Context, b *placementState) (err error) {
 
 // decide commits the next decision: tombstones, slices, status.
 func (n *namespace) decide(ctx context.Context, b *placementState) error {
-	left, postponed, err := n.prune(ctx, b)
+	left, postponed, err := n.pruner.prune(ctx, b)
 	if err == nil {
 		err = n.raiseFloors(ctx, &b.p.Status, b.next.Shares)
 	}
@@ -82,27 +82,27 @@ func (n *namespace) decide(ctx context.Context, b *placementState) error {
 	reshared := b.reshared()
 	for id := range b.changed.Difference(postponed).Union(reshared) {
 		n.updateEntry(b, p, id, revision, reshared.Has(id))
-		n.staleTombstones.Insert(id)
+		n.pruner.staleTombstones.Insert(id)
 		for _, t := range b.counters {
 			t.stale.Insert(id)
 		}
-		n.tryRender(b, p, id)
+		n.status.tryRender(b, p, id)
 	}
 	rebased := !equality.Semantic.DeepEqual(before.Basis, s.Basis)
 	if rebased || b.placed.changed() || before.Digest != s.Digest {
 		s.Revision = revision
 	}
 	if rebased {
-		maps.Copy(n.staleTombstones, sets.KeySet(n.tombstones))
+		maps.Copy(n.pruner.staleTombstones, sets.KeySet(n.pruner.tombstones))
 	}
 	s.Templates, s.Needs = int32(len(b.placed.entries)), needs(s.Decisions, maps.Values(b.requirements))
 	n.setScheduled(p, b.next.Reason, n.scheduledMessage(p, b.next))
-	n.describeMaintenance(b, p)
-	n.describeReduction(b, p)
-	n.describeRelease(b, p)
+	n.status.describeMaintenance(b, p)
+	n.status.describeReduction(b, p)
+	n.status.describeRelease(b, p)
 	b.changed, b.undecided, b.releasingSince = postponed, len(postponed) > 0, time.Time{}
 	if err = n.writeSlices(ctx, p, b.placed); err == nil {
-		err = n.writeStatus(ctx, b, p)
+		err = n.status.writeStatus(ctx, b, p)
 	}
 	if err != nil {
 		b.placed = nil // only the store knows how much was written
@@ -169,7 +169,7 @@ func (n *namespace) updateEntry(b *placementState, p *v1alpha1.Placement, id del
 	entry.TemplateReference, entry.UID, entry.Replicas = placement.ReferenceOf(template), template.GetUID(), placement.DividedReplicas(b.p, template)
 	entry.StagedVersion, entry.Scaled, entry.ReplicasDefaulted, entry.Bounds = 0, false, false, v1alpha1.ReplicaBounds{}
 	if b.isStaged(id) {
-		entry.StagedVersion, entry.Bounds = n.stagedVersion(had, entry.TemplateReference, revision), b.currentBounds(id)
+		entry.StagedVersion, entry.Bounds = n.revisions.stagedVersion(had, entry.TemplateReference, revision), b.currentBounds(id)
 		entry.Replicas, entry.Scaled, entry.ReplicasDefaulted = b.currentReplicas(id)
 		if had.StagedVersion != 0 { // a higher version alone does not change the rendered objects
 			had.StagedVersion = entry.StagedVersion
@@ -179,7 +179,7 @@ func (n *namespace) updateEntry(b *placementState, p *v1alpha1.Placement, id del
 		entry.Replaces = placement.FateOf(b.p.Spec.WhenRemoved, had.TemplateReference, had.WhenRemoved).Stays == ""
 	}
 	pruned := false
-	for _, t := range n.tombstones[id] {
+	for _, t := range n.pruner.tombstones[id] {
 		for _, cluster := range t.Spec.Clusters {
 			_, wanted := v1alpha1.ShareOf(next.Decisions, cluster)
 			wanted = wanted && !n.catalog.Omits(p, entry, cluster)

@@ -16,13 +16,13 @@ import (
 
 // isExempt is true for live templates that a rollback must not restore or remove: objects that namespaces share,
 // permissions, databases, and templates with an exempting annotation.
-func (n *namespace) isExempt(b *placementState, id delta.ID) bool {
+func (rs *revisionStore) isExempt(b *placementState, id delta.ID) bool {
 	if b.needsApproval(id) { // Only an approved release can have put the annotation into the stable revision.
 		status := b.p.Status.Release
 		if status == nil || !revision.SkipsReleases(b.staging.live[id]) {
 			return false
 		}
-		stable := n.catalog.ContentFor(status, status.StableRevision, id)
+		stable := rs.catalog.ContentFor(status, status.StableRevision, id)
 		return stable != nil && revision.SkipsReleases(stable.Templates[id])
 	}
 	if id.Namespace == "" || id.Group == v1alpha1.GroupRights ||
@@ -31,7 +31,7 @@ func (n *namespace) isExempt(b *placementState, id delta.ID) bool {
 	}
 	// Adding the annotation to a staged object needs a release, as any other edit does.
 	if entry, _ := b.placed.get(id); entry.StagedVersion != 0 && b.p.Status.Release != nil {
-		stable := n.catalog.ContentFor(b.p.Status.Release, b.p.Status.Release.StableRevision, id)
+		stable := rs.catalog.ContentFor(b.p.Status.Release, b.p.Status.Release.StableRevision, id)
 		if stable == nil || !b.staging.hasExemptingAnnotation(id, stable.Templates[id]) {
 			return false
 		}
@@ -54,7 +54,7 @@ func (s *staging) hasExemptingAnnotation(id delta.ID, template *unstructured.Uns
 
 // updateExclusions implements invariant P12: while an object runs outside the placement's revisions, the stored
 // revisions lose their authority over it. It returns the objects that have no baseline yet.
-func (n *namespace) updateExclusions(b *placementState) sets.Set[delta.ID] {
+func (rs *revisionStore) updateExclusions(b *placementState) sets.Set[delta.ID] {
 	s, ids := b.staging, sets.KeySet(b.staging.draft.Templates)
 	if s.next == nil {
 		return ids
@@ -62,7 +62,7 @@ func (n *namespace) updateExclusions(b *placementState) sets.Set[delta.ID] {
 	var newest *catalog.Content
 	var number int64
 	for _, r := range s.next.Revisions {
-		if newest, number = n.catalog.Content(n.name, &r), r.Number; newest != nil {
+		if newest, number = rs.catalog.Content(rs.name, &r), r.Number; newest != nil {
 			maps.Copy(ids, sets.KeySet(newest.Templates))
 		}
 	}
@@ -71,7 +71,7 @@ func (n *namespace) updateExclusions(b *placementState) sets.Set[delta.ID] {
 	b.dropUnapprovedBaselines(excluded)
 	for id := range ids {
 		switch {
-		case !n.runsOutsideRevisions(b, id):
+		case !rs.assignment.runsOutsideRevisions(b, id):
 		case recorded && s.draft.Templates[id] != nil:
 			excluded[catalog.ExclusionKey(id)] = number - 1
 		default:
@@ -82,28 +82,28 @@ func (n *namespace) updateExclusions(b *placementState) sets.Set[delta.ID] {
 	maps.DeleteFunc(excluded, func(_ string, last int64) bool { return last < s.next.Revisions[0].Number })
 	if !maps.Equal(excluded, s.next.Excluded) {
 		s.next.Excluded = excluded
-		n.queue.AddAfter(n.name, debounce) // the next step may have to record a baseline
+		rs.queue.AddAfter(rs.name, debounce) // the next step may have to record a baseline
 	}
 	return unstaged
 }
 
 // runsOutsideRevisions reports whether an object is exempt, runs unstaged, or belongs to another placement.
-func (n *namespace) runsOutsideRevisions(b *placementState, id delta.ID) bool {
+func (as *assignment) runsOutsideRevisions(b *placementState, id delta.ID) bool {
 	s := b.staging
 	if s.requiresApprovals() {
 		return b.runsUnstaged(id) || revision.SkipsReleases(s.live[id]) && s.draft.Templates[id] == nil && b.p.Status.Release != nil
 	}
 	entry, placed := b.placed.get(id)
-	staged := entry.StagedVersion != 0 && n.catalog.ContentFor(s.next, s.next.StableRevision, id) != nil
+	staged := entry.StagedVersion != 0 && as.catalog.ContentFor(s.next, s.next.StableRevision, id) != nil
 	return placed && !staged || s.live[id] != nil && s.draft.Templates[id] == nil ||
-		slices.ContainsFunc(n.placements, func(other *placementState) bool {
+		slices.ContainsFunc(as.placements, func(other *placementState) bool {
 			_, placedByOther := other.placed.get(id)
 			return other != b && (other.templates()[id] != nil || placedByOther && !staged)
 		})
 }
 
 // matchesDraft reports whether a release of a revision would deploy exactly the draft.
-func (n *namespace) matchesDraft(b *placementState, number int64) bool {
+func (rs *revisionStore) matchesDraft(b *placementState, number int64) bool {
 	s := b.staging
 	for id := range sets.KeySet(s.draft.Templates).Union(sets.KeySet(b.placed.entries)) {
 		entry, _ := b.placed.get(id)
@@ -111,7 +111,7 @@ func (n *namespace) matchesDraft(b *placementState, number int64) bool {
 			return false
 		}
 	}
-	content := n.catalog.Content(n.name, s.next.Revision(number))
+	content := rs.catalog.Content(rs.name, s.next.Revision(number))
 	if content == nil {
 		return false
 	}

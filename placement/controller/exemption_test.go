@@ -14,7 +14,7 @@ func TestACustomResourceWithADatasetsNameIsStaged(t *testing.T) {
 	d.Name = "shop"
 	b := &placementState{staging: &staging{datasets: &v1alpha1.DatasetList{Items: []v1alpha1.Dataset{d}}}}
 	for group, want := range map[string]bool{"": true, "serving.knative.dev": false} {
-		if got := new(namespace).isExempt(b, delta.ID{Group: group, Kind: "Service", Namespace: "pay", Name: "shop"}); got != want {
+		if got := new(revisionStore).isExempt(b, delta.ID{Group: group, Kind: "Service", Namespace: "pay", Name: "shop"}); got != want {
 			t.Errorf("the Service of group %q is exempt: %t, want %t", group, got, want)
 		}
 	}

@@ -37,29 +37,29 @@ func addLeft(list, more []v1alpha1.LeftObject) []v1alpha1.LeftObject {
 }
 
 // describeLeft removes from the left-behind list what is placed again or deleted, and sets the condition.
-func (n *namespace) describeLeft(b *placementState, p *v1alpha1.Placement) {
+func (sw *statusWriter) describeLeft(b *placementState, p *v1alpha1.Placement) {
 	p.Status.LeftBehind = slices.DeleteFunc(p.Status.LeftBehind, func(o v1alpha1.LeftObject) bool {
-		return n.catalog.Cluster(o.Cluster) == nil || n.placedAgain(b, p, o) || n.gone(p, o)
+		return sw.catalog.Cluster(o.Cluster) == nil || sw.assignment.placedAgain(b, p, o) || sw.gone(p, o)
 	})
 	if len(p.Status.LeftBehind) == 0 {
 		p.Status.LeftBehind = nil
-		n.unset(p, v1alpha1.ConditionLeftBehind)
+		sw.unset(p, v1alpha1.ConditionLeftBehind)
 		return
 	}
-	n.set(p, v1alpha1.ConditionLeftBehind, metav1.ConditionTrue, "NoLongerPlaced", leftMessage(p.Status.LeftBehind))
+	sw.set(p, v1alpha1.ConditionLeftBehind, metav1.ConditionTrue, "NoLongerPlaced", leftMessage(p.Status.LeftBehind))
 }
 
 // placedAgain reports whether any placement places the object there again. p is the next version of b's
 // placement.
-func (n *namespace) placedAgain(b *placementState, p *v1alpha1.Placement, left v1alpha1.LeftObject) bool {
-	return slices.ContainsFunc(n.placements, func(other *placementState) bool {
+func (as *assignment) placedAgain(b *placementState, p *v1alpha1.Placement, left v1alpha1.LeftObject) bool {
+	return slices.ContainsFunc(as.placements, func(other *placementState) bool {
 		decided := other.p
 		if other == b {
 			decided = p
 		}
 		_, share := v1alpha1.ShareOf(decided.Status.Decisions, left.Cluster)
 		entry, placed := other.placed.get(catalog.IDOf(left.Object))
-		return share && placed && !n.catalog.Omits(decided, entry, left.Cluster)
+		return share && placed && !as.catalog.Omits(decided, entry, left.Cluster)
 	})
 }
 
@@ -71,21 +71,21 @@ func (c *Controller) gone(p *v1alpha1.Placement, left v1alpha1.LeftObject) bool 
 }
 
 // recordLeftBehind records on a placement, if it still exists, that objects of its tombstones were left in clusters.
-func (n *namespace) recordLeftBehind(ctx context.Context, key string, left []v1alpha1.LeftObject) error {
-	i := slices.IndexFunc(n.placements, func(b *placementState) bool { return b.key() == key && !b.deleting() })
+func (sw *statusWriter) recordLeftBehind(ctx context.Context, key string, left []v1alpha1.LeftObject) error {
+	i := slices.IndexFunc(sw.assignment.placements, func(b *placementState) bool { return b.key() == key && !b.deleting() })
 	if i < 0 || len(left) == 0 {
 		p := &v1alpha1.Placement{}
 		p.Namespace, p.Name, _ = strings.Cut(key, "/")
-		n.recordLeftBehindEvent(p, left)
+		sw.recordLeftBehindEvent(p, left)
 		return nil
 	}
-	b := n.placements[i]
+	b := sw.assignment.placements[i]
 	if b.err != nil || b.pending() {
 		return fmt.Errorf("placement %s: %w", key, errStaleCache)
 	}
 	p := b.p.DeepCopy()
 	p.Status.LeftBehind = addLeft(p.Status.LeftBehind, left)
-	return n.writeStatus(ctx, b, p)
+	return sw.writeStatus(ctx, b, p)
 }
 
 // leftMessage names the first objects that were left behind, and how to delete them.

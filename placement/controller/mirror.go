@@ -20,13 +20,16 @@ import (
 	"tripod.dev/tripod/proto/agent/delta"
 )
 
+// templateMirror writes the status of the clusters' objects to their templates. It owns placementState.unmirrored.
+type templateMirror struct{ *scope }
+
 // mirror gives the templates the aggregated status of their copies. An older member would take a status
 // for a change of the template.
-func (n *namespace) mirror(ctx context.Context, b *placementState) error {
+func (tm *templateMirror) mirror(ctx context.Context, b *placementState) error {
 	switch {
 	case len(b.unmirrored) == 0 || b.undecided || b.counters == nil:
 		return nil
-	case n.config.OlderMembers():
+	case tm.config.OlderMembers():
 		return retryAfter{pollInterval}
 	}
 	var mu sync.Mutex
@@ -35,18 +38,18 @@ func (n *namespace) mirror(ctx context.Context, b *placementState) error {
 	b.unmirrored = sets.New[delta.ID]()
 	written := map[delta.ID]*unstructured.Unstructured{}
 	_ = inParallel(ctx, ids, func(ctx context.Context, id delta.ID) error {
-		template := n.withStatus(b, id)
+		template := tm.withStatus(b, id)
 		if template == nil {
 			return nil
 		}
-		err := n.writeTemplateStatus(ctx, template)
+		err := tm.writeTemplateStatus(ctx, template)
 		mu.Lock()
 		defer mu.Unlock()
 		switch {
 		case err == nil:
-			written[id], n.wrote = template, true
+			written[id], tm.wrote = template, true
 		case apierrors.IsInvalid(err): // the clusters have another schema
-			n.events.Eventf(b.p, corev1.EventTypeWarning, "StatusNotShown",
+			tm.events.Eventf(b.p, corev1.EventTypeWarning, "StatusNotShown",
 				"cannot copy an object's status from the clusters to the hub. Check that both have the same CRD version. The hub's error is: %.850v", err)
 		case !apierrors.IsNotFound(err) && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause):
 			b.unmirrored.Insert(id)
@@ -59,7 +62,7 @@ func (n *namespace) mirror(ctx context.Context, b *placementState) error {
 }
 
 // withStatus returns a copy of a template with its next status, or nil if the status is current.
-func (n *namespace) withStatus(b *placementState, id delta.ID) *unstructured.Unstructured {
+func (tm *templateMirror) withStatus(b *placementState, id delta.ID) *unstructured.Unstructured {
 	template := b.templates()[id]
 	if template == nil || template.Object["spec"] == nil || hasHubStatus(id.Group) {
 		return nil
@@ -69,10 +72,10 @@ func (n *namespace) withStatus(b *placementState, id delta.ID) *unstructured.Uns
 		divided = b.isAutoscaled(id)
 	}
 	var status map[string]any
-	if n.awaitsRelease(b, id) {
-		status = n.unreleasedStatus(b, id, divided)
-	} else if status = mirror.Status(template, n.copiesOf(b, id), divided); status == nil {
-		if copies, why := n.unappliedCopies(b, id); mirror.ShowsFailedRelease(template) {
+	if tm.awaitsRelease(b, id) {
+		status = tm.unreleasedStatus(b, id, divided)
+	} else if status = mirror.Status(template, tm.copiesOf(b, id), divided); status == nil {
+		if copies, why := tm.unappliedCopies(b, id); mirror.ShowsFailedRelease(template) {
 			status = mirror.Unreleased(template, copies, divided, false, why)
 		} else if why != "" {
 			status = mirror.NotApplied(template, copies, divided, why+": see placement "+b.p.Name)
@@ -86,18 +89,18 @@ func (n *namespace) withStatus(b *placementState, id delta.ID) *unstructured.Uns
 	return template
 }
 
-func (n *namespace) writeTemplateStatus(ctx context.Context, template *unstructured.Unstructured) error {
+func (tm *templateMirror) writeTemplateStatus(ctx context.Context, template *unstructured.Unstructured) error {
 	var err error
 	switch template.GroupVersionKind().GroupKind().String() {
 	case "Deployment.apps":
-		err = n.keepHistory(ctx, template)
+		err = tm.keepHistory(ctx, template)
 	case "StatefulSet.apps", "DaemonSet.apps":
-		err = n.keepRevisions(ctx, template)
+		err = tm.keepRevisions(ctx, template)
 	}
 	if err != nil {
 		return err
 	}
-	return n.client.Status().Update(ctx, template, client.FieldOwner(v1alpha1.FieldManager))
+	return tm.client.Status().Update(ctx, template, client.FieldOwner(v1alpha1.FieldManager))
 }
 
 // hasHubStatus reports whether the hub itself writes the status of a group's objects.
@@ -113,12 +116,12 @@ func lacksAddress(template *unstructured.Unstructured) bool {
 
 // copiesOf returns nothing until every cluster has the current template. A lost cluster does not count, or
 // no rollout would end during a disaster.
-func (n *namespace) copiesOf(b *placementState, id delta.ID) (copies []mirror.Copy) {
+func (tm *templateMirror) copiesOf(b *placementState, id delta.ID) (copies []mirror.Copy) {
 	entry, _ := b.placed.get(id)
 	for _, share := range b.p.Status.Decisions {
-		o := n.reports.of(share.Cluster, id).GetObject()
+		o := tm.reports.of(share.Cluster, id).GetObject()
 		switch {
-		case n.cluster(share.Cluster).Lease == placement.LeaseOver:
+		case tm.cluster(share.Cluster).Lease == placement.LeaseOver:
 		case !o.GetApplied() || !isCurrent(o, b.key(), &b.p.Status, b.p.Status.RevisionOf(entry, share.Cluster), b.contents[id]):
 			return nil
 		case len(o.GetState()) == 0 && (o.GetVersion() != 0 || !o.GetHealthy()): // an older agent reports no status
@@ -132,12 +135,12 @@ func (n *namespace) copiesOf(b *placementState, id delta.ID) (copies []mirror.Co
 
 // unappliedCopies returns the copies in reachable clusters as they are, and the reason why the
 // template's status cannot follow them. The reason is empty while an update is merely under way.
-func (n *namespace) unappliedCopies(b *placementState, id delta.ID) (copies []mirror.Copy, why string) {
+func (tm *templateMirror) unappliedCopies(b *placementState, id delta.ID) (copies []mirror.Copy, why string) {
 	for _, share := range b.p.Status.Decisions {
-		if n.cluster(share.Cluster).Lease == placement.LeaseOver {
+		if tm.cluster(share.Cluster).Lease == placement.LeaseOver {
 			continue
 		}
-		o := n.reports.of(share.Cluster, id).GetObject()
+		o := tm.reports.of(share.Cluster, id).GetObject()
 		copies = append(copies, mirror.Copy{State: o.GetState()})
 		if t := b.counters[share.Cluster]; why == "" && (o != nil && !o.GetApplied() || t != nil && t.refused[id] != "") {
 			why = "this object is not applied in cluster " + share.Cluster

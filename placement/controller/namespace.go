@@ -3,13 +3,10 @@ package controller
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -20,52 +17,49 @@ import (
 )
 
 // namespace is the unit of work, because its placements compete for templates and hand them over. One
-// worker owns it at a time, except for the pending events.
+// worker owns it at a time, except for the pending events. It orders the work of its parts, and makes the decisions.
 type namespace struct {
-	*term
-	name string
+	*scope
 	// pending is guarded by term.mu, and is nil while there are no events.
-	pending *pendingEvents
+	pending     *pendingEvents
+	pausedUntil time.Time
 
-	// placements are sorted by age.
-	placements []*placementState
-	// tombstones holds the tombstones of the namespace's objects, by object and NAMESPACE/NAME.
-	tombstones map[delta.ID]map[string]*v1alpha1.Tombstone
-	// staleTombstones are the objects whose tombstones may be ready for deletion.
-	staleTombstones sets.Set[delta.ID]
-	// unassigned are the templates that may belong to another placement now.
-	unassigned sets.Set[delta.ID]
-
-	// fleet holds the clusters that this step uses.
-	fleet         []placement.Cluster
-	failed, wrote bool
-	pausedUntil   time.Time
+	assignment *assignment
+	revisions  *revisionStore
+	releaser   *releaser
+	pruner     *pruner
+	status     *statusWriter
+	templates  *templateMirror
 }
 
 func newNamespace(t *term, name string) *namespace {
-	return &namespace{
-		term: t, name: name, tombstones: map[delta.ID]map[string]*v1alpha1.Tombstone{},
-		staleTombstones: sets.New[delta.ID](), unassigned: sets.New[delta.ID](),
-	}
+	s := &scope{term: t, name: name}
+	n := &namespace{scope: s, assignment: &assignment{scope: s, unassigned: sets.New[delta.ID]()}, templates: &templateMirror{s}}
+	n.revisions = &revisionStore{scope: s, assignment: n.assignment}
+	n.releaser = &releaser{scope: s, assignment: n.assignment, revisions: n.revisions}
+	n.status = &statusWriter{scope: s, assignment: n.assignment}
+	n.pruner = &pruner{scope: s, assignment: n.assignment, status: n.status,
+		tombstones: map[delta.ID]map[string]*v1alpha1.Tombstone{}, staleTombstones: sets.New[delta.ID]()}
+	return n
 }
 
 // step reconciles the store with the pending events. A failing placement delays no other.
 func (n *namespace) step(ctx context.Context, events *pendingEvents) {
 	n.syncPlacements(ctx)
-	for _, b := range n.placements {
+	for _, b := range n.assignment.placements {
 		b.err = n.load(ctx, b)
 		n.applyEvents(b, events)
 	}
-	maps.Copy(n.unassigned, events.templates)
-	for id := range n.unassigned {
-		n.assign(id, events.lastRetention)
+	maps.Copy(n.assignment.unassigned, events.templates)
+	for id := range n.assignment.unassigned {
+		n.assignment.assign(id, events.lastRetention)
 	}
-	n.unassigned = sets.New[delta.ID]()
-	n.applyTombstoneEvents(events)
+	n.assignment.unassigned = sets.New[delta.ID]()
+	n.pruner.applyTombstoneEvents(events)
 	// Successors commit before the placements that they take over from.
 	var successors, predecessors []*placementState
-	for _, b := range n.placements {
-		if b.err = cmp.Or(b.err, n.stage(ctx, b)); b.due() {
+	for _, b := range n.assignment.placements {
+		if b.err = cmp.Or(b.err, n.releaser.stage(ctx, b)); b.due() {
 			b.err = cmp.Or(b.err, n.schedule(ctx, b))
 		}
 		if b.due() && len(b.unselected()) > 0 {
@@ -79,33 +73,11 @@ func (n *namespace) step(ctx context.Context, events *pendingEvents) {
 			b.err = n.commit(ctx, b)
 		}
 		if n.scheduleRetry(ctx, b.err); b.err == nil {
-			n.scheduleRetry(ctx, n.mirror(ctx, b))
-			n.scheduleRetry(ctx, n.pruneRevisions(ctx, b))
+			n.scheduleRetry(ctx, n.templates.mirror(ctx, b))
+			n.scheduleRetry(ctx, n.revisions.pruneRevisions(ctx, b))
 		}
 	}
-	n.scheduleRetry(ctx, n.reconcileTombstones(ctx))
-}
-
-// retryAfter requests that a part of a step is repeated after a delay.
-type retryAfter struct{ after time.Duration }
-
-func (a retryAfter) Error() string {
-	return fmt.Sprintf("the reconciliation will be retried in %s", a.after)
-}
-
-// scheduleRetry schedules the retry of a failed part of a step.
-func (n *namespace) scheduleRetry(ctx context.Context, err error) {
-	var later retryAfter
-	switch {
-	case err == nil || ctx.Err() != nil:
-	case errors.As(err, &later):
-		n.queue.AddAfter(n.name, later.after)
-	case apierrors.IsConflict(err), errors.Is(err, errStaleCache):
-		n.failed = true
-	default:
-		n.failed = true
-		n.config.Log.Warn("cannot reconcile the Placements of a namespace", "namespace", n.name, "error", err)
-	}
+	n.scheduleRetry(ctx, n.pruner.reconcileTombstones(ctx))
 }
 
 // syncPlacements keeps one state for each placement in the catalog.
@@ -114,7 +86,7 @@ func (n *namespace) syncPlacements(ctx context.Context) {
 	for _, p := range n.catalog.PlacementsIn(n.name) {
 		now[p.UID] = p
 	}
-	n.placements = slices.DeleteFunc(n.placements, func(b *placementState) bool {
+	n.assignment.placements = slices.DeleteFunc(n.assignment.placements, func(b *placementState) bool {
 		p := now[b.p.UID]
 		if delete(now, b.p.UID); p == nil {
 			n.scheduleRetry(ctx, n.discard(ctx, b))
@@ -124,15 +96,15 @@ func (n *namespace) syncPlacements(ctx context.Context) {
 		return p == nil
 	})
 	for _, p := range now {
-		n.placements = append(n.placements, newPlacementState(p))
+		n.assignment.placements = append(n.assignment.placements, newPlacementState(p))
 	}
-	slices.SortFunc(n.placements, func(a, b *placementState) int { return placement.ByAge(a.p, b.p) })
+	slices.SortFunc(n.assignment.placements, func(a, b *placementState) int { return placement.ByAge(a.p, b.p) })
 }
 
 // applyEvents marks the parts of a placement's state that the events make stale.
 func (n *namespace) applyEvents(b *placementState, events *pendingEvents) {
 	if b.reselect || len(events.kinds) > 0 && events.kinds.HasAny(b.kinds()...) {
-		n.reselect(b)
+		n.assignment.reselect(b)
 	}
 	if events.clusters || len(b.required) > 0 || events.capacity && b.p.Spec.Replicas.By == v1alpha1.DivideByFreeCapacity {
 		b.undecided = true
@@ -156,16 +128,4 @@ func (n *namespace) applyEvents(b *placementState, events *pendingEvents) {
 			}
 		}
 	}
-}
-
-// cluster returns the zero value for an unknown name.
-func (n *namespace) cluster(name string) placement.Cluster {
-	if i, known := findCluster(n.fleet, name); known {
-		return n.fleet[i]
-	}
-	return placement.Cluster{}
-}
-
-func findCluster(sorted []placement.Cluster, name string) (int, bool) {
-	return slices.BinarySearchFunc(sorted, name, func(c placement.Cluster, name string) int { return cmp.Compare(c.Name, name) })
 }

@@ -43,14 +43,14 @@ func sameAssignments(a, b v1alpha1.ReleaseApplicationStatus) bool {
 
 // readOrder updates staging.order. The first read of an order is uncached, because an earlier leader may have copied a
 // newer version than the catalog has. Only an uncached read can show that the order is gone.
-func (n *namespace) readOrder(ctx context.Context, b *placementState) error {
-	s, ref := b.staging, n.orderFor(b.p)
+func (rl *releaser) readOrder(ctx context.Context, b *placementState) error {
+	s, ref := b.staging, rl.orderFor(b.p)
 	if ref == nil {
 		s.order = nil
 		return nil
 	}
 	key := types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}
-	if cached := n.catalog.ReleaseOrder(key); cached != nil && cached.UID == ref.UID && s.order != nil && s.order.UID == ref.UID {
+	if cached := rl.catalog.ReleaseOrder(key); cached != nil && cached.UID == ref.UID && s.order != nil && s.order.UID == ref.UID {
 		if catalog.Revision(cached) > catalog.Revision(s.order) {
 			s.order = cached
 		}
@@ -58,7 +58,7 @@ func (n *namespace) readOrder(ctx context.Context, b *placementState) error {
 	}
 	live := &v1alpha1.ReleaseOrder{}
 	// An API server that does not serve the kind yet also answers 404.
-	if err := n.client.Get(ctx, key, live); client.IgnoreNotFound(err) != nil || apierrors.IsUnexpectedServerError(err) {
+	if err := rl.client.Get(ctx, key, live); client.IgnoreNotFound(err) != nil || apierrors.IsUnexpectedServerError(err) {
 		return fmt.Errorf("cannot read ReleaseOrder %s: %w", key, err)
 	}
 	if s.order = nil; live.UID == ref.UID {
@@ -68,11 +68,11 @@ func (n *namespace) readOrder(ctx context.Context, b *placementState) error {
 }
 
 // orderFor returns the order that has reserved a placement or may reserve it, or nil.
-func (n *namespace) orderFor(p *v1alpha1.Placement) *v1alpha1.ReleaseOrderReference {
+func (rl *releaser) orderFor(p *v1alpha1.Placement) *v1alpha1.ReleaseOrderReference {
 	if status := p.Status.Release; status != nil && status.Order != nil {
 		return status.Order
 	}
-	for _, o := range n.catalog.UnfinishedOrders(n.name) {
+	for _, o := range rl.catalog.UnfinishedOrders(rl.name) {
 		if release.MayReserve(o, p) {
 			return &v1alpha1.ReleaseOrderReference{Namespace: o.Namespace, Name: o.Name, UID: o.UID}
 		}
@@ -81,8 +81,8 @@ func (n *namespace) orderFor(p *v1alpha1.Placement) *v1alpha1.ReleaseOrderRefere
 }
 
 // orderedRevisions returns the revisions that unfinished orders may assign.
-func (n *namespace) orderedRevisions(b *placementState) (numbers []int64) {
-	orders := n.catalog.UnfinishedOrders(n.name)
+func (rs *revisionStore) orderedRevisions(b *placementState) (numbers []int64) {
+	orders := rs.catalog.UnfinishedOrders(rs.name)
 	if b.staging.order != nil {
 		orders = append(orders, b.staging.order)
 	}

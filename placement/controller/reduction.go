@@ -42,10 +42,10 @@ func (b *placementState) reducedCondition(datasets []v1alpha1.Dataset, lost []st
 		b.p.Spec.WhileCenterLost.ReplicasPercent, strings.Join(lost, ", "))}
 }
 
-func (n *namespace) describeReduction(b *placementState, p *v1alpha1.Placement) {
+func (sw *statusWriter) describeReduction(b *placementState, p *v1alpha1.Placement) {
 	if c := b.reduction; c.Reason != "" {
-		n.set(p, v1alpha1.ConditionReduced, c.Status, c.Reason, c.Message)
+		sw.set(p, v1alpha1.ConditionReduced, c.Status, c.Reason, c.Message)
 	} else {
-		n.unset(p, v1alpha1.ConditionReduced)
+		sw.unset(p, v1alpha1.ConditionReduced)
 	}
 }

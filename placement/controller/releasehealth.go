@@ -16,7 +16,7 @@ import (
 )
 
 // observeRelease adds the clusters' health to a step.
-func (n *namespace) observeRelease(b *placementState, step release.Step) {
+func (rl *releaser) observeRelease(b *placementState, step release.Step) {
 	var entries []v1alpha1.PlacedTemplate
 	for id, page := range b.placed.entries {
 		entries = append(entries, page.entries[id])
@@ -26,7 +26,7 @@ func (n *namespace) observeRelease(b *placementState, step release.Step) {
 		if counter := b.counters[c.Name]; counter != nil {
 			refused = counter.refused
 		}
-		health := n.stagedHealth(b.p, entries, n.cluster(c.Name), refused)
+		health := rl.stagedHealth(b.p, entries, rl.cluster(c.Name), refused)
 		step.Fleet[i].Unhealthy, step.Fleet[i].UpdatedPods = health.Unhealthy, health.UpdatedPods()
 	}
 }

@@ -22,8 +22,15 @@ import (
 	"tripod.dev/tripod/placement/internal/release/staged"
 )
 
+// releaser advances the releases of staged placements. Each placement's state of release is its staging.
+type releaser struct {
+	*scope
+	assignment *assignment
+	revisions  *revisionStore
+}
+
 // stage computes a staged placement's next release status and selection. It runs before scheduling.
-func (n *namespace) stage(ctx context.Context, b *placementState) error {
+func (rl *releaser) stage(ctx context.Context, b *placementState) error {
 	s, committed := b.staging, b.p.Status.Release
 	if s == nil || b.err != nil {
 		return nil
@@ -33,21 +40,21 @@ func (n *namespace) stage(ctx context.Context, b *placementState) error {
 		s.released.Reason, s.released.Message = revision.ReasonReleaseBlocked, "releases and rollbacks are blocked, because "+b.blocker.message
 		return nil
 	}
-	if _, err := n.revisionsInUse(b, committed); err != nil {
+	if _, err := rl.revisions.revisionsInUse(b, committed); err != nil {
 		return err
 	}
-	if err := n.readRequiredApprovals(b); err != nil {
+	if err := rl.readRequiredApprovals(b); err != nil {
 		return err
 	}
 	if b.undecided || committed.InProgress() || len(s.inherited) > 0 {
-		draft, err := n.currentDraft(ctx, b)
+		draft, err := rl.revisions.currentDraft(ctx, b)
 		if err != nil {
 			return err
 		}
 		if s.requiresApprovals() {
 			s.inherited = b.withholdFromFirstRevision(&draft)
 		} else {
-			s.inherited = n.inheritReleasedTemplates(b, &draft)
+			s.inherited = rl.assignment.inheritReleasedTemplates(b, &draft)
 		}
 		if s.draft.Templates == nil || !sameContent(&draft, &s.draft) {
 			s.changedAt, s.stored, s.refused, b.undecided = time.Now(), nil, nil, true
@@ -57,32 +64,32 @@ func (n *namespace) stage(ctx context.Context, b *placementState) error {
 		}
 	}
 	s.next, s.unapproved = committed.DeepCopy(), nil
-	orderErr := n.readOrder(ctx, b)
-	n.scheduleRetry(ctx, orderErr) // scheduling continues with the committed assignments
+	orderErr := rl.readOrder(ctx, b)
+	rl.scheduleRetry(ctx, orderErr) // scheduling continues with the committed assignments
 	// A revision with inherited templates is only their baseline, and the next one has the live templates.
-	recorded := b.blocker == nil && n.recordDraft(ctx, b) && len(s.inherited) == 0
+	recorded := b.blocker == nil && rl.revisions.recordDraft(ctx, b) && len(s.inherited) == 0
 	if s.next != nil {
 		s.next.Pods, s.next.Workloads = b.p.Spec.Release.Pods, b.p.Spec.Release.Workloads
 	}
 	if committed != nil && orderErr == nil {
-		n.stepRelease(ctx, b, recorded)
+		rl.stepRelease(ctx, b, recorded)
 	}
 	if released := b.releasedCondition(recorded); released != s.released || !equality.Semantic.DeepEqual(committed, s.next) {
 		s.released, s.blocked, b.undecided = released, v1alpha1.BlockedNewChanges, true
-		n.queue.AddAfter(n.name, debounce) // the next step evaluates what this one commits
+		rl.queue.AddAfter(rl.name, debounce) // the next step evaluates what this one commits
 	}
 	if !b.undecided {
 		return nil
 	}
-	return n.selectReleased(b)
+	return rl.revisions.selectReleased(b)
 }
 
-func (n *namespace) revisionsInUse(b *placementState, status *v1alpha1.ReleaseStatus) (contents []*catalog.Content, _ error) {
+func (rs *revisionStore) revisionsInUse(b *placementState, status *v1alpha1.ReleaseStatus) (contents []*catalog.Content, _ error) {
 	if status != nil && (status.Revision(status.LatestRevision) == nil || status.Revision(status.TargetRevision) == nil) {
 		return nil, fmt.Errorf("placement %s is not updated, because its status.release was edited and is invalid. Remove spec.release to reset it", b.key())
 	}
 	for _, number := range revision.Deployable(status) {
-		content := n.catalog.Content(n.name, status.Revision(number))
+		content := rs.catalog.Content(rs.name, status.Revision(number))
 		if content == nil {
 			return nil, fmt.Errorf("placement %s is not updated, because the Secret of its revision %d is not loaded. "+
 				"If this persists, remove spec.release to deploy the current templates", b.key(), number)
@@ -93,43 +100,36 @@ func (n *namespace) revisionsInUse(b *placementState, status *v1alpha1.ReleaseSt
 }
 
 // stepRelease follows the placement's order. Without one, it starts a release or advances the current release.
-func (n *namespace) stepRelease(ctx context.Context, b *placementState, recorded bool) {
-	s, step := b.staging, n.releaseStep(b, b.previous())
+func (rl *releaser) stepRelease(ctx context.Context, b *placementState, recorded bool) {
+	s, step := b.staging, rl.releaseStep(b, b.previous())
 	var frozenUntil time.Time
-	step.Frozen, frozenUntil = n.catalog.ActiveFreeze(n.name, step.Now)
+	step.Frozen, frozenUntil = rl.catalog.ActiveFreeze(rl.name, step.Now)
 	committed := b.p.Status.Release
 	if committed.InProgress() && committed.Order == nil || len(committed.PendingRollbacks) > 0 {
-		n.observeRelease(b, step)
+		rl.observeRelease(b, step)
 	}
 	switch step.Follow(s.order, b.p); {
 	case release.NeedsOrder(s.next):
 		request, _ := revision.RequestOf(b.p)
 		s.next.ObservedRequest = cmp.Or(request.ID, s.next.ObservedRequest)
-	case !n.startRelease(ctx, b, step, recorded):
-		n.stepAfter(step.Advance(&s.timers))
+	case !rl.startRelease(ctx, b, step, recorded):
+		rl.stepAfter(step.Advance(&s.timers))
 	}
 	if step.Phase == v1alpha1.ReleasePaused && !frozenUntil.IsZero() {
-		n.queue.AddAfter(n.name, frozenUntil.Sub(step.Now))
+		rl.queue.AddAfter(rl.name, frozenUntil.Sub(step.Now))
 	}
 	step.Assign()
-	n.stepAfter(step.VerifyRollback(committed, &s.timers))
-	if n.config.CanRetain() {
-		n.stepAfter(step.Retain(committed, retention{n.catalog, n.reports, b.p, s.next, b.placed}, &s.timers))
+	rl.stepAfter(step.VerifyRollback(committed, &s.timers))
+	if rl.config.CanRetain() {
+		rl.stepAfter(step.Retain(committed, retention{rl.catalog, rl.reports, b.p, s.next, b.placed}, &s.timers))
 	}
-	noteRestoredSecrets(n.catalog, b.p, s.next)
-}
-
-// stepAfter schedules another step, unless the delay is zero.
-func (n *namespace) stepAfter(delay time.Duration) {
-	if delay > 0 {
-		n.queue.AddAfter(n.name, delay)
-	}
+	noteRestoredSecrets(rl.catalog, b.p, s.next)
 }
 
 // startRelease starts or refuses the release for a request or for a new revision, and reports whether it has done so.
 // A refusal waits until the current release has ended, because it must change no assignment.
-func (n *namespace) startRelease(ctx context.Context, b *placementState, step release.Step, recorded bool) bool {
-	request, due := n.dueRequest(b, recorded)
+func (rl *releaser) startRelease(ctx context.Context, b *placementState, step release.Step, recorded bool) bool {
+	request, due := rl.dueRequest(b, recorded)
 	if !due {
 		isNew := step.LatestRevision != b.p.Status.Release.LatestRevision || step.Revision(step.LatestRevision).Phase == v1alpha1.ReleasePending
 		if !recorded || !isNew || step.Policy.Trigger != v1alpha1.ReleaseAutomatic || b.checkWithoutOrder(step.LatestRevision) != nil {
@@ -139,7 +139,7 @@ func (n *namespace) startRelease(ctx context.Context, b *placementState, step re
 	}
 	number := cmp.Or(request.Revision, step.LatestRevision)
 	// An automatic release waits, because a pipeline may sign an image after it has applied the manifests.
-	unapproved := imagecontroller.CheckRelease(n.catalog, b.withNextRelease(), number, nil)
+	unapproved := imagecontroller.CheckRelease(rl.catalog, b.withNextRelease(), number, nil)
 	if unapproved != nil && (!due || errors.Is(unapproved, images.ErrPending)) {
 		b.staging.unapproved = fmt.Errorf("revision %d is not released yet, because %w", number, unapproved)
 		if due {
@@ -147,7 +147,7 @@ func (n *namespace) startRelease(ctx context.Context, b *placementState, step re
 		}
 		return false
 	}
-	switch err := cmp.Or(unapproved, n.checkRelease(ctx, b, step, number)); {
+	switch err := cmp.Or(unapproved, rl.checkRelease(ctx, b, step, number)); {
 	case err == nil:
 		step.Start(number, request.SkipUnavailable)
 	case step.InProgress() || errors.Is(err, staged.ErrNotLoaded) || errors.Is(err, errStaleCache):
@@ -160,7 +160,7 @@ func (n *namespace) startRelease(ctx context.Context, b *placementState, step re
 }
 
 // checkRelease returns why a revision cannot be released without an order, or nil.
-func (n *namespace) checkRelease(ctx context.Context, b *placementState, step release.Step, number int64) error {
+func (rl *releaser) checkRelease(ctx context.Context, b *placementState, step release.Step, number int64) error {
 	if number < step.MinRevision {
 		return fmt.Errorf("it is incompatible with a migration that has already started. Release revision %d or a later one", step.MinRevision)
 	}
@@ -171,16 +171,16 @@ func (n *namespace) checkRelease(ctx context.Context, b *placementState, step re
 		return nil
 	}
 	var routes v1alpha1.GlobalServiceList
-	if err := n.client.List(ctx, &routes, client.InNamespace(n.name)); err != nil {
-		n.failed = true
+	if err := rl.client.List(ctx, &routes, client.InNamespace(rl.name)); err != nil {
+		rl.failed = true
 		return errors.Join(errStaleCache, err)
 	}
 	for _, c := range step.Fleet {
-		cluster := n.catalog.Cluster(c.Name)
+		cluster := rl.catalog.Cluster(c.Name)
 		if cluster == nil || c.Idle {
 			continue
 		}
-		change, err := staged.LoadChange(n.catalog, b.withNextRelease(), n.cluster(c.Name), cmp.Or(step.AssignedTo(c.Name), step.StableRevision), number)
+		change, err := staged.LoadChange(rl.catalog, b.withNextRelease(), rl.cluster(c.Name), cmp.Or(step.AssignedTo(c.Name), step.StableRevision), number)
 		if err == nil && step.Pods != nil {
 			err = releaseorder.CheckAgent(cluster)
 		}
@@ -196,7 +196,7 @@ func (n *namespace) checkRelease(ctx context.Context, b *placementState, step re
 
 // dueRequest marks the placement's request as handled when its turn has come, and returns it if it can be executed.
 // A request for the current templates waits for the debounce time, because the catalog may lack the requester's last edit.
-func (n *namespace) dueRequest(b *placementState, recorded bool) (revision.Request, bool) {
+func (rl *releaser) dueRequest(b *placementState, recorded bool) (revision.Request, bool) {
 	s := b.staging
 	request, _ := revision.RequestOf(b.p) // admission has refused an invalid request
 	if request.ID == "" || request.ID == s.next.ObservedRequest {
@@ -209,7 +209,7 @@ func (n *namespace) dueRequest(b *placementState, recorded bool) (revision.Reque
 	if s.request != request.ID {
 		s.request, s.changedAt = request.ID, time.Now()
 	}
-	if !n.debounced(b) || !recorded && s.refused == nil {
+	if !rl.debounced(b) || !recorded && s.refused == nil {
 		return request, false
 	}
 	s.next.ObservedRequest = request.ID
@@ -217,9 +217,9 @@ func (n *namespace) dueRequest(b *placementState, recorded bool) (revision.Reque
 }
 
 // releaseStep returns a step for the clusters that have the placement's objects under a decision.
-func (n *namespace) releaseStep(b *placementState, decision placement.Previous) release.Step {
-	step := release.Step{ReleaseStatus: b.staging.next, Policy: *b.p.Spec.Release, Now: n.config.Now()}
-	for _, c := range n.fleet {
+func (rl *releaser) releaseStep(b *placementState, decision placement.Previous) release.Step {
+	step := release.Step{ReleaseStatus: b.staging.next, Policy: *b.p.Spec.Release, Now: rl.config.Now()}
+	for _, c := range rl.fleet {
 		if _, hasShare := v1alpha1.ShareOf(decision.Shares, c.Name); hasShare || slices.Contains(decision.Left, c.Name) {
 			step.Fleet = append(step.Fleet, release.ClusterOf(c, decision.Shares))
 		}

@@ -99,7 +99,7 @@ func (s *staging) stalled() bool {
 }
 
 // describeRelease sets the conditions Released, Reconciling and Stalled, and status.blockedReleases.
-func (n *namespace) describeRelease(b *placementState, p *v1alpha1.Placement) {
+func (sw *statusWriter) describeRelease(b *placementState, p *v1alpha1.Placement) {
 	if p.Status.BlockedReleases = ""; b.staging != nil && b.staging.released.Reason == revision.ReasonReleaseBlocked {
 		p.Status.BlockedReleases = b.staging.blocked
 	}
@@ -115,9 +115,9 @@ func (n *namespace) describeRelease(b *placementState, p *v1alpha1.Placement) {
 	}
 	for _, kind := range []string{v1alpha1.ConditionReleased, v1alpha1.ConditionReconciling, v1alpha1.ConditionStalled} {
 		if status, has := wanted[kind]; has {
-			n.set(p, kind, status, b.staging.released.Reason, b.staging.released.Message)
+			sw.set(p, kind, status, b.staging.released.Reason, b.staging.released.Message)
 		} else {
-			n.unset(p, kind)
+			sw.unset(p, kind)
 		}
 	}
 }
@@ -171,22 +171,22 @@ func (t *term) recordReleaseEvents(before, p *v1alpha1.Placement) {
 
 // awaitsRelease reports whether a template's status must show the release instead of the template's copies. Unchanged
 // workloads wait too, because deployment tools cannot wait for a ConfigMap or an override.
-func (n *namespace) awaitsRelease(b *placementState, id delta.ID) bool {
+func (tm *templateMirror) awaitsRelease(b *placementState, id delta.ID) bool {
 	s := b.staging
 	if s == nil || s.next == nil || s.draft.Templates[id] == nil || s.released.Reason == reasonReleased {
 		return false
 	}
-	stable := n.catalog.Content(n.name, s.next.Revision(s.next.StableRevision))
+	stable := tm.catalog.Content(tm.name, s.next.Revision(s.next.StableRevision))
 	return mirror.IsWorkload(id.Group, id.Kind) || stable == nil || stable.Fingerprints[id] != s.fingerprints[id]
 }
 
 // unreleasedStatus returns the status of a template for which awaitsRelease is true.
-func (n *namespace) unreleasedStatus(b *placementState, id delta.ID, divided bool) map[string]any {
+func (tm *templateMirror) unreleasedStatus(b *placementState, id delta.ID, divided bool) map[string]any {
 	var failure string
 	if b.staging.stalled() {
 		failure = b.staging.released.Message
 	}
-	copies, _ := n.unappliedCopies(b, id)
+	copies, _ := tm.unappliedCopies(b, id)
 	return mirror.Unreleased(b.staging.live[id], copies, divided, failure != "",
 		cmp.Or(failure, "the latest changes have not been released to all clusters yet. See `tripodctl release status "+b.key()+"`"))
 }

@@ -27,6 +27,12 @@ import (
 	"tripod.dev/tripod/placement/render"
 )
 
+// revisionStore records the drafts of staged placements as PlacementRevisions, and selects the templates of those in use.
+type revisionStore struct {
+	*scope
+	assignment *assignment
+}
+
 var errOlderMembers = errors.New("some hub members run a version without staged releases. Upgrade them (`tripodctl hub members` shows their versions)")
 
 // sameContent reports whether a draft has no change that needs a release. stored may be nil.
@@ -36,7 +42,7 @@ func sameContent(draft, stored *catalog.Content) bool {
 }
 
 // debounced reports whether the draft has stayed unchanged for long enough. If not, it schedules another step.
-func (n *namespace) debounced(b *placementState) bool {
+func (n *scope) debounced(b *placementState) bool {
 	rest := time.Duration(b.p.Spec.Release.DebounceSeconds)*time.Second - time.Since(b.staging.changedAt)
 	if rest > 0 {
 		n.queue.AddAfter(n.name, rest)
@@ -46,23 +52,23 @@ func (n *namespace) debounced(b *placementState) bool {
 
 // recordDraft makes the draft the latest revision of the next status, and reports whether it has done so. A failure
 // to store the revision is only reported, because it must not delay scheduling.
-func (n *namespace) recordDraft(ctx context.Context, b *placementState) bool {
+func (rs *revisionStore) recordDraft(ctx context.Context, b *placementState) bool {
 	s := b.staging
 	if s.next == nil {
-		return n.recordFirst(ctx, b)
+		return rs.recordFirst(ctx, b)
 	}
-	stable := n.catalog.Content(n.name, s.next.Revision(s.next.StableRevision))
+	stable := rs.catalog.Content(rs.name, s.next.Revision(s.next.StableRevision))
 	switch {
-	case n.matchesDraft(b, s.next.LatestRevision):
+	case rs.matchesDraft(b, s.next.LatestRevision):
 		s.stored = nil
-	case !n.debounced(b):
+	case !rs.debounced(b):
 		return false
-	case n.matchesDraft(b, s.next.StableRevision):
+	case rs.matchesDraft(b, s.next.StableRevision):
 		s.next.LatestRevision = s.next.StableRevision
-	case n.storeDraft(ctx, b):
-		s.stored.Changes, s.stored.Warning = describeChanges(stable, cmp.Or(n.catalog.Content(n.name, s.stored), &s.draft))
-		s.stored.RejectedBy = n.rejectionOfDraft(b)
-		release.Record(s.next, *s.stored, n.orderedRevisions(b)...)
+	case rs.storeDraft(ctx, b):
+		s.stored.Changes, s.stored.Warning = describeChanges(stable, cmp.Or(rs.catalog.Content(rs.name, s.stored), &s.draft))
+		s.stored.RejectedBy = rs.rejectionOfDraft(b)
+		release.Record(s.next, *s.stored, rs.orderedRevisions(b)...)
 	default:
 		return false
 	}
@@ -70,9 +76,9 @@ func (n *namespace) recordDraft(ctx context.Context, b *placementState) bool {
 }
 
 // rejectionOfDraft returns the user who has rejected a stored revision with the draft's content, or an empty string.
-func (n *namespace) rejectionOfDraft(b *placementState) string {
+func (rs *revisionStore) rejectionOfDraft(b *placementState) string {
 	for _, r := range b.staging.next.Revisions {
-		if r.RejectedBy != "" && sameContent(&b.staging.draft, n.catalog.Content(n.name, &r)) {
+		if r.RejectedBy != "" && sameContent(&b.staging.draft, rs.catalog.Content(rs.name, &r)) {
 			return r.RejectedBy
 		}
 	}
@@ -80,17 +86,17 @@ func (n *namespace) rejectionOfDraft(b *placementState) string {
 }
 
 // recordFirst stages a running placement immediately. A new placement first waits for all of its templates.
-func (n *namespace) recordFirst(ctx context.Context, b *placementState) bool {
+func (rs *revisionStore) recordFirst(ctx context.Context, b *placementState) bool {
 	s := b.staging
-	if s.refused = nil; !n.config.CanStage() {
+	if s.refused = nil; !rs.config.CanStage() {
 		s.refused = errOlderMembers
-		n.queue.AddAfter(n.name, pollInterval)
+		rs.queue.AddAfter(rs.name, pollInterval)
 		return false
 	}
 	if b.p.Status.Templates > 0 && meta.FindStatusCondition(b.p.Status.Conditions, v1alpha1.ConditionReleased) == nil {
 		s.changedAt = time.Time{}
 	}
-	if len(s.draft.Templates) == 0 && !s.requiresApprovals() || !n.debounced(b) || !n.storeDraft(ctx, b) {
+	if len(s.draft.Templates) == 0 && !s.requiresApprovals() || !rs.debounced(b) || !rs.storeDraft(ctx, b) {
 		return false
 	}
 	s.next = release.First(*s.stored)
@@ -100,12 +106,12 @@ func (n *namespace) recordFirst(ctx context.Context, b *placementState) bool {
 }
 
 // storeDraft creates the draft's Secret once, and reports whether the catalog has it. The Secret's event causes another step.
-func (n *namespace) storeDraft(ctx context.Context, b *placementState) bool {
+func (rs *revisionStore) storeDraft(ctx context.Context, b *placementState) bool {
 	s := b.staging
 	if s.stored != nil || errors.Is(s.refused, revision.ErrTooLarge) {
-		return n.catalog.Content(n.name, s.stored) != nil
+		return rs.catalog.Content(rs.name, s.stored) != nil
 	}
-	content := revision.Content{Overrides: s.draft.Overrides, ConfigRevisions: n.configRevisions(b)}
+	content := revision.Content{Overrides: s.draft.Overrides, ConfigRevisions: rs.configRevisions(b)}
 	for _, template := range s.draft.Templates {
 		content.Templates = append(content.Templates, render.Storable(template))
 	}
@@ -113,25 +119,25 @@ func (n *namespace) storeDraft(ctx context.Context, b *placementState) bool {
 	if secret, s.refused = revision.Encode(b.p, content); s.refused != nil {
 		return false
 	}
-	if err := n.client.Create(ctx, secret); err != nil {
+	if err := rs.client.Create(ctx, secret); err != nil {
 		// The name is random, and would change the status with every attempt.
 		s.refused = fmt.Errorf("the hub cannot create the revision's Secret: %s", strings.ReplaceAll(err.Error(), secret.Name, revision.SecretName("*")))
-		n.failed = true
+		rs.failed = true
 		return false
 	}
-	s.stored = &v1alpha1.PlacementRevision{Digest: revision.Digest(secret), CreatedAt: metav1.NewTime(n.config.Now()).Rfc3339Copy()}
+	s.stored = &v1alpha1.PlacementRevision{Digest: revision.Digest(secret), CreatedAt: metav1.NewTime(rs.config.Now()).Rfc3339Copy()}
 	return false
 }
 
 // configRevisions returns the draft's revision.Content.ConfigRevisions. A workload inherits its entry from the stable
 // revision, unless the placement has spec.release.pods and the workload's configuration changes in some cluster.
-func (n *namespace) configRevisions(b *placementState) map[string]int64 {
+func (rs *revisionStore) configRevisions(b *placementState) map[string]int64 {
 	s, numbers := b.staging, map[string]int64{}
 	if s.next == nil {
 		return nil
 	}
 	for id := range s.draft.Templates {
-		if stable := n.catalog.ContentFor(s.next, s.next.StableRevision, id); stable != nil && stable.ConfigRevision(id) != 0 {
+		if stable := rs.catalog.ContentFor(s.next, s.next.StableRevision, id); stable != nil && stable.ConfigRevision(id) != 0 {
 			numbers[catalog.ExclusionKey(id)] = stable.ConfigRevision(id)
 		}
 	}
@@ -139,7 +145,7 @@ func (n *namespace) configRevisions(b *placementState) map[string]int64 {
 		return numbers
 	}
 	for _, c := range s.next.Clusters {
-		if stable, err := staged.Load(n.catalog, b.p, n.cluster(c.Cluster), s.next.StableRevision); err == nil { // stage has checked that it is loaded
+		if stable, err := staged.Load(rs.catalog, b.p, rs.cluster(c.Cluster), s.next.StableRevision); err == nil { // stage has checked that it is loaded
 			change := staged.Change{From: stable, To: stable.WithContent(&s.draft)}
 			for _, id := range change.Reconfigured() {
 				numbers[catalog.ExclusionKey(id)] = release.NextNumber(s.next)
@@ -183,7 +189,7 @@ func describeChanges(before, after *catalog.Content) (summary, warning string) {
 
 // pruneRevisions deletes the placement's revisions that its committed status does not list. A revision that is newer
 // than that status may belong to the next leader.
-func (n *namespace) pruneRevisions(ctx context.Context, b *placementState) error {
+func (rs *revisionStore) pruneRevisions(ctx context.Context, b *placementState) error {
 	keep := sets.New[string]()
 	if status := b.p.Status.Release; status != nil {
 		for _, r := range status.Revisions {
@@ -193,12 +199,12 @@ func (n *namespace) pruneRevisions(ctx context.Context, b *placementState) error
 	if b.staging != nil && b.staging.stored != nil {
 		keep.Insert(revision.SecretName(b.staging.stored.Digest))
 	}
-	for _, stored := range n.catalog.RevisionsIn(n.name) {
+	for _, stored := range rs.catalog.RevisionsIn(rs.name) {
 		if stored.Labels[v1alpha1.LabelHistory] != string(b.p.UID) || keep.Has(stored.Name) || catalog.Revision(stored) > catalog.Revision(b.p) {
 			continue
 		}
-		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: n.name, Name: stored.Name}}
-		if err := n.client.Delete(ctx, secret); client.IgnoreNotFound(err) != nil {
+		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: rs.name, Name: stored.Name}}
+		if err := rs.client.Delete(ctx, secret); client.IgnoreNotFound(err) != nil {
 			return fmt.Errorf("cannot delete an old revision of placement %s: %w", b.key(), err)
 		}
 	}

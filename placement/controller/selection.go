@@ -18,6 +18,15 @@ import (
 	"tripod.dev/tripod/proto/agent/delta"
 )
 
+// assignment knows a namespace's placements, and which of them owns each template.
+type assignment struct {
+	*scope
+	// placements are sorted by age.
+	placements []*placementState
+	// unassigned are the templates that may belong to another placement now.
+	unassigned sets.Set[delta.ID]
+}
+
 // These are the reasons of the condition Scheduled, in addition to those of placement.Decision.
 const (
 	reasonKindUnknown      placement.Reason = "KindUnknown"
@@ -58,26 +67,26 @@ func newSelection() selection {
 }
 
 // reselect reassigns every template that a placement had, or may have now.
-func (n *namespace) reselect(b *placementState) {
-	b.reselect, b.undecided, b.counters, b.blocker = false, true, nil, n.blockerOf(b)
-	if b.blocker != nil && n.canReleaseWhileBlocked(b) {
+func (as *assignment) reselect(b *placementState) {
+	b.reselect, b.undecided, b.counters, b.blocker = false, true, nil, as.blockerOf(b)
+	if b.blocker != nil && as.canReleaseWhileBlocked(b) {
 		b.blocker.allowsStoredRevisions = true
-		maps.Copy(n.unassigned, sets.KeySet(b.placed.entries))
+		maps.Copy(as.unassigned, sets.KeySet(b.placed.entries))
 	}
-	maps.Copy(n.unassigned, sets.KeySet(b.templates()))
-	maps.Copy(n.unassigned, sets.KeySet(b.conflicts))
+	maps.Copy(as.unassigned, sets.KeySet(b.templates()))
+	maps.Copy(as.unassigned, sets.KeySet(b.conflicts))
 	if b.placed != nil {
 		maps.Copy(b.changed, sets.KeySet(b.placed.entries))
 	}
 	for _, s := range b.p.Spec.Resources {
-		ref := n.catalog.Named(b.p, s)
-		n.subscribeClusterScoped(catalog.IDOf(ref))
-		if n.unassigned.Insert(catalog.IDOf(ref)); s.LabelSelector == nil {
+		ref := as.catalog.Named(b.p, s)
+		as.subscribeClusterScoped(catalog.IDOf(ref))
+		if as.unassigned.Insert(catalog.IDOf(ref)); s.LabelSelector == nil {
 			continue
 		}
-		for _, template := range n.catalog.Templates(ref.GroupVersionKind(), ref.Namespace) {
+		for _, template := range as.catalog.Templates(ref.GroupVersionKind(), ref.Namespace) {
 			if matches(b.p, template) {
-				n.unassigned.Insert(catalog.IDOf(placement.ReferenceOf(template)))
+				as.unassigned.Insert(catalog.IDOf(placement.ReferenceOf(template)))
 			}
 		}
 	}
@@ -96,9 +105,9 @@ func (b *placementState) kinds() (kinds []schema.GroupVersionKind) {
 
 // blockerOf mainly finds a kind that is not served or not loaded yet. A missing answer must not be taken
 // for missing templates.
-func (n *namespace) blockerOf(b *placementState) *blocker {
+func (as *assignment) blockerOf(b *placementState) *blocker {
 	for i, gvk := range b.kinds() {
-		switch state := n.catalog.Kind(gvk); {
+		switch state := as.catalog.Kind(gvk); {
 		case state == catalog.KindPending:
 			return &blocker{}
 		case b.deleting():
@@ -111,11 +120,11 @@ func (n *namespace) blockerOf(b *placementState) *blocker {
 				"placement %s selects the kind %s %s, which the hub does not serve. Install its CRD in the hub or correct spec.resources. "+
 					"Existing workloads are not changed",
 				b.key(), gvk.GroupVersion(), gvk.Kind)}
-		case i < len(b.p.Spec.Resources) && n.catalog.ClusterWide(gvk) && !b.p.MayPlaceClusterWide(gvk.GroupKind()) && !b.p.PlacesLabelledRights(gvk.GroupKind()):
+		case i < len(b.p.Spec.Resources) && as.catalog.ClusterWide(gvk) && !b.p.MayPlaceClusterWide(gvk.GroupKind()) && !b.p.PlacesLabelledRights(gvk.GroupKind()):
 			return &blocker{reason: reasonKindNotPlaceable,
 				message: fmt.Sprintf("placement %s selects the kind %s, which is cluster-scoped and needs extra authorization. "+
 					"A user with the RBAC verb \"place\" on that kind can allow this with `kubectl -n %s annotate placement %s %s=ask --overwrite`",
-					b.key(), gvk.Kind, n.name, b.p.Name, v1alpha1.AnnotationClusterWide)}
+					b.key(), gvk.Kind, as.name, b.p.Name, v1alpha1.AnnotationClusterWide)}
 		}
 	}
 	for _, s := range b.p.Spec.Resources {
@@ -128,16 +137,16 @@ func (n *namespace) blockerOf(b *placementState) *blocker {
 }
 
 // assign gives a template to the oldest placement that selects it.
-func (n *namespace) assign(id delta.ID, lastRetention map[types.UID]v1alpha1.Retention) {
+func (as *assignment) assign(id delta.ID, lastRetention map[types.UID]v1alpha1.Retention) {
 	owner := ""
-	for _, b := range n.placements {
-		template, conflict := n.templateOf(b, id), ""
+	for _, b := range as.placements {
+		template, conflict := as.templateOf(b, id), ""
 		switch {
 		case template != nil && owner != "":
 			template, conflict = nil, owner
 		case template != nil:
 			owner = b.p.Name
-			n.observe(catalog.Revision(template))
+			as.observe(catalog.Revision(template))
 		}
 		if b.conflicts[id] != conflict {
 			if b.conflicts[id], b.undescribed = conflict, true; conflict == "" {
@@ -163,17 +172,17 @@ func (n *namespace) assign(id delta.ID, lastRetention map[types.UID]v1alpha1.Ret
 }
 
 // templateOf returns the template in the version that a placement selects, or nil.
-func (n *namespace) templateOf(b *placementState, id delta.ID) *unstructured.Unstructured {
+func (as *assignment) templateOf(b *placementState, id delta.ID) *unstructured.Unstructured {
 	for _, s := range b.p.Spec.Resources {
 		ref := v1alpha1.TemplateReference{APIVersion: s.APIVersion, Kind: s.Kind, Namespace: id.Namespace, Name: id.Name}
 		if s.LabelSelector == nil && s.Name != id.Name || catalog.IDOf(ref) != id {
 			continue
 		}
-		if template := n.catalog.Template(ref); matches(b.p, template) {
+		if template := as.catalog.Template(ref); matches(b.p, template) {
 			return template
 		}
 	}
-	return n.retainedTemplate(b, id)
+	return as.retainedTemplate(b, id)
 }
 
 func matches(p *v1alpha1.Placement, template *unstructured.Unstructured) bool {

@@ -63,12 +63,12 @@ type staging struct {
 }
 
 // switchStaging rebuilds the selection when a placement becomes staged or unstaged.
-func (n *namespace) switchStaging(b *placementState) {
+func (as *assignment) switchStaging(b *placementState) {
 	wanted := b.p.Spec.Release != nil && !b.deleting()
 	if wanted == (b.staging != nil) {
 		return
 	}
-	maps.Copy(n.unassigned, sets.KeySet(b.templates()))
+	maps.Copy(as.unassigned, sets.KeySet(b.templates()))
 	if b.staging, b.selection, b.reselect = nil, newSelection(), true; wanted {
 		b.staging = &staging{live: map[delta.ID]*unstructured.Unstructured{}, fingerprints: map[delta.ID]string{}}
 	}
@@ -101,17 +101,17 @@ func (b *placementState) setLive(id delta.ID, template *unstructured.Unstructure
 }
 
 // currentDraft returns the live templates whose changes need a release.
-func (n *namespace) currentDraft(ctx context.Context, b *placementState) (catalog.Content, error) {
+func (rs *revisionStore) currentDraft(ctx context.Context, b *placementState) (catalog.Content, error) {
 	var datasets v1alpha1.DatasetList
-	if err := n.client.List(ctx, &datasets, client.InNamespace(n.name)); err == nil {
+	if err := rs.client.List(ctx, &datasets, client.InNamespace(rs.name)); err == nil {
 		b.staging.datasets = &datasets
-	} else if n.failed = true; b.staging.datasets == nil {
+	} else if rs.failed = true; b.staging.datasets == nil {
 		return catalog.Content{}, fmt.Errorf("cannot list the datasets for the release of placement %s: %w", b.key(), err)
 	}
 	draft := catalog.Content{Templates: maps.Clone(b.staging.live), Fingerprints: maps.Clone(b.staging.fingerprints), Overrides: b.p.Spec.Overrides}
 	draft.OverridesDigest = render.OverridesDigest(draft.Overrides)
 	for id := range b.staging.live {
-		if n.isExempt(b, id) {
+		if rs.isExempt(b, id) {
 			delete(draft.Templates, id)
 			delete(draft.Fingerprints, id)
 		}
@@ -120,9 +120,9 @@ func (n *namespace) currentDraft(ctx context.Context, b *placementState) (catalo
 }
 
 // selectReleased rebuilds the selection from the revisions in use, and from the live templates that are not staged.
-func (n *namespace) selectReleased(b *placementState) error {
-	s, previous, unstaged := b.staging, b.selection, n.updateExclusions(b)
-	inUse, err := n.revisionsInUse(b, s.next)
+func (rs *revisionStore) selectReleased(b *placementState) error {
+	s, previous, unstaged := b.staging, b.selection, rs.updateExclusions(b)
+	inUse, err := rs.revisionsInUse(b, s.next)
 	if err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (n *namespace) selectReleased(b *placementState) error {
 	// A new placement takes over all objects in one decision, so that it inherits their replica shares.
 	placedOnly := b.blocker != nil || s.next == nil && len(s.inherited) > 0
 	for id, template := range s.live {
-		if _, placed := b.placed.get(id); !placed && (placedOnly || s.inherited.Has(id)) || b.needsApproval(id) && !n.isExempt(b, id) {
+		if _, placed := b.placed.get(id); !placed && (placedOnly || s.inherited.Has(id)) || b.needsApproval(id) && !rs.isExempt(b, id) {
 			continue
 		}
 		if s.draft.Templates[id] == nil || unstaged.Has(id) {
@@ -141,33 +141,33 @@ func (n *namespace) selectReleased(b *placementState) error {
 	numbers := s.next.RevisionsInUse()
 	s.inUse = nil
 	for _, number := range numbers {
-		s.inUse = append(s.inUse, n.catalog.Content(n.name, s.next.Revision(number)))
+		s.inUse = append(s.inUse, rs.catalog.Content(rs.name, s.next.Revision(number)))
 	}
 	for _, content := range slices.Backward(inUse) {
 		for id, template := range content.Templates {
 			supplies := func(number int64) bool {
-				return n.catalog.ContentFor(s.next, number, id) == content && !n.hookHasRun(b, number, id, template)
+				return rs.catalog.ContentFor(s.next, number, id) == content && !rs.hookHasRun(b, number, id, template)
 			}
-			if slices.ContainsFunc(numbers, supplies) && !n.handedOver(b, id) {
+			if slices.ContainsFunc(numbers, supplies) && !rs.assignment.handedOver(b, id) {
 				b.selectStaged(id, template)
 			}
 		}
 	}
-	n.selectRetained(b)
+	rs.selectRetained(b)
 	maps.Copy(b.unmirrored, sets.KeySet(s.live))
 	return nil
 }
 
 // selectRetained selects the objects that only retained revisions contain.
-func (n *namespace) selectRetained(b *placementState) {
+func (rs *revisionStore) selectRetained(b *placementState) {
 	status := b.staging.next
 	for i := 0; status != nil && i < len(status.Retained); i++ {
 		cluster := status.Retained[i].Cluster
 		for id := range b.placed.entries {
-			if b.selected[id] != nil || n.catalog.RetainedBy(status, cluster, id) == nil || n.handedOver(b, id) {
+			if b.selected[id] != nil || rs.catalog.RetainedBy(status, cluster, id) == nil || rs.assignment.handedOver(b, id) {
 				continue
 			}
-			if content := n.catalog.AssignedContent(status, cluster, id); content != nil {
+			if content := rs.catalog.AssignedContent(status, cluster, id); content != nil {
 				b.selectStaged(id, content.Templates[id])
 			}
 		}
@@ -176,12 +176,12 @@ func (n *namespace) selectRetained(b *placementState) {
 
 // hookHasRun is true for a hook's Job that a revision must not start again. A Job of the stable revision stays in the
 // clusters only while every revision in use contains it, because a rollback would otherwise re-create it.
-func (n *namespace) hookHasRun(b *placementState, number int64, id delta.ID, template *unstructured.Unstructured) bool {
+func (rs *revisionStore) hookHasRun(b *placementState, number int64, id delta.ID, template *unstructured.Unstructured) bool {
 	status := b.staging.next
 	entry, _ := b.placed.get(id)
 	return number <= status.StableRevision && catalog.IsHookJob(template) &&
 		(entry.UID != template.GetUID() || slices.ContainsFunc(status.RevisionsInUse(), func(other int64) bool {
-			content := n.catalog.ContentFor(status, other, id)
+			content := rs.catalog.ContentFor(status, other, id)
 			return content == nil || content.Templates[id] == nil || content.Templates[id].GetUID() != entry.UID
 		}))
 }
@@ -229,8 +229,8 @@ func (s *staging) keepingData(object v1alpha1.TemplateReference) placement.Fate 
 
 // stagedVersion never falls, and never exceeds the resource version of the template or of a later one with its name.
 // Agents therefore accept a rollback, and accept the live template when staging ends.
-func (n *namespace) stagedVersion(had v1alpha1.PlacedTemplate, ref v1alpha1.TemplateReference, revision int64) int64 {
-	if template := n.catalog.Template(ref); template != nil {
+func (rs *revisionStore) stagedVersion(had v1alpha1.PlacedTemplate, ref v1alpha1.TemplateReference, revision int64) int64 {
+	if template := rs.catalog.Template(ref); template != nil {
 		return max(had.StagedVersion, catalog.Revision(template))
 	}
 	if had.StagedVersion != 0 {
@@ -249,7 +249,7 @@ func (b *placementState) withNextRelease() *v1alpha1.Placement {
 }
 
 // omittedByRelease returns the objects that stay placed, with the clusters whose next revision does not contain them.
-func (n *namespace) omittedByRelease(b *placementState, holders []string) (deletions []placement.Burial) {
+func (pr *pruner) omittedByRelease(b *placementState, holders []string) (deletions []placement.Burial) {
 	if b.staging == nil {
 		return nil
 	}
@@ -258,7 +258,7 @@ func (n *namespace) omittedByRelease(b *placementState, holders []string) (delet
 		entry, placed := b.placed.get(id)
 		staged := v1alpha1.PlacedTemplate{TemplateReference: entry.TemplateReference, UID: b.selected[id].GetUID(), StagedVersion: 1}
 		clusters := slices.DeleteFunc(slices.Clone(holders), func(cluster string) bool {
-			return n.catalog.Omits(b.p, entry, cluster) || !n.catalog.Omits(next, staged, cluster)
+			return pr.catalog.Omits(b.p, entry, cluster) || !pr.catalog.Omits(next, staged, cluster)
 		})
 		if placed && len(clusters) > 0 {
 			deletions = append(deletions,

@@ -75,7 +75,7 @@ func (b *placementState) setPlacement(p *v1alpha1.Placement) {
 
 // load loads the committed templates if necessary, and adds the finalizer.
 func (n *namespace) load(ctx context.Context, b *placementState) error {
-	n.switchStaging(b)
+	n.assignment.switchStaging(b)
 	// A successful write of the finalizer proves that nothing was decided, which saves the reads.
 	fresh := len(b.p.Finalizers) == 0 && b.p.Status.Revision == 0
 	if !b.deleting() && !controllerutil.ContainsFinalizer(b.p, v1alpha1.FinalizerPlaced) {
@@ -109,12 +109,12 @@ func (n *namespace) load(ctx context.Context, b *placementState) error {
 
 // patchFinalizers fails with a conflict as an update would, but leaves the spec as its author wrote it.
 // An update would drop explicit zero values, which GitOps tools then report as drift.
-func (n *namespace) patchFinalizers(ctx context.Context, before, after *v1alpha1.Placement) error {
+func (n *scope) patchFinalizers(ctx context.Context, before, after *v1alpha1.Placement) error {
 	return n.client.Patch(ctx, after, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
 }
 
 // confirmPlacement checks against the store that the cached placement is current.
-func (n *namespace) confirmPlacement(ctx context.Context, b *placementState) error {
+func (n *scope) confirmPlacement(ctx context.Context, b *placementState) error {
 	live := &v1alpha1.Placement{}
 	if err := n.client.Get(ctx, client.ObjectKeyFromObject(b.p), live); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("cannot read placement %s: %w", b.key(), err)
@@ -141,13 +141,13 @@ func (n *namespace) release(ctx context.Context, b *placementState) error {
 // discard cleans up after a deleted placement. It has work only if a user removed the finalizer, in which
 // case the objects stay in the clusters.
 func (n *namespace) discard(ctx context.Context, b *placementState) error {
-	maps.Copy(n.unassigned, sets.KeySet(b.templates()))
+	maps.Copy(n.assignment.unassigned, sets.KeySet(b.templates()))
 	if err := n.raiseFloors(ctx, &b.p.Status, nil); err != nil || b.placed == nil {
 		return err
 	}
 	for id := range b.placed.entries {
 		b.placed.remove(id)
-		n.staleTombstones.Insert(id)
+		n.pruner.staleTombstones.Insert(id)
 	}
 	return n.writeSlices(ctx, b.p.DeepCopy(), b.placed)
 }

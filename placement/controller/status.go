@@ -17,6 +17,12 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
+// statusWriter describes placements in their status. It owns placementState.counters.
+type statusWriter struct {
+	*scope
+	assignment *assignment
+}
+
 // maxFailures limits the failures that a status lists for one cluster.
 const maxFailures = 8
 
@@ -43,34 +49,34 @@ func (c *Controller) unset(p *v1alpha1.Placement, kind string) {
 }
 
 // writeStatus adds the clusters' outcomes to p's status, and commits it if it has changed.
-func (n *namespace) writeStatus(ctx context.Context, b *placementState, p *v1alpha1.Placement) error {
+func (sw *statusWriter) writeStatus(ctx context.Context, b *placementState, p *v1alpha1.Placement) error {
 	p.Status.ObservedGeneration = p.Generation
 	if b.blocker != nil {
-		n.setScheduled(p, b.blocker.reason, b.blocker.message)
-		n.describeRelease(b, p)
+		sw.setScheduled(p, b.blocker.reason, b.blocker.message)
+		sw.describeRelease(b, p)
 	}
-	n.count(b, p)
-	n.describeConflicts(b, p)
-	n.describeTaken(b, p)
-	n.describeLeft(b, p)
-	n.describeNotices(b, p)
-	n.describeAutoscalers(b, p)
+	sw.count(b, p)
+	sw.describeConflicts(b, p)
+	sw.describeTaken(b, p)
+	sw.describeLeft(b, p)
+	sw.describeNotices(b, p)
+	sw.describeAutoscalers(b, p)
 	var names []string
 	var clusters []v1alpha1.PlacementClusterStatus
 	for _, share := range p.Status.Decisions {
 		names = append(names, share.Cluster)
-		clusters = append(clusters, n.clusterStatus(p, share.Cluster, b.counters[share.Cluster]))
+		clusters = append(clusters, sw.clusterStatus(p, share.Cluster, b.counters[share.Cluster]))
 	}
 	p.Status.Clusters, p.Status.ClusterNames = clusters, strings.Join(names, ",")
-	n.summarize(p, int32(len(b.placed.entries)))
-	n.describeAvailability(b, p)
+	sw.summarize(p, int32(len(b.placed.entries)))
+	sw.describeAvailability(b, p)
 	if !equality.Semantic.DeepEqual(&b.p.Status, &p.Status) {
-		if err := n.config.WriteStatus(ctx, p); err != nil {
+		if err := sw.config.WriteStatus(ctx, p); err != nil {
 			return fmt.Errorf("cannot write the status of placement %s: %w", b.key(), err)
 		}
-		n.observe(catalog.Revision(p))
-		n.recordChangeEvents(b, p)
-		b.p, n.wrote = p, true
+		sw.observe(catalog.Revision(p))
+		sw.recordChangeEvents(b, p)
+		b.p, sw.wrote = p, true
 	}
 	b.undescribed = false
 	return nil

@@ -92,18 +92,11 @@ func (t *term) reconcile(ctx context.Context, name string) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(n.placements)+len(n.tombstones) == 0 && n.pending == nil {
+	if len(n.assignment.placements)+len(n.pruner.tombstones) == 0 && n.pending == nil {
 		delete(t.namespaces, name)
 		t.clusterScoped.Delete(name)
 	}
 	return n.retry()
-}
-
-func (n *namespace) retry() error {
-	if n.failed {
-		return workloop.ErrRetry
-	}
-	return nil
 }
 
 // take returns a namespace, or nil if it has nothing placed, and its events, which are nil while it

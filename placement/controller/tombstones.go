@@ -16,49 +16,60 @@ import (
 	"tripod.dev/tripod/proto/agent/delta"
 )
 
+// pruner owns a namespace's tombstones, from the removal of an object until every cluster has deleted it.
+type pruner struct {
+	*scope
+	assignment *assignment
+	status     *statusWriter
+	// tombstones holds the tombstones of the namespace's objects, by object and NAMESPACE/NAME.
+	tombstones map[delta.ID]map[string]*v1alpha1.Tombstone
+	// staleTombstones are the objects whose tombstones may be ready for deletion.
+	staleTombstones sets.Set[delta.ID]
+}
+
 // pollInterval is how often a namespace checks what none of its own events reports: whether older members still
 // run, and what other namespaces have decided.
 const pollInterval = 5 * time.Second
 
 func keyOf(t *v1alpha1.Tombstone) string { return t.Namespace + "/" + t.Name }
 
-func (n *namespace) remember(t *v1alpha1.Tombstone) {
+func (pr *pruner) remember(t *v1alpha1.Tombstone) {
 	id := catalog.IDOf(t.Spec.Object)
-	if n.tombstones[id] == nil {
-		n.tombstones[id] = map[string]*v1alpha1.Tombstone{}
+	if pr.tombstones[id] == nil {
+		pr.tombstones[id] = map[string]*v1alpha1.Tombstone{}
 	}
-	n.tombstones[id][keyOf(t)] = t
-	n.staleTombstones.Insert(id)
-	n.subscribeClusterScoped(id)
-	n.observe(catalog.Revision(t))
+	pr.tombstones[id][keyOf(t)] = t
+	pr.staleTombstones.Insert(id)
+	pr.subscribeClusterScoped(id)
+	pr.observe(catalog.Revision(t))
 }
 
-func (n *namespace) forget(t *v1alpha1.Tombstone) {
+func (pr *pruner) forget(t *v1alpha1.Tombstone) {
 	id := catalog.IDOf(t.Spec.Object)
-	if delete(n.tombstones[id], keyOf(t)); len(n.tombstones[id]) == 0 {
-		delete(n.tombstones, id)
+	if delete(pr.tombstones[id], keyOf(t)); len(pr.tombstones[id]) == 0 {
+		delete(pr.tombstones, id)
 	}
 }
 
 // applyTombstoneEvents applies the tombstones' events. A tombstone may name a wanted object, if its leader
 // died before the decision and the cause has gone since.
-func (n *namespace) applyTombstoneEvents(events *pendingEvents) {
+func (pr *pruner) applyTombstoneEvents(events *pendingEvents) {
 	for _, e := range events.tombstones {
 		t, _ := e.Object.(*v1alpha1.Tombstone)
-		if e.Deleted || n.catalog.Tombstone(keyOf(t)) == nil {
-			n.forget(t)
+		if e.Deleted || pr.catalog.Tombstone(keyOf(t)) == nil {
+			pr.forget(t)
 			continue
 		}
-		n.remember(t)
-		for _, b := range n.placements {
+		pr.remember(t)
+		for _, b := range pr.assignment.placements {
 			if id := catalog.IDOf(t.Spec.Object); b.selected[id] != nil {
 				b.touch(id)
 			}
 		}
 	}
-	maps.Copy(n.staleTombstones, sets.KeySet(events.reported))
+	maps.Copy(pr.staleTombstones, sets.KeySet(events.reported))
 	if events.clusters {
-		maps.Copy(n.staleTombstones, sets.KeySet(n.tombstones))
+		maps.Copy(pr.staleTombstones, sets.KeySet(pr.tombstones))
 	}
 }
 
@@ -74,60 +85,60 @@ type progress struct {
 
 // reconcileTombstones records which tombstones the clusters have executed, and deletes those that no cluster
 // needs any more.
-func (n *namespace) reconcileTombstones(ctx context.Context) error {
-	if slices.ContainsFunc(n.placements, func(b *placementState) bool { return b.placed == nil }) {
+func (pr *pruner) reconcileTombstones(ctx context.Context) error {
+	if slices.ContainsFunc(pr.assignment.placements, func(b *placementState) bool { return b.placed == nil }) {
 		return nil // the step is repeated
 	}
 	var all []progress
-	left, older := map[string][]v1alpha1.LeftObject{}, n.config.OlderMembers()
-	for id := range n.staleTombstones {
-		for _, t := range n.tombstones[id] {
-			if namespaceOf(t) != n.name {
+	left, older := map[string][]v1alpha1.LeftObject{}, pr.config.OlderMembers()
+	for id := range pr.staleTombstones {
+		for _, t := range pr.tombstones[id] {
+			if namespaceOf(t) != pr.name {
 				continue
 			}
-			p := n.progressOf(t, older)
+			p := pr.progressOf(t, older)
 			all, left[t.Spec.Placement] = append(all, p), append(left[t.Spec.Placement], p.left...)
 		}
 	}
 	for key, objects := range left {
-		if err := n.recordLeftBehind(ctx, key, objects); err != nil {
+		if err := pr.status.recordLeftBehind(ctx, key, objects); err != nil {
 			return err
 		}
 	}
-	if err := inParallel(ctx, all, n.advance); err != nil {
+	if err := inParallel(ctx, all, pr.advance); err != nil {
 		return err
 	}
 	for _, p := range all {
 		if !p.open {
-			n.forget(p.Tombstone)
-			n.wrote = true
+			pr.forget(p.Tombstone)
+			pr.wrote = true
 		}
 	}
-	if maps.DeleteFunc(n.staleTombstones,
-		func(id delta.ID, _ sets.Empty) bool { return n.tombstones[id] == nil || !older && id.Namespace != "" }); len(n.staleTombstones) > 0 {
+	if maps.DeleteFunc(pr.staleTombstones,
+		func(id delta.ID, _ sets.Empty) bool { return pr.tombstones[id] == nil || !older && id.Namespace != "" }); len(pr.staleTombstones) > 0 {
 		return retryAfter{pollInterval}
 	}
-	n.staleTombstones = sets.New[delta.ID]()
+	pr.staleTombstones = sets.New[delta.ID]()
 	return nil
 }
 
 // progressOf does not wait for a cluster that has left the fleet, or that gets the object from a newer
 // decision. A tombstone stays open while an older decision names its object, and while an older member may
 // still send its last rendering.
-func (n *namespace) progressOf(t *v1alpha1.Tombstone, olderMembers bool) progress {
+func (pr *pruner) progressOf(t *v1alpha1.Tombstone, olderMembers bool) progress {
 	p, id := progress{Tombstone: t}, catalog.IDOf(t.Spec.Object)
 	for _, cluster := range t.Spec.Clusters {
-		decided := n.placedAt(id, cluster)
-		if decided > t.Spec.Revision || n.catalog.Cluster(cluster) == nil {
+		decided := pr.assignment.placedAt(id, cluster)
+		if decided > t.Spec.Revision || pr.catalog.Cluster(cluster) == nil {
 			continue
 		}
-		switch stayed := n.reports.of(cluster, id).GetLeft(); {
+		switch stayed := pr.reports.of(cluster, id).GetLeft(); {
 		case slices.Contains(t.Status.Acknowledged, cluster):
 		case placement.Spared(t):
 			p.left = append(p.left, v1alpha1.LeftObject{Cluster: cluster, Object: t.Spec.Object, Reason: "holds data"})
 		case stayed.GetTombstone() == keyOf(t) && stayed.GetThere():
 			p.left = append(p.left, v1alpha1.LeftObject{Cluster: cluster, Object: t.Spec.Object, Reason: stayed.GetReason()})
-		case !n.reports.deleted(cluster, id, keyOf(t)):
+		case !pr.reports.deleted(cluster, id, keyOf(t)):
 			p.open = true
 			continue
 		}
@@ -137,15 +148,15 @@ func (n *namespace) progressOf(t *v1alpha1.Tombstone, olderMembers bool) progres
 }
 
 // placedAt returns the revision of the newest committed decision that places an object in a cluster, or 0.
-func (n *namespace) placedAt(id delta.ID, cluster string) (revision int64) {
-	for _, b := range n.placements {
+func (as *assignment) placedAt(id delta.ID, cluster string) (revision int64) {
+	for _, b := range as.placements {
 		if entry, placed := b.placed.get(id); placed {
-			if _, has := v1alpha1.ShareOf(b.p.Status.Decisions, cluster); has && !n.catalog.Omits(b.p, entry, cluster) {
+			if _, has := v1alpha1.ShareOf(b.p.Status.Decisions, cluster); has && !as.catalog.Omits(b.p, entry, cluster) {
 				revision = max(revision, min(b.p.Status.RevisionOf(entry, cluster), b.p.Status.Revision))
 			}
 		}
 	}
-	for _, e := range n.otherDecisions(id, cluster) {
+	for _, e := range as.otherDecisions(id, cluster) {
 		revision = max(revision, e.Placement.Status.RevisionOf(e.PlacedTemplate, cluster))
 	}
 	return revision

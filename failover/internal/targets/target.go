@@ -50,6 +50,8 @@ type Candidate struct {
 	partial bool
 	// stated is true if the statement of a region loss bounds the data loss.
 	stated bool
+	// underMaintenance is true if the cluster is being drained, or is drained.
+	underMaintenance bool
 }
 
 // Choose returns the best target for datasets that move together, or why there is none. A target in the
@@ -85,19 +87,13 @@ func ChooseBetween(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 		return Candidate{}, fmt.Sprintf("no target cluster can take over (%s). Repair one of the standbys, or add a replica to the dataset's spec.members",
 			strings.TrimSuffix(why, "; "))
 	}
-	slices.SortStableFunc(found, func(a, b Candidate) int {
-		return cmp.Or(snapshot.TrueFirst(a.differs == "", b.differs == ""), snapshot.TrueFirst(a.Sync, b.Sync), snapshot.TrueFirst(a.inSet, b.inSet),
-			snapshot.TrueFirst(!a.partial, !b.partial),
-			snapshot.TrueFirst(!s.UnderMaintenance(a.Cluster), !s.UnderMaintenance(b.Cluster)), snapshot.TrueFirst(a.SameRegion, b.SameRegion),
-			snapshot.TrueFirst(a.Held == "", b.Held == ""),
-			cmp.Compare(a.Loss.Bytes, b.Loss.Bytes), cmp.Compare(a.missingRevisions, b.missingRevisions))
-	})
+	slices.SortStableFunc(found, compareCandidates)
 	return found[0], ""
 }
 
 // Evaluate evaluates one cluster as the target of all datasets, or says why it cannot be one.
 func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset, name string) (Candidate, string) {
-	c := Candidate{Target: Target{Cluster: name}, Sync: true, SameRegion: true, inSet: true}
+	c := Candidate{Target: Target{Cluster: name}, Sync: true, SameRegion: true, inSet: true, underMaintenance: s.UnderMaintenance(name)}
 	to, ok := s.Fleet.Cluster(name)
 	if !ok {
 		return c, fmt.Sprintf("cluster %s is not among the hub's accepted clusters (see kubectl get clusters)", name)
@@ -106,28 +102,11 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 		return c, fmt.Sprintf("cluster %s is %s", name, snapshot.DescribeClass(class))
 	}
 	for _, d := range datasets {
-		if snapshot.Member(d, name) == nil {
-			return c, fmt.Sprintf("cluster %s has no replica of dataset %s", name, snapshot.Key(d))
-		}
-		if d.Status.Primary == name {
-			return c, fmt.Sprintf("the target cluster %s is the primary already", name)
-		}
-		if o, ok := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: name}]; ok && o.State == v1alpha1.StateDiverged {
-			return c, fmt.Sprintf("the replica in cluster %s has diverged from the primary", name)
-		}
-		if f, failed := replicas.Failure(s, d, name); failed {
-			return c, fmt.Sprintf("the replica in cluster %s has failed (%s)", name, f.Describe())
+		if why := whyIneligible(s, det, d, name); why != "" {
+			return c, why
 		}
 		if why, allowed := replicas.WhyContentsDiffer(d, name); allowed {
 			c.differs = cmp.Or(c.differs, why)
-		} else if why != "" {
-			return c, why
-		}
-		if why := cmp.Or(replicas.CollationMismatch(s, d, name), replicas.WhyGuardRefuses(s, d, name)); why != "" {
-			return c, why
-		}
-		if why := cmp.Or(replicas.WhyIncomplete(s, d, name), replicas.WhyNoStorageAccess(s, d, name), replicas.WhyNotFollowing(s, det, d, name)); why != "" {
-			return c, why
 		}
 		from, known := s.Fleet.Cluster(d.Status.Primary)
 		c.SameRegion = c.SameRegion && known && from.Region == to.Region
@@ -135,27 +114,69 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 			c.unresolved = d.Status.Primary
 		}
 		c.partial = c.partial || backups.WhyPartial(s, d, name, "") != ""
-		c.inSet, c.restores = c.inSet && snapshot.InSyncSet(d, name), c.restores || s.TraitsOf(d).FromBackup
-		if undone := undoneRestore(d, name); undone != "" {
-			c.differs, c.Sync, c.inSet = undone, false, false
-			c.Loss, c.SoFar = snapshot.WorseLoss(c.Loss, snapshot.UnboundedLoss(undone)), snapshot.UnknownLoss
-		} else if stated, ok := StatedLoss(s, d, d.Status.Primary, name); ok {
-			c.stated = true
-			c.Sync, c.Loss, c.SoFar = false, snapshot.WorseLoss(c.Loss, stated), max(c.SoFar, stated.Seconds)
-		} else if !replicas.Lossless(s, det, d, name) || snapshot.PromotionUnresolved(d) {
-			if c.Sync = false; slices.Contains(d.Status.Quorum.Members(), name) {
-				c.absent = replicas.AbsentFromQuorum(s, det, d)
-			}
-			loss, soFar := estimate(s, d, name)
-			c.Loss, c.SoFar = snapshot.WorseLoss(c.Loss, loss), max(c.SoFar, soFar)
-			if s.TraitsOf(d).CountsRevisions {
-				c.missingRevisions += distance(s, d, name)
-			}
-		}
+		c.inSet = c.inSet && snapshot.InSyncSet(d, name)
+		c.restores = c.restores || s.TraitsOf(d).FromBackup
+		c.addLoss(s, det, d)
 	}
 	c.Held, c.ignoresHold = replicas.WhyHeld(s, app, datasets, name), replicas.MayIgnoreHold(s, app, datasets, name)
 	c.NeedsApproval = needsApproval(app, c, to)
 	return c, ""
+}
+
+// whyIneligible says why a cluster's replica of one dataset must not be promoted, or is empty.
+func whyIneligible(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset, name string) string {
+	if snapshot.Member(d, name) == nil {
+		return fmt.Sprintf("cluster %s has no replica of dataset %s", name, snapshot.Key(d))
+	}
+	if d.Status.Primary == name {
+		return fmt.Sprintf("the target cluster %s is the primary already", name)
+	}
+	if o, ok := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: name}]; ok && o.State == v1alpha1.StateDiverged {
+		return fmt.Sprintf("the replica in cluster %s has diverged from the primary", name)
+	}
+	if f, failed := replicas.Failure(s, d, name); failed {
+		return fmt.Sprintf("the replica in cluster %s has failed (%s)", name, f.Describe())
+	}
+	if why, allowed := replicas.WhyContentsDiffer(d, name); why != "" && !allowed {
+		return why
+	}
+	return cmp.Or(
+		replicas.CollationMismatch(s, d, name),
+		replicas.WhyGuardRefuses(s, d, name),
+		replicas.WhyIncomplete(s, d, name),
+		replicas.WhyNoStorageAccess(s, d, name),
+		replicas.WhyNotFollowing(s, det, d, name),
+	)
+}
+
+// addLoss accounts for the writes of one dataset that the candidate may lack. Any such loss requires an approval.
+func (c *Candidate) addLoss(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset) {
+	var loss v1alpha1.LossEstimate
+	var soFar int64
+	undone := undoneRestore(d, c.Cluster)
+	stated, isStated := StatedLoss(s, d, d.Status.Primary, c.Cluster)
+	switch {
+	case undone != "":
+		c.differs = undone
+		c.inSet = false
+		loss, soFar = snapshot.UnboundedLoss(undone), snapshot.UnknownLoss
+	case isStated:
+		c.stated = true
+		loss, soFar = stated, stated.Seconds
+	case !replicas.Lossless(s, det, d, c.Cluster) || snapshot.PromotionUnresolved(d):
+		if slices.Contains(d.Status.Quorum.Members(), c.Cluster) {
+			c.absent = replicas.AbsentFromQuorum(s, det, d)
+		}
+		if s.TraitsOf(d).CountsRevisions {
+			c.missingRevisions += distance(s, d, c.Cluster)
+		}
+		loss, soFar = estimate(s, d, c.Cluster)
+	default:
+		return
+	}
+	c.Sync = false
+	c.Loss = snapshot.WorseLoss(c.Loss, loss)
+	c.SoFar = max(c.SoFar, soFar)
 }
 
 // undoneRestore describes a replica whose promotion would undo a data replacement, or is empty.

@@ -65,7 +65,7 @@ func (s survey) noteArchiving(l layout, f *findings) {
 }
 
 // verifyArchiving has the guarded primary archive one WAL segment.
-func (t *Takeover) verifyArchiving(ctx context.Context) error {
+func (t *execution) verifyArchiving(ctx context.Context) error {
 	var start struct {
 		Segment  string
 		Failures int

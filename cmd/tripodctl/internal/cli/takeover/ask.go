@@ -19,7 +19,7 @@ type Terminal struct {
 }
 
 // askForClusters prompts for To if the flag is unset and the command is interactive.
-func (t *Takeover) askForClusters(ctx context.Context) error {
+func (t *connections) askForClusters(ctx context.Context) error {
 	if t.Terminal == nil || len(t.To) > 0 {
 		return nil
 	}

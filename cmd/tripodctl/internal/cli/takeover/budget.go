@@ -22,7 +22,7 @@ const budgetSuffix = "-budget"
 // budgetManifests are a PodDisruptionBudget that makes a node drain wait for Tripod, and its
 // Placement. A cluster whose own budget covers the pod gets none: Kubernetes refuses to evict a
 // pod that has two budgets.
-func (t *Takeover) budgetManifests(ctx context.Context, set *appsv1.StatefulSet) []client.Object {
+func (t *plan) budgetManifests(ctx context.Context, set *appsv1.StatefulSet) []client.Object {
 	podLabel := map[string]string{appsv1.StatefulSetPodNameLabel: t.pod().Name}
 	clusters := slices.DeleteFunc(t.all(), func(cluster string) bool {
 		own := t.ownBudget(ctx, cluster, labels.Merge(set.Spec.Template.Labels, podLabel))
@@ -45,7 +45,7 @@ func (t *Takeover) budgetManifests(ctx context.Context, set *appsv1.StatefulSet)
 }
 
 // ownBudget names a cluster's own PodDisruptionBudget that covers the pod or has the StatefulSet's name, or is empty.
-func (t *Takeover) ownBudget(ctx context.Context, cluster string, pod labels.Set) string {
+func (t *connections) ownBudget(ctx context.Context, cluster string, pod labels.Set) string {
 	var budgets policyv1.PodDisruptionBudgetList
 	_ = t.clusters[cluster].List(ctx, &budgets, client.InNamespace(t.Set.Namespace)) // what the caller may not read is not checked
 	for _, b := range budgets.Items {

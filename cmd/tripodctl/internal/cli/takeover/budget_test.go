@@ -17,7 +17,7 @@ func TestThePodGetsOneDisruptionBudgetInEachCluster(t *testing.T) {
 	own := &policyv1.PodDisruptionBudget{ObjectMeta: request.named("databases"), Spec: policyv1.PodDisruptionBudgetSpec{Selector: set.Spec.Selector}}
 	unrelated := &policyv1.PodDisruptionBudget{ObjectMeta: request.named("web"),
 		Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}}}
-	taken := &Takeover{Request: request, clusters: map[string]client.Client{"north-1": fakeClient(t, own), "north-2": fakeClient(t, unrelated)}}
+	taken := newTakeover(request, connections{clusters: map[string]client.Client{"north-1": fakeClient(t, own), "north-2": fakeClient(t, unrelated)}})
 	taken.To = []string{"north-2"}
 	taken.hub = fakeClient(t, taken.manifests(set, s, nil, nil, taken.budgetManifests(t.Context(), set)...)...)
 
@@ -29,7 +29,7 @@ func TestThePodGetsOneDisruptionBudgetInEachCluster(t *testing.T) {
 	if len(taken.notes) != 1 || !strings.Contains(taken.notes[0], "north-1 already has the PodDisruptionBudget databases") {
 		t.Errorf("notes: %q", taken.notes)
 	}
-	noError(t, taken.deleteHubObjects(t.Context()))
+	noError(t, taken.rollback.deleteHubObjects(t.Context()))
 	if left, err := BudgetObjects(t.Context(), taken.hub, request.Set); err != nil || len(left) > 0 {
 		t.Errorf("a rollback leaves %+v (%v)", left, err)
 	}

@@ -35,8 +35,8 @@ type clientScope struct {
 }
 
 // planClients finds the database's Services and the workloads that use them.
-func (t *Takeover) planClients(ctx context.Context, members []v1alpha1.DatasetMember) error {
-	scope := clientScope{t.Request, &t.findings, t.hub, t.clusters, t.guarded, members}
+func (t *plan) planClients(ctx context.Context, members []v1alpha1.DatasetMember) error {
+	scope := clientScope{*t.Request, &t.findings, t.hub, t.clusters, t.guarded, members}
 	t.services, t.workloads = serviceConversion{clientScope: scope}, standbyWorkloads{clientScope: scope}
 	t.services.detached = scope.hasDetachedRoute(ctx)
 	if t.replicas == nil {
@@ -61,7 +61,7 @@ func (t *Takeover) planClients(ctx context.Context, members []v1alpha1.DatasetMe
 }
 
 // addClientSteps turns a failure into a warning, unless a flag asks for the step: the database is protected either way.
-func (t *Takeover) addClientSteps(s *procedure.Steps) {
+func (t *execution) addClientSteps(s *procedure.Steps) {
 	var failure error
 	optional := func(required bool, consequence string, do func(context.Context) error) func(context.Context) error {
 		return func(ctx context.Context) error {
@@ -103,7 +103,7 @@ func (t *Takeover) addClientSteps(s *procedure.Steps) {
 }
 
 // withClients adds to the manifests what the client steps would change in the hub, so that Git holds the final state.
-func (t *Takeover) withClients(objects []client.Object) []client.Object {
+func (t *plan) withClients(objects []client.Object) []client.Object {
 	routed := len(t.services.entries) > 0
 	if routed && t.Host == "" {
 		objects = slices.Insert(objects, len(objects)-1, client.Object(t.globalService(t.services.members)))

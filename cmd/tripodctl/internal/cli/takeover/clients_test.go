@@ -48,8 +48,9 @@ func (c cardsCase) plan(t *testing.T) (*Takeover, *procedure.Steps) {
 	join := func(documents ...string) string {
 		return strings.TrimSuffix(strings.Join(documents, "\n---\n"), "\n---\n")
 	}
-	taken := &Takeover{Request: c.request, hubOutdated: c.hubOutdated, guarded: &appsv1.StatefulSet{}, clusters: map[string]client.Client{
-		"a": clusterWith(t, strings.Replace(join(string(manifests), agentObjects, c.inA), c.old, c.replacement, 1)), "b": clusterWith(t, join(agentObjects, c.inB))}}
+	taken := newTakeover(c.request, connections{clusters: map[string]client.Client{
+		"a": clusterWith(t, strings.Replace(join(string(manifests), agentObjects, c.inA), c.old, c.replacement, 1)), "b": clusterWith(t, join(agentObjects, c.inB))}})
+	taken.hubOutdated, taken.guarded = c.hubOutdated, &appsv1.StatefulSet{}
 	taken.Set, taken.Cluster, taken.To = client.ObjectKey{Namespace: "cards", Name: "cardsdb"}, "a", []string{"b"}
 	taken.replicas = []v1alpha1.DatasetMember{{Cluster: "a", Address: "192.0.2.1:30432"}, {Cluster: "b", Address: "192.0.2.2:30432"}}
 	taken.replicas[0].Parameters = map[string]string{parameters.Rules: c.rules}

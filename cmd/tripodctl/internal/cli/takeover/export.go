@@ -17,10 +17,10 @@ import (
 )
 
 // Protected is true if the database already runs under Tripod.
-func (t *Takeover) Protected() bool { return t.primary != "" }
+func (t *plan) Protected() bool { return t.primary != "" }
 
 // Export writes the objects that the hub has for a protected database as YAML. It omits Secrets, so that the output can be committed to Git.
-func (t *Takeover) Export(ctx context.Context, out io.Writer) error {
+func (t *connections) Export(ctx context.Context, out io.Writer) error {
 	var objects []*unstructured.Unstructured
 	group, name := v1alpha1.GroupVersion.String(), t.Set.Name
 	queue := []v1alpha1.ResourceSelector{{APIVersion: group, Kind: "Dataset", Name: name}, {APIVersion: group, Kind: "GlobalService", Name: name},

@@ -35,7 +35,7 @@ func parseInspection(output []byte) inspection {
 }
 
 // inspect asks the running container where the files of the database in data really are.
-func (t *Takeover) inspect(ctx context.Context, c *corev1.Container, data string) (inspection, error) {
+func (t *examination) inspect(ctx context.Context, c *corev1.Container, data string) (inspection, error) {
 	arguments := []string{data}
 	for _, m := range c.VolumeMounts {
 		arguments = append(arguments, m.MountPath)

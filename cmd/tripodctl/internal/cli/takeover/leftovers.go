@@ -57,7 +57,7 @@ func ReleaseStatefulSet(ctx context.Context, cluster client.Client, key client.O
 
 // DeleteLeftovers deletes the hub's objects that belong to a LeftoverPlacement, and that Placement last. The clusters keep their copies.
 func DeleteLeftovers(ctx context.Context, hub client.Client, placement *v1alpha1.Placement) error {
-	t := &Takeover{Request: Request{Set: client.ObjectKeyFromObject(placement)}, hub: hub}
+	t := newTakeover(Request{Set: client.ObjectKeyFromObject(placement)}, connections{hub: hub}).rollback
 	templates, last := t.placed(), []client.Object{&appsv1.StatefulSet{ObjectMeta: t.named(t.Set.Name)}}
 	needs := &v1alpha1.Placement{ObjectMeta: t.named(t.Set.Name + needsSuffix)}
 	if err := hub.Get(ctx, client.ObjectKeyFromObject(needs), needs); client.IgnoreNotFound(err) != nil {
@@ -81,7 +81,7 @@ func isFormerStandby(set *appsv1.StatefulSet) bool {
 }
 
 // checkEarlierProtection finds what an earlier protection has left in a cluster.
-func (t *Takeover) checkEarlierProtection(ctx context.Context, cluster string) {
+func (t *examination) checkEarlierProtection(ctx context.Context, cluster string) {
 	var there appsv1.StatefulSet
 	switch found := t.clusters[cluster].Get(ctx, t.Set, &there) == nil; {
 	case !found || cluster == t.Cluster || TookOver(&there):
@@ -99,11 +99,11 @@ func (t *Takeover) checkEarlierProtection(ctx context.Context, cluster string) {
 }
 
 // needsCleanup is true if an earlier protection of the database has left something in the way.
-func (t *Takeover) needsCleanup() bool {
+func (t *plan) needsCleanup() bool {
 	return t.leftover != nil || len(t.formerStandbys) > 0 || t.resetEpochs || t.services.detached
 }
 
-func (t *Takeover) addCleanupSteps(s *procedure.Steps) {
+func (t *execution) addCleanupSteps(s *procedure.Steps) {
 	if t.leftover != nil {
 		s.Add(func(ctx context.Context) error {
 			if err := ReleaseStatefulSet(ctx, t.clusters[t.Cluster], t.Set); err != nil {
@@ -122,7 +122,7 @@ func (t *Takeover) addCleanupSteps(s *procedure.Steps) {
 }
 
 // deleteFormerStandby deletes the StatefulSet last, because a repeated command finds the claims through it.
-func (t *Takeover) deleteFormerStandby(ctx context.Context, cluster client.Client) error {
+func (t *execution) deleteFormerStandby(ctx context.Context, cluster client.Client) error {
 	var set appsv1.StatefulSet
 	if err := cluster.Get(ctx, t.Set, &set); err != nil {
 		return client.IgnoreNotFound(err)

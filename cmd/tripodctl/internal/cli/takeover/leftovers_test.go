@@ -39,7 +39,7 @@ func TestOnlyAFormerStandbyIsDeleted(t *testing.T) {
 	} {
 		claim := &corev1.PersistentVolumeClaim{ObjectMeta: request.named("data-postgres-0")}
 		cluster, steps := fakeClient(t, append(tc.objects, claim)...), &procedure.Steps{}
-		taken := &Takeover{Request: request, clusters: map[string]client.Client{"other": cluster}}
+		taken := newTakeover(request, connections{clusters: map[string]client.Client{"other": cluster}})
 		taken.checkEarlierProtection(t.Context(), "other")
 		taken.addCleanupSteps(steps)
 		err := steps.Run(t.Context(), io.Discard, time.Minute)
@@ -64,8 +64,7 @@ func TestASecondProtectionListsASharedSecretThatEveryClusterHas(t *testing.T) {
 	} {
 		source := &corev1.Secret{ObjectMeta: request.named("db")}
 		source.Annotations = tc.annotations
-		taken := &Takeover{Request: request,
-			clusters: map[string]client.Client{request.Cluster: fakeClient(t, source), "other": fakeClient(t, &corev1.Secret{ObjectMeta: request.named("db")})}}
+		taken := newTakeover(request, connections{clusters: map[string]client.Client{request.Cluster: fakeClient(t, source), "other": fakeClient(t, &corev1.Secret{ObjectMeta: request.named("db")})}})
 		taken.To = []string{"other"}
 		copies, err := taken.copyNeeds(t.Context(), set)
 		if noError(t, err); (len(copies) == 2) != tc.listed {
@@ -80,7 +79,7 @@ func TestTheLeftoversOfARemovalAreDeleted(t *testing.T) {
 	objects := request.manifests(plain, s, nil, nil)
 	objects = slices.DeleteFunc(objects, func(o client.Object) bool { _, is := o.(*v1alpha1.Dataset); return is })
 	hub, cluster := fakeClient(t, objects...), fakeClient(t, placedPlain(t, 1))
-	taken := &Takeover{Request: request, hub: hub, clusters: map[string]client.Client{request.Cluster: cluster}}
+	taken := newTakeover(request, connections{hub: hub, clusters: map[string]client.Client{request.Cluster: cluster}})
 	if _, err := taken.resume(t.Context()); err == nil {
 		t.Error("a Placement whose standbys were never stopped counts as a leftover")
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // loadBalancerAddress returns the IP address that a cluster has assigned to its replica's Service.
-func (t *Takeover) loadBalancerAddress(ctx context.Context, cluster string) (string, error) {
+func (t *connections) loadBalancerAddress(ctx context.Context, cluster string) (string, error) {
 	var service corev1.Service
 	if err := t.clusters[cluster].Get(ctx, client.ObjectKey{Namespace: t.Set.Namespace, Name: t.service()}, &service); err != nil {
 		return "", fmt.Errorf("cannot read Service %s in cluster %s (see tripodctl explain placement %s): %w", t.service(), cluster, t.Set, err)
@@ -41,18 +41,18 @@ func (c clientScope) hasLoadBalancers(ctx context.Context) bool {
 func lacksAddress(m v1alpha1.DatasetMember) bool { return strings.HasPrefix(m.Address, ":") }
 
 // awaitsLoadBalancers is true while the manifests lack an address that a cluster has yet to assign.
-func (t *Takeover) awaitsLoadBalancers() bool {
+func (t *plan) awaitsLoadBalancers() bool {
 	return len(t.objects) > 0 && slices.ContainsFunc(t.services.members, lacksAddress)
 }
 
-func (t *Takeover) addLoadBalancerStep(s *procedure.Steps) {
+func (t *execution) addLoadBalancerStep(s *procedure.Steps) {
 	if t.awaitsLoadBalancers() {
 		s.Add(t.createLoadBalancers, "create the LoadBalancer Service %s in %s, and wait for its addresses", t.service(), strings.Join(t.all(), ", "))
 	}
 }
 
 // createLoadBalancers creates the Service and its Placement ahead of the other objects, and then puts the addresses into those.
-func (t *Takeover) createLoadBalancers(ctx context.Context) error {
+func (t *execution) createLoadBalancers(ctx context.Context) error {
 	placement := slices.IndexFunc(t.objects, func(o *unstructured.Unstructured) bool { return o.GetKind() == "Placement" })
 	if err := t.createAll(ctx, t.objects[:placement+1]); err != nil {
 		return err
@@ -73,7 +73,7 @@ func (t *Takeover) createLoadBalancers(ctx context.Context) error {
 }
 
 // checkEarlierLoadBalancers refuses flags that differ from those of an unfinished attempt, whose Service would be kept.
-func (t *Takeover) checkEarlierLoadBalancers(ctx context.Context) {
+func (t *examination) checkEarlierLoadBalancers(ctx context.Context) {
 	var earlier corev1.Service
 	wanted := t.replicaService(survey{})
 	if t.leftover != nil || t.hub.Get(ctx, client.ObjectKeyFromObject(wanted), &earlier) != nil || earlier.Spec.Type != corev1.ServiceTypeLoadBalancer {

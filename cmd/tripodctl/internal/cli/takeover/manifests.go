@@ -133,7 +133,7 @@ func allWritten(api client.Client, objects []client.Object) (all []*unstructured
 }
 
 // PrintManifests writes the objects that the takeover would create in the hub as YAML.
-func (t *Takeover) PrintManifests(out io.Writer) error {
+func (t *plan) PrintManifests(out io.Writer) error {
 	switch {
 	case len(t.objects) == 0:
 		return fmt.Errorf("there is nothing to print, because an earlier `tripodctl protect` has already applied the manifests of %s. "+

@@ -20,11 +20,11 @@ func (l mysqlLayout) guardFlags() []string {
 	return []string{"--driver=" + l.driver, "--programs=" + literal(l.programs), "--adopt-binlog=" + literal(l.binlog)}
 }
 
-func (t *Takeover) mysqlContainer() mysqlsurvey.Container {
+func (t *connections) mysqlContainer() mysqlsurvey.Container {
 	return func(ctx context.Context, command []string) ([]byte, error) { return t.exec(ctx, t.Cluster, command) }
 }
 
-func (t *Takeover) surveyMySQL(ctx context.Context) (survey, error) {
+func (t *examination) surveyMySQL(ctx context.Context) (survey, error) {
 	s, err := t.mysqlContainer().Survey(ctx)
 	if err != nil {
 		return survey{}, err
@@ -34,7 +34,7 @@ func (t *Takeover) surveyMySQL(ctx context.Context) (survey, error) {
 }
 
 // preflightMySQL completes the layout, and records the survey's findings.
-func (t *Takeover) preflightMySQL(db *database, found inspection) {
+func (t *examination) preflightMySQL(db *database, found inspection) {
 	s := db.mysql
 	db.layout.mysqlLayout = mysqlLayout{driver: db.driver(), programs: s.Programs, binlog: s.Binlog}
 	t.missing, t.notes = append(t.missing, s.Problems...), append(t.notes, s.Notes...)

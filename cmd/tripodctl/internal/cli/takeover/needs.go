@@ -44,7 +44,7 @@ func needsOf(pod *corev1.PodSpec) []need {
 	})
 }
 
-func (t *Takeover) get(ctx context.Context, cluster string, n need) (*unstructured.Unstructured, error) {
+func (t *connections) get(ctx context.Context, cluster string, n need) (*unstructured.Unstructured, error) {
 	o := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": n.kind}}
 	return o, t.clusters[cluster].Get(ctx, client.ObjectKey{Namespace: t.Set.Namespace, Name: n.name}, o)
 }
@@ -54,7 +54,7 @@ const needsSuffix = sharedconfig.PlacementSuffix
 
 // copyNeeds returns templates of what the pod names and a standby's cluster lacks, and their Placement. A copy from an
 // earlier protection may be outdated, so it counts as missing. The originals stay their owners'.
-func (t *Takeover) copyNeeds(ctx context.Context, set *appsv1.StatefulSet) (copies []client.Object, _ error) {
+func (t *plan) copyNeeds(ctx context.Context, set *appsv1.StatefulSet) (copies []client.Object, _ error) {
 	var selectors []v1alpha1.ResourceSelector
 	clusters := sets.New[string]()
 	for _, n := range needsOf(&set.Spec.Template.Spec) {
@@ -93,19 +93,19 @@ func (t *Takeover) copyNeeds(ctx context.Context, set *appsv1.StatefulSet) (copi
 }
 
 // isEarlierCopy is true for an object in a cluster that copyNeeds has copied for this database before.
-func (t *Takeover) isEarlierCopy(o client.Object) bool {
+func (t *plan) isEarlierCopy(o client.Object) bool {
 	return CreatedByProtect(o) && o.GetAnnotations()[v1alpha1.AnnotationPlacement] == t.Set.String()+needsSuffix
 }
 
 // wasShared is true for a Secret or ConfigMap that an earlier protection has copied. The Placement must list it
 // even if every cluster has it, because only the listed objects follow the active cluster.
-func (t *Takeover) wasShared(o *unstructured.Unstructured) bool {
+func (t *plan) wasShared(o *unstructured.Unstructured) bool {
 	_, recorded := sharedconfig.RecordOf(o)
 	return recorded || sharedconfig.IsPlacedCopy(o) && t.isEarlierCopy(o)
 }
 
 // checkCluster names what a cluster lacks for a copy. What the caller may not read is not checked.
-func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1.StatefulSet) {
+func (t *examination) checkCluster(ctx context.Context, cluster string, set *appsv1.StatefulSet) {
 	api := t.clusters[cluster]
 	t.checkEarlierProtection(ctx, cluster)
 	var namespace corev1.Namespace
@@ -139,7 +139,7 @@ func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1
 }
 
 // address is where the other clusters reach a cluster's replica.
-func (t *Takeover) address(ctx context.Context, cluster string) string {
+func (t *plan) address(ctx context.Context, cluster string) string {
 	if given := t.Addresses[cluster]; given != "" {
 		return given
 	}
@@ -167,7 +167,7 @@ func (t *Takeover) address(ctx context.Context, cluster string) string {
 }
 
 // guardImage lies beside the agent's.
-func (t *Takeover) guardImage(ctx context.Context) string {
+func (t *plan) guardImage(ctx context.Context) string {
 	var agent appsv1.Deployment
 	if t.clusters[t.Cluster].Get(ctx, client.ObjectKey{Namespace: "tripod-system", Name: "tripod-agent"}, &agent) == nil {
 		image, _, _ := strings.Cut(agent.Spec.Template.Spec.Containers[0].Image, "@")
@@ -180,7 +180,7 @@ func (t *Takeover) guardImage(ctx context.Context) string {
 }
 
 // checkStatefulSet reports what keeps the guard from running the StatefulSet's pod.
-func (t *Takeover) checkStatefulSet(set *appsv1.StatefulSet) {
+func (t *examination) checkStatefulSet(set *appsv1.StatefulSet) {
 	if set.Spec.Replicas != nil && *set.Spec.Replicas != 1 || set.Spec.Ordinals != nil && set.Spec.Ordinals.Start != 0 {
 		t.miss("the StatefulSet must have exactly one pod, %s-0, because Tripod runs one replica in each cluster. Set spec.replicas to 1, "+
 			"and leave spec.ordinals unset", set.Name)

@@ -38,7 +38,7 @@ var operatorVariables = map[string]string{"PATRONI_": "Patroni", "SPILO_": "Patr
 var operatorProcesses = map[string]string{"patroni": "Patroni", "patroni.py": "Patroni", "repmgrd": "repmgr",
 	"pg_autoctl": "pg_auto_failover", "stolon-keeper": "Stolon"}
 
-func (t *Takeover) refuseOperator(operator, evidence string) error {
+func (t *examination) refuseOperator(operator, evidence string) error {
 	return fmt.Errorf(
 		"%s cannot be protected in place, and nothing was changed. %s manages this database (%s), "+
 			"and would undo Tripod's changes or stop routing clients to the database.\n%s",
@@ -95,7 +95,7 @@ func (i inspection) operator() (operator, evidence string) {
 }
 
 // explainMissing says what runs under the name, when it is not a StatefulSet.
-func (t *Takeover) explainMissing(ctx context.Context, err error) error {
+func (t *examination) explainMissing(ctx context.Context, err error) error {
 	if api := t.clusters[t.Cluster]; apierrors.IsNotFound(err) {
 		var pods corev1.PodList
 		if api.List(ctx, &pods, client.InNamespace(t.Set.Namespace), client.MatchingLabels{"cnpg.io/cluster": t.Set.Name}) == nil && len(pods.Items) > 0 {

@@ -12,7 +12,7 @@ type originalServer interface {
 	FinishRollback(context.Context) error
 }
 
-func (t *Takeover) originalServer() originalServer {
+func (t *examination) originalServer() originalServer {
 	if t.layout.isMySQL() {
 		return t.mysqlContainer()
 	}

@@ -14,7 +14,7 @@ func readWebhook(ctx context.Context, cluster client.Reader) error {
 }
 
 // notePipeline says what a redeployment will do. It assumes the agent's default manifest if the caller may not read these objects.
-func (t *Takeover) notePipeline(ctx context.Context) {
+func (t *examination) notePipeline(ctx context.Context) {
 	cluster := t.clusters[t.Cluster]
 	switch {
 	case apierrors.IsNotFound(cluster.Get(ctx, client.ObjectKey{Name: "tripod-agent-statefulsets"}, &admissionv1.ValidatingAdmissionPolicy{})):

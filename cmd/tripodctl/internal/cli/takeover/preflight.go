@@ -35,7 +35,7 @@ type database struct {
 
 // preflight examines the running database, and records what would fail after the restart. It returns
 // an error for a database that must not be restarted at all.
-func (t *Takeover) preflight(ctx context.Context, set *appsv1.StatefulSet) (db database, err error) {
+func (t *examination) preflight(ctx context.Context, set *appsv1.StatefulSet) (db database, err error) {
 	var pod corev1.Pod
 	noPod := t.clusters[t.Cluster].Get(ctx, t.pod(), &pod)
 	if operator, evidence := operatorOf(set, &pod); operator != "" {
@@ -44,7 +44,7 @@ func (t *Takeover) preflight(ctx context.Context, set *appsv1.StatefulSet) (db d
 	if noPod != nil {
 		return db, fmt.Errorf("cannot query the database: %w. Check that its pod is running", noPod)
 	}
-	if db.survey, db.container, err = t.survey(ctx, set); err != nil {
+	if db.survey, db.container, err = t.surveyServer(ctx, set); err != nil {
 		return db, err
 	}
 	s := storage{set: set, container: &set.Spec.Template.Spec.Containers[db.container]}
@@ -86,7 +86,7 @@ func (t *Takeover) preflight(ctx context.Context, set *appsv1.StatefulSet) (db d
 
 // recheck repeats the preflight for manifests that are in the hub already, unless the restart has begun.
 // They may be old, or come from a version of tripodctl with fewer checks.
-func (t *Takeover) recheck(ctx context.Context) error {
+func (t *examination) recheck(ctx context.Context) error {
 	var pod corev1.Pod
 	if err := t.clusters[t.Cluster].Get(ctx, t.pod(), &pod); err != nil || !runsOriginal(&pod) {
 		return client.IgnoreNotFound(err)
@@ -109,7 +109,7 @@ func (t *Takeover) recheck(ctx context.Context) error {
 }
 
 // checkHostPath reports a database in a directory of its node, when the next pod may get another node.
-func (t *Takeover) checkHostPath(ctx context.Context, s storage) {
+func (t *examination) checkHostPath(ctx context.Context, s storage) {
 	pod := podSpecOf(s.set)
 	pinned := pod.NodeName != "" || len(pod.NodeSelector) > 0 || pod.Affinity != nil && pod.Affinity.NodeAffinity != nil
 	if pinned || volumeNamed(pod, s.mountOf(s.first("data")).Name).HostPath == nil && volumeNamed(pod, s.mountOf(s.first("wal")).Name).HostPath == nil {
@@ -124,7 +124,7 @@ func (t *Takeover) checkHostPath(ctx context.Context, s storage) {
 
 // checkAdmission tries the guarded pod in a dry run. The standbys do not prove that the database's
 // own cluster admits it, and a rollback needs the permission to create such a pod.
-func (t *Takeover) checkAdmission(ctx context.Context, set *appsv1.StatefulSet) {
+func (t *examination) checkAdmission(ctx context.Context, set *appsv1.StatefulSet) {
 	pod := &corev1.Pod{Spec: *podSpecOf(set), ObjectMeta: metav1.ObjectMeta{
 		Namespace: set.Namespace, GenerateName: set.Name + "-", Labels: set.Spec.Template.Labels, Annotations: set.Spec.Template.Annotations}}
 	err := t.clusters[t.Cluster].Create(ctx, pod, client.DryRunAll)
@@ -135,7 +135,7 @@ func (t *Takeover) checkAdmission(ctx context.Context, set *appsv1.StatefulSet) 
 }
 
 // checkStandbyVolumes fails when a standby's guard would refuse its first base backup.
-func (t *Takeover) checkStandbyVolumes(ctx context.Context) error {
+func (t *execution) checkStandbyVolumes(ctx context.Context) error {
 	for _, cluster := range t.To {
 		// A guard can report to the hub before the kubelet accepts an exec into its container.
 		notReady := func(err error) bool {

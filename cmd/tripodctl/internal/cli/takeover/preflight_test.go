@@ -98,7 +98,7 @@ func podOf(set *appsv1.StatefulSet) *corev1.Pod {
 
 // preflightIn returns the layout, and the refusal or the findings.
 func (c *container) preflightIn(set *appsv1.StatefulSet, pod *corev1.Pod, data string) (layout, string) {
-	taken := &Takeover{Request: request, exec: c.exec, clusters: map[string]client.Client{request.Cluster: fakeClient(c.t, pod)}}
+	taken := newTakeover(request, connections{exec: c.exec, clusters: map[string]client.Client{request.Cluster: fakeClient(c.t, pod)}})
 	taken.Data = data
 	db, err := taken.preflight(c.t.Context(), set)
 	if err != nil {
@@ -189,7 +189,8 @@ func TestPreflightRefusesWhatTheNextStartWouldRefuse(t *testing.T) {
 func TestAFailingArchiveCommandIsReportedAfterTheRestart(t *testing.T) {
 	c := startContainer(t, template(t), "/mnt/claim/data",
 		"echo \"archive_mode = on\narchive_command = 'test -e /mnt/works'\" >>postgresql.conf; touch /mnt/works", "/mnt/claim")
-	taken := &Takeover{Request: request, exec: c.exec, layout: layout{volume: "/mnt/claim"}}
+	taken := newTakeover(request, connections{exec: c.exec})
+	taken.layout = layout{volume: "/mnt/claim"}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	noError(t, taken.verifyArchiving(ctx))

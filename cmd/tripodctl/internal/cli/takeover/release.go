@@ -26,7 +26,7 @@ const (
 )
 
 // releaseVolume replaces the database's pod with one that moves the data directory back.
-func (t *Takeover) releaseVolume(ctx context.Context, original *appsv1.StatefulSet) error {
+func (t *rollback) releaseVolume(ctx context.Context, original *appsv1.StatefulSet) error {
 	there := t.clusters[t.Cluster]
 	pod, err := t.releasePod(original)
 	if err != nil {
@@ -69,7 +69,7 @@ func releaseResult(pod *corev1.Pod, container string) (done bool, _ error) {
 
 // releasePod has the name of the database's pod, so the two never exist together, and no labels, so
 // neither the StatefulSet nor a Service selects it. It mounts only the persistent volumes.
-func (t *Takeover) releasePod(original *appsv1.StatefulSet) (*corev1.Pod, error) {
+func (t *rollback) releasePod(original *appsv1.StatefulSet) (*corev1.Pod, error) {
 	spec := podSpecOf(t.guarded)
 	install := slices.IndexFunc(spec.InitContainers, func(c corev1.Container) bool { return c.Name == installContainer })
 	former := containerNamed(original.Spec.Template.Spec.Containers, t.container)

@@ -50,7 +50,7 @@ func isPlaceholder(d client.Object) bool {
 
 // detachEpochs edits no agent's state. An agent attributes an epoch without a UID to the first Dataset of that name that it
 // sees, and starts again for the next one. So a placeholder, for which no guard ever runs, inherits the epoch.
-func (t *Takeover) detachEpochs(ctx context.Context) error {
+func (t *execution) detachEpochs(ctx context.Context) error {
 	placeholder := t.objects[slices.IndexFunc(t.objects, func(o *unstructured.Unstructured) bool { return o.GetKind() == "Dataset" })].DeepCopy()
 	placeholder.SetAnnotations(map[string]string{v1alpha1.AnnotationCreatedBy: placeholderCreator})
 	if err := t.createOnce(ctx, placeholder); err != nil {

@@ -26,7 +26,7 @@ func TestAnEpochWithoutAUIDNeedsAPlaceholder(t *testing.T) {
 		state.ManagedFields = nil
 
 		set, _ := example(t)
-		taken := &Takeover{Request: request, clusters: map[string]client.Client{request.Cluster: fakeClient(t, state)}}
+		taken := newTakeover(request, connections{clusters: map[string]client.Client{request.Cluster: fakeClient(t, state)}})
 		taken.checkCluster(t.Context(), request.Cluster, set)
 		if taken.resetEpochs != tc.reset || len(taken.missing) > 0 {
 			t.Errorf("with %+v, resetEpochs is %t and the findings are %q", tc, taken.resetEpochs, taken.missing)

@@ -24,6 +24,9 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
+// rollback has the steps that undo a takeover. It needs no plan, because it may follow an interrupted command.
+type rollback struct{ *examination }
+
 // annotationRollingBack makes an interrupted rollback resumable. The hub's Placement has it from the
 // first step to the last, and the cluster's StatefulSet while it is scaled to zero.
 const annotationRollingBack = "tripod.dev/rolling-back"
@@ -56,7 +59,7 @@ func (t *Takeover) Run(ctx context.Context, out io.Writer, limit time.Duration) 
 	// The first Ctrl-C must not leave the database down. The next one ends the rollback.
 	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	switch err := t.rollbackSteps().Run(ctx, out, limit); {
+	switch err := t.rollback.rollbackSteps().Run(ctx, out, limit); {
 	case errors.Is(err, errInService):
 		return errors.New("the database was slow to start, but is now running under Tripod, so nothing was rolled back. " +
 			"Run the command again to finish protecting the database")
@@ -68,7 +71,7 @@ func (t *Takeover) Run(ctx context.Context, out io.Writer, limit time.Duration) 
 }
 
 // rollbackSteps delete the Dataset first: without it no guard starts a primary, in any cluster.
-func (t *Takeover) rollbackSteps() *procedure.Steps {
+func (t *rollback) rollbackSteps() *procedure.Steps {
 	s := &procedure.Steps{}
 	s.Add(t.deleteDataset, "delete Dataset %s, unless the database has already started under Tripod", t.Set)
 	if t.guarded != nil {
@@ -105,7 +108,7 @@ func (t *Takeover) findRollback(ctx context.Context) (possible bool, _ error) {
 	return marked || noDataset == nil || onlyPlaced, nil
 }
 
-func (t *Takeover) markPlacement(ctx context.Context, rollingBack bool) error {
+func (t *rollback) markPlacement(ctx context.Context, rollingBack bool) error {
 	placement := &v1alpha1.Placement{ObjectMeta: t.named(t.Set.Name)}
 	return client.IgnoreNotFound(procedure.Edit(ctx, t.hub, placement, func() error {
 		delete(placement.Annotations, annotationRollingBack)
@@ -117,7 +120,7 @@ func (t *Takeover) markPlacement(ctx context.Context, rollingBack bool) error {
 }
 
 // deleteDataset deletes exactly the version that it has seen to be out of service.
-func (t *Takeover) deleteDataset(ctx context.Context) error {
+func (t *rollback) deleteDataset(ctx context.Context) error {
 	if err := procedure.Await(ctx, "the hub records the rollback", func() (bool, error) { return true, t.markPlacement(ctx, true) }); err != nil {
 		return err
 	}
@@ -138,7 +141,7 @@ func (t *Takeover) deleteDataset(ctx context.Context) error {
 
 // restoreStatefulSet restarts nothing while the original pod still runs. Otherwise it scales to zero
 // until the volume is released, because the image's entrypoint must not see a moved data directory.
-func (t *Takeover) restoreStatefulSet(ctx context.Context) error {
+func (t *rollback) restoreStatefulSet(ctx context.Context) error {
 	original, err := originalOf(t.guarded)
 	if err != nil {
 		return err
@@ -173,7 +176,7 @@ func (t *Takeover) restoreStatefulSet(ctx context.Context) error {
 }
 
 // writeStatefulSet replaces the cluster's StatefulSet. Without Tripod's label, the agent leaves it alone.
-func (t *Takeover) writeStatefulSet(ctx context.Context, wanted *appsv1.StatefulSet) error {
+func (t *rollback) writeStatefulSet(ctx context.Context, wanted *appsv1.StatefulSet) error {
 	there := t.clusters[t.Cluster]
 	return retry.RetryOnConflict(retry.DefaultRetry, func() error {
 		var set appsv1.StatefulSet
@@ -188,7 +191,7 @@ func (t *Takeover) writeStatefulSet(ctx context.Context, wanted *appsv1.Stateful
 	})
 }
 
-func (t *Takeover) awaitOriginal(ctx context.Context) error {
+func (t *rollback) awaitOriginal(ctx context.Context) error {
 	logs := fmt.Sprintf("kubectl --context %s -n %s logs %s", t.Cluster, t.Set.Namespace, t.pod().Name)
 	return procedure.Await(ctx, "the database is ready (see "+logs+")", func() (bool, error) {
 		var pod corev1.Pod
@@ -203,7 +206,7 @@ func (t *Takeover) awaitOriginal(ctx context.Context) error {
 }
 
 // deleteHubObjects keeps the objects that were there before the takeover. The main Placement goes last.
-func (t *Takeover) deleteHubObjects(ctx context.Context) error {
+func (t *rollback) deleteHubObjects(ctx context.Context) error {
 	budget, err := BudgetObjects(ctx, t.hub, t.Set)
 	policies, policiesErr := PolicyObjects(ctx, t.hub, t.Set)
 	if err := cmp.Or(err, policiesErr, procedure.DeleteAndAwait(ctx, t.hub, slices.Concat(budget, policies)...)); err != nil {
@@ -244,7 +247,7 @@ func (t *Takeover) deleteHubObjects(ctx context.Context) error {
 
 // deleteIfCreated deletes an object of the hub that the takeover has created. An earlier tripodctl
 // did not mark its objects, so only those with the takeover's own names count as its.
-func (t *Takeover) deleteIfCreated(ctx context.Context, r v1alpha1.ResourceSelector) error {
+func (t *rollback) deleteIfCreated(ctx context.Context, r v1alpha1.ResourceSelector) error {
 	o := &unstructured.Unstructured{Object: map[string]any{"apiVersion": r.APIVersion, "kind": r.Kind}}
 	if err := t.hub.Get(ctx, client.ObjectKey{Namespace: t.Set.Namespace, Name: r.Name}, o); err != nil {
 		return client.IgnoreNotFound(err)

@@ -51,8 +51,8 @@ func handedOver(t *testing.T, status v1alpha1.DatasetStatus) (*Takeover, *appsv1
 	pod := podOf(original)
 	pod.UID, pod.Status.Conditions = "original", []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 	metav1.SetMetaDataLabel(&set.ObjectMeta, v1alpha1.LabelManagedBy, v1alpha1.ManagedByTripod)
-	return &Takeover{Request: request, hub: fakeClient(t, objects...), clusters: map[string]client.Client{request.Cluster: fakeClient(t, set, pod)},
-		exec: func(context.Context, string, []string) ([]byte, error) { return nil, nil }}, original
+	return newTakeover(request, connections{hub: fakeClient(t, objects...), clusters: map[string]client.Client{request.Cluster: fakeClient(t, set, pod)},
+		exec: func(context.Context, string, []string) ([]byte, error) { return nil, nil }}), original
 }
 
 func TestARollbackBeforeTheRestartKeepsThePodAndOtherPeoplesObjects(t *testing.T) {
@@ -80,7 +80,7 @@ func TestADatasetInServiceIsNeverRolledBack(t *testing.T) {
 	for _, status := range []v1alpha1.DatasetStatus{{Phase: v1alpha1.DatasetSteady, Epoch: 1}, {Phase: v1alpha1.DatasetClosing, Epoch: 1},
 		{Phase: v1alpha1.DatasetPromoting, Epoch: 2}} {
 		taken, _ := handedOver(t, status)
-		if err := taken.deleteDataset(t.Context()); !errors.Is(err, errInService) {
+		if err := taken.rollback.deleteDataset(t.Context()); !errors.Is(err, errInService) {
 			t.Errorf("%+v, which came into service after the timeout: %v", status, err)
 		}
 		var placement v1alpha1.Placement

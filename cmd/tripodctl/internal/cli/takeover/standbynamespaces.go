@@ -118,7 +118,7 @@ func (c clientScope) planStandbyNamespaces(ctx context.Context) map[string]names
 }
 
 // addRestrictionSteps must precede the creation of the standbys, so that no replica ever runs without the restrictions.
-func (t *Takeover) addRestrictionSteps(s *procedure.Steps) {
+func (t *execution) addRestrictionSteps(s *procedure.Steps) {
 	for _, cluster := range slices.Sorted(maps.Keys(t.services.restrictions)) {
 		missing := t.services.restrictions[cluster]
 		s.Add(func(ctx context.Context) error {
@@ -132,7 +132,7 @@ func (t *Takeover) addRestrictionSteps(s *procedure.Steps) {
 
 // restrictionsComment tells the user of printed manifests what the skipped steps would have added. It returns an error
 // if a standby would admit clients that the original rejects.
-func (t *Takeover) restrictionsComment() (comment string, _ error) {
+func (t *plan) restrictionsComment() (comment string, _ error) {
 	for _, cluster := range slices.Sorted(maps.Keys(t.services.restrictions)) {
 		missing := t.services.restrictions[cluster]
 		advice := fmt.Sprintf("give namespace %s in cluster %s these restrictions: %s", t.Set.Namespace, cluster, missing)

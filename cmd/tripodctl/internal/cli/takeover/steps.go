@@ -23,7 +23,7 @@ import (
 // Steps try everything on the standbys before they touch the database.
 func (t *Takeover) Steps() *procedure.Steps {
 	if t.rollingBack {
-		return t.rollbackSteps()
+		return t.rollback.rollbackSteps()
 	}
 	s := &procedure.Steps{}
 	if t.primary == "" {
@@ -44,7 +44,7 @@ func (t *Takeover) Steps() *procedure.Steps {
 	return s
 }
 
-func (t *Takeover) addDatabaseSteps(s *procedure.Steps) {
+func (t *execution) addDatabaseSteps(s *procedure.Steps) {
 	t.addRestrictionSteps(s)
 	s.Add(t.optIn, "label namespace %s in %s, so that the hub may manage objects in it", t.Set.Namespace, strings.Join(t.all(), ", "))
 	t.addCleanupSteps(s)
@@ -62,10 +62,10 @@ func (t *Takeover) addDatabaseSteps(s *procedure.Steps) {
 		"Clients must reconnect. If the database does not start, the command rolls back", t.pod().Name)
 }
 
-func (t *Takeover) create(ctx context.Context) error { return t.createAll(ctx, t.objects) }
+func (t *execution) create(ctx context.Context) error { return t.createAll(ctx, t.objects) }
 
 // createAll leaves what is there: the passwords of an earlier attempt may be in use.
-func (t *Takeover) createAll(ctx context.Context, objects []*unstructured.Unstructured) error {
+func (t *execution) createAll(ctx context.Context, objects []*unstructured.Unstructured) error {
 	for _, o := range objects {
 		if err := t.createOnce(ctx, o); err != nil {
 			return fmt.Errorf("cannot create %s %s in the hub: %w", o.GetKind(), o.GetName(), err)
@@ -75,7 +75,7 @@ func (t *Takeover) createAll(ctx context.Context, objects []*unstructured.Unstru
 }
 
 // createOnce retries while the hub refuses, because the hub sees the opt-in of a namespace after a short delay.
-func (t *Takeover) createOnce(ctx context.Context, o client.Object) error {
+func (t *execution) createOnce(ctx context.Context, o client.Object) error {
 	if err := t.hub.Get(ctx, client.ObjectKeyFromObject(o), o); !apierrors.IsNotFound(err) {
 		return err
 	}
@@ -85,7 +85,7 @@ func (t *Takeover) createOnce(ctx context.Context, o client.Object) error {
 }
 
 // optIn is the first step, because the hub rejects a Dataset in a namespace that has not opted in.
-func (t *Takeover) optIn(ctx context.Context) error {
+func (t *execution) optIn(ctx context.Context) error {
 	ours := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: t.Set.Namespace}}
 	if err := t.createOnce(ctx, ours); err != nil {
 		return err
@@ -107,7 +107,7 @@ func (t *Takeover) optIn(ctx context.Context) error {
 }
 
 // awaitMembers returns when the Dataset's copies in the clusters are as met wants them.
-func (t *Takeover) awaitMembers(ctx context.Context, clusters []string, what string, met func(*v1alpha1.Dataset, v1alpha1.DatasetMemberStatus) bool) error {
+func (t *execution) awaitMembers(ctx context.Context, clusters []string, what string, met func(*v1alpha1.Dataset, v1alpha1.DatasetMemberStatus) bool) error {
 	return procedure.Await(ctx, what, func() (bool, error) {
 		var d v1alpha1.Dataset
 		if err := t.hub.Get(ctx, t.Set, &d); err != nil {
@@ -128,7 +128,7 @@ func (t *Takeover) awaitMembers(ctx context.Context, clusters []string, what str
 }
 
 // awaitStandbys tests the new pod's image, volume and permissions in clusters where no client depends on it.
-func (t *Takeover) awaitStandbys(ctx context.Context) error {
+func (t *execution) awaitStandbys(ctx context.Context) error {
 	if t.sizeKiB == 0 {
 		return nil // the restart has begun, and a standby must not hold up its rollback
 	}
@@ -146,7 +146,7 @@ func (t *Takeover) awaitStandbys(ctx context.Context) error {
 
 // handOver deletes the cluster's own StatefulSet without its pod, and the agent makes the hub's.
 // One that the agent adopted would keep the probes, which the template does not name.
-func (t *Takeover) handOver(ctx context.Context) error {
+func (t *execution) handOver(ctx context.Context) error {
 	there := t.clusters[t.Cluster]
 	return procedure.Await(ctx, fmt.Sprintf("cluster %s has the new StatefulSet (see tripodctl explain placement %s)", t.Cluster, t.Set), func() (bool, error) {
 		for _, name := range []string{t.credentials(), v1alpha1.GuardSecretPrefix + t.Set.Name} {
@@ -168,7 +168,7 @@ func (t *Takeover) handOver(ctx context.Context) error {
 }
 
 // restart records its failure, for which Run rolls back.
-func (t *Takeover) restart(ctx context.Context) error {
+func (t *execution) restart(ctx context.Context) error {
 	err := t.stopOriginal(ctx)
 	if err == nil {
 		err = t.awaitPrimary(ctx)
@@ -179,7 +179,7 @@ func (t *Takeover) restart(ctx context.Context) error {
 
 // stopOriginal writes the buffers out first, and asks for a fast shutdown: the signal of a deletion may
 // make the server wait for its clients. Without either the restart takes longer, and is as safe.
-func (t *Takeover) stopOriginal(ctx context.Context) error {
+func (t *execution) stopOriginal(ctx context.Context) error {
 	there := t.clusters[t.Cluster]
 	return procedure.Await(ctx, "the original pod has stopped", func() (bool, error) {
 		var pod corev1.Pod
@@ -199,7 +199,7 @@ func (t *Takeover) stopOriginal(ctx context.Context) error {
 }
 
 // awaitPrimary explains a timeout with the state of the pod, which a rollback is about to delete.
-func (t *Takeover) awaitPrimary(ctx context.Context) error {
+func (t *execution) awaitPrimary(ctx context.Context) error {
 	bounded := ctx
 	if t.RestartTimeout > 0 {
 		var cancel context.CancelFunc

@@ -81,28 +81,28 @@ func (f *findings) note(format string, values ...any) {
 	f.notes = append(f.notes, fmt.Sprintf(format, values...))
 }
 
-// Takeover is one that nothing is missing for.
+// Takeover is a Request whose requirements are met. It examines the database, makes a plan, and executes it or rolls it back.
 type Takeover struct {
 	Request
-	findings
+	execution
+	rollback rollback
+	// rollingBack is true when the steps are those of a rollback.
+	rollingBack bool
+}
+
+// connections reach the hub, the clusters and the database's container.
+type connections struct {
+	*Request
 	hub      client.Client
 	clusters map[string]client.Client
-	// objects are for the hub; there are none when an earlier attempt, or the user, has applied them.
-	objects []*unstructured.Unstructured
-	// printed are objects with the changes that services and workloads make in the hub.
-	printed []*unstructured.Unstructured
-	// render sets objects and printed from the replicas' current addresses.
-	render    func(context.Context) error
-	services  serviceConversion
-	workloads standbyWorkloads
-	url       applicationURL
-	// mysqlRules are read from the original server, because the hub's objects do not hold its accounts.
-	mysqlRules addressRules
-	// hubOutdated is true if the hub lacks the traffic driver Service.
-	hubOutdated bool
-	// replicas are the members of an existing Dataset. primary is set if that Dataset is already in service.
-	replicas []v1alpha1.DatasetMember
-	primary  string
+	// exec runs a command in the database's container in one cluster.
+	exec func(ctx context.Context, cluster string, command []string) ([]byte, error)
+}
+
+// examination is what was found in the database and the clusters. Its methods change nothing.
+type examination struct {
+	connections
+	findings
 	// container is the database's.
 	container string
 	// guarded is the hub's StatefulSet, and layout what it tells the guard.
@@ -112,22 +112,51 @@ type Takeover struct {
 	sizeKiB int64
 	// unsupported is true if the database or its layout prevents the takeover, which an import avoids.
 	unsupported bool
-	// rollingBack is true when the steps are those of a rollback.
-	rollingBack bool
+	// mysqlRules are read from the original server, because the hub's objects do not hold its accounts.
+	mysqlRules addressRules
 	// leftover is the Placement of an earlier protection, and formerStandbys are the clusters in To that still have its standbys.
 	leftover       *v1alpha1.Placement
 	formerStandbys []string
 	// resetEpochs is true if an agent would apply the epoch of a deleted Dataset to the new one.
 	resetEpochs bool
+}
+
+// plan is what the takeover will create and change. Its methods change nothing.
+type plan struct {
+	examination
+	// objects are for the hub; there are none when an earlier attempt, or the user, has applied them.
+	objects []*unstructured.Unstructured
+	// printed are objects with the changes that services and workloads make in the hub.
+	printed []*unstructured.Unstructured
+	// render sets objects and printed from the replicas' current addresses.
+	render    func(context.Context) error
+	services  serviceConversion
+	workloads standbyWorkloads
+	url       applicationURL
+	// hubOutdated is true if the hub lacks the traffic driver Service.
+	hubOutdated bool
+	// replicas are the members of an existing Dataset. primary is set if that Dataset is already in service.
+	replicas []v1alpha1.DatasetMember
+	primary  string
+}
+
+// execution has the steps that apply a plan.
+type execution struct {
+	plan
 	// restartFailure is why the database has not come up under the guard.
 	restartFailure error
-	// exec runs a command in the database's container in one cluster.
-	exec func(ctx context.Context, cluster string, command []string) ([]byte, error)
+}
+
+func newTakeover(r Request, c connections) *Takeover {
+	t := &Takeover{Request: r}
+	c.Request = &t.Request
+	t.connections, t.rollback = c, rollback{&t.examination}
+	return t
 }
 
 // Prepare reads what is there, and changes nothing. Its error lists all that is missing.
 func Prepare(ctx context.Context, hub *rest.Config, r Request) (t *Takeover, err error) {
-	t = &Takeover{Request: r, clusters: map[string]client.Client{}}
+	t = newTakeover(r, connections{clusters: map[string]client.Client{}})
 	t.exec = func(ctx context.Context, cluster string, command []string) ([]byte, error) {
 		return procedure.Exec(ctx, hub, cluster, t.pod(), t.container, command)
 	}
@@ -155,7 +184,7 @@ func Prepare(ctx context.Context, hub *rest.Config, r Request) (t *Takeover, err
 	case begun:
 		err = errors.Join(t.recheck(ctx), t.planClients(ctx, t.replicas))
 	default:
-		err = t.plan(ctx)
+		err = t.makePlan(ctx)
 	}
 	if err == nil && len(t.missing) > 0 {
 		problem := "cannot be protected yet"
@@ -204,7 +233,7 @@ func (t *Takeover) resume(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-func (t *Takeover) plan(ctx context.Context) error {
+func (t *plan) makePlan(ctx context.Context) error {
 	members, err := t.members(ctx)
 	if err != nil {
 		return err
@@ -219,7 +248,7 @@ func (t *Takeover) plan(ctx context.Context) error {
 		return err
 	}
 	s := db.survey
-	s.check(t.Request, &t.findings)
+	s.check(*t.Request, &t.findings)
 	t.checkStatefulSet(&was)
 	t.notePipeline(ctx)
 	t.unsupported = len(t.missing) > otherProblems
@@ -229,7 +258,7 @@ func (t *Takeover) plan(ctx context.Context) error {
 	if t.GuardImage == "" {
 		t.GuardImage = t.guardImage(ctx)
 	}
-	set := guarded(&was, db, t.Request)
+	set := guarded(&was, db, *t.Request)
 	t.guarded, t.layout = set, db.layout
 	if t.GuardImage != "" {
 		t.checkAdmission(ctx, set)
@@ -262,7 +291,7 @@ func (t *Takeover) plan(ctx context.Context) error {
 	return t.render(ctx)
 }
 
-func (t *Takeover) setManifests(objects []client.Object) (err error) {
+func (t *plan) setManifests(objects []client.Object) (err error) {
 	if t.objects, err = allWritten(t.hub, objects); err != nil {
 		return err
 	}
@@ -271,7 +300,7 @@ func (t *Takeover) setManifests(objects []client.Object) (err error) {
 }
 
 // members are the copies, linked by their regions.
-func (t *Takeover) members(ctx context.Context) (members []v1alpha1.DatasetMember, _ error) {
+func (t *plan) members(ctx context.Context) (members []v1alpha1.DatasetMember, _ error) {
 	regions := map[string]string{}
 	for _, name := range t.all() {
 		var c v1alpha1.Cluster
@@ -304,8 +333,8 @@ func (t *Takeover) members(ctx context.Context) (members []v1alpha1.DatasetMembe
 	return members, nil
 }
 
-// survey asks each container until one has the database.
-func (t *Takeover) survey(ctx context.Context, set *appsv1.StatefulSet) (s survey, container int, err error) {
+// surveyServer asks each container until one has the database.
+func (t *examination) surveyServer(ctx context.Context, set *appsv1.StatefulSet) (s survey, container int, err error) {
 	for i, c := range set.Spec.Template.Spec.Containers {
 		t.container = c.Name
 		answer, refusal := t.inside(ctx, surveyQuery)
@@ -322,15 +351,15 @@ func (t *Takeover) survey(ctx context.Context, set *appsv1.StatefulSet) (s surve
 	return s, 0, fmt.Errorf("cannot query the database: %w. Check that its pod is running", err)
 }
 
-func (t *Takeover) pod() client.ObjectKey {
+func (t *connections) pod() client.ObjectKey {
 	return client.ObjectKey{Namespace: t.Set.Namespace, Name: t.Set.Name + "-0"}
 }
 
-func (t *Takeover) inside(ctx context.Context, what string) ([]byte, error) {
+func (t *connections) inside(ctx context.Context, what string) ([]byte, error) {
 	return t.script(ctx, t.Cluster, inside, t.Data, what)
 }
 
 // script runs a shell script in the database's container in one cluster.
-func (t *Takeover) script(ctx context.Context, cluster, script string, arguments ...string) ([]byte, error) {
+func (t *connections) script(ctx context.Context, cluster, script string, arguments ...string) ([]byte, error) {
 	return t.exec(ctx, cluster, append([]string{"sh", "-c", script, "sh"}, arguments...))
 }

@@ -149,7 +149,7 @@ func TestAnOperatorIsRefusedWithANextStep(t *testing.T) {
 		set, _ := example(t)
 		pod := podOf(set)
 		change(set, pod)
-		taken := &Takeover{Request: request, clusters: map[string]client.Client{request.Cluster: fakeClient(t, pod)}}
+		taken := newTakeover(request, connections{clusters: map[string]client.Client{request.Cluster: fakeClient(t, pod)}})
 		if _, err := taken.preflight(t.Context(), set); err == nil || !strings.Contains(err.Error(), operator) || !strings.Contains(err.Error(), migrationAdvice) {
 			t.Errorf("%s: %v", operator, err)
 		}
@@ -162,7 +162,7 @@ func TestADatabaseWithoutAStatefulSetGetsANextStep(t *testing.T) {
 		"Deployment":    &appsv1.Deployment{ObjectMeta: request.named("postgres")},
 	} {
 		api := fakeClient(t, o)
-		taken := &Takeover{Request: request, clusters: map[string]client.Client{request.Cluster: api}}
+		taken := newTakeover(request, connections{clusters: map[string]client.Client{request.Cluster: api}})
 		if err := taken.explainMissing(t.Context(), api.Get(t.Context(), request.Set, &appsv1.StatefulSet{})); !strings.Contains(err.Error(), kind) ||
 			!strings.Contains(err.Error(), migrationAdvice) {
 			t.Errorf("%s: %v", kind, err)

@@ -17,7 +17,7 @@ import (
 var userScript string
 
 // chooseUser returns the user that runs the guard and the database, or nil if the guard must run as root.
-func (t *Takeover) chooseUser(ctx context.Context, db database, template, running *corev1.PodSpec) (*guardpod.User, error) {
+func (t *examination) chooseUser(ctx context.Context, db database, template, running *corev1.PodSpec) (*guardpod.User, error) {
 	if t.RunAsRoot {
 		return nil, nil
 	}

@@ -47,7 +47,7 @@ func TestPodsWithoutRootAreRestricted(t *testing.T) {
 		was.Spec.Template.Spec.Containers[0].SecurityContext = &corev1.SecurityContext{ReadOnlyRootFilesystem: new(true)}
 		db := exampleDatabase(s)
 		db.guardUser = &user
-		taken := Takeover{Request: request, guarded: guarded(was, db, request), layout: db.layout, container: "postgres"}
+		taken := rollback{&examination{connections: connections{Request: &request}, guarded: guarded(was, db, request), layout: db.layout, container: "postgres"}}
 		release, err := taken.releasePod(was)
 		if err != nil {
 			t.Fatal(err)

@@ -105,7 +105,7 @@ func (s storage) claimForRescue() (found string) {
 
 // refuseEphemeral fails when a restart would lose data. That error stands alone, because the
 // remedy of many other findings is a restart.
-func (t *Takeover) refuseEphemeral(s storage, db survey) error {
+func (t *examination) refuseEphemeral(s storage, db survey) error {
 	parts := s.atRisk()
 	if len(parts) == 0 {
 		return nil
@@ -161,7 +161,7 @@ func podSpecOf(set *appsv1.StatefulSet) *corev1.PodSpec {
 
 // chooseLayout gives the guard the root of the data volume. If something there is in the guard's
 // way, such as the official image's VOLUME, the guard gets the data directory itself.
-func (t *Takeover) chooseLayout(ctx context.Context, found inspection) (layout, error) {
+func (t *examination) chooseLayout(ctx context.Context, found inspection) (layout, error) {
 	data := found.first("data")
 	l := layout{data: data, dataMount: found.mountPointOf(data)}
 	var conflicts []string
