@@ -1,144 +1,78 @@
-// Package driver is the contract between an agent and whatever knows one kind
-// of replicated state. Drivers run in the agent: the hub decides, the agent
-// acts, the guard enforces. proto/driver/v1 is the same contract out of process.
 package driver
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 )
 
-// Driver observes and changes this cluster's copy of datasets of one kind.
+// Driver observes and changes this cluster's replicas of one kind of Dataset. The package's documentation has the rules
+// that apply to every method.
 //
-// Every call that changes something carries (incarnation, epoch), and done
-// twice has the effect of once. The direction of a resynchronisation is given
-// by the epoch alone: the primary of the call is the source, this copy the
-// target. A driver that is not sure refuses. Calls for different datasets may
-// be concurrent; changing calls for one dataset are made one at a time, while
-// Observe may come at any moment and must be quick.
+// Calls for different Datasets may be concurrent. The calls that change one replica are made one at a time, but Observe
+// may be called at any moment.
 type Driver interface { //nolint:interfacebloat // the contract of a package of its own, the same as proto/driver/v1
+	// Identity returns the driver's name and capabilities.
 	Identity() Identity
-	// Observe never fails for a copy that does not answer: that is a state.
+	// Observe returns the replica's current state. It must return quickly, even if the replica hangs.
 	Observe(ctx context.Context, d Dataset) Observation
-	// Promote makes this copy the primary at the call's epoch, waiting for the
-	// call's sync set, and proves it by a write. A copy that already is that
-	// primary stays it; one that has stopped is started again.
+	// Promote makes this replica the primary in the call's epoch, and tests it with a write. From the first write on, the
+	// primary waits for the call's sync set. A replica that already is that primary stays it, and is started if it has stopped.
 	Promote(ctx context.Context, c Call) (Observation, error)
-	// Demote stops this primary in order: the replicas that receive its log have
-	// all of it on return, and the observation's position is where it ends. From
-	// then on only a Promote of a later revision, or epoch, starts it as primary.
-	// It fails when the stop was not in order.
+	// Demote shuts this primary down cleanly. On return, the connected standbys have all its writes, and the observation's
+	// Position is the final one. Only a Promote with a later revision or epoch may start it as a primary again.
+	// Demote fails if the shutdown was not clean.
 	Demote(ctx context.Context, c Call) (Observation, error)
-	// Fence stops this copy at once and proves that it accepts no write.
+	// Fence stops this replica immediately, and verifies that it accepts no writes.
 	Fence(ctx context.Context, c Call) (Observation, error)
-	// Probe tries a write.
+	// Probe attempts a write. A rejected write is a result, not an error.
 	Probe(ctx context.Context, c Call) (Probed, error)
-	// Resync makes this copy a replica of the call's primary. It measures what
-	// this copy holds and the primary does not before it changes anything, and
-	// fails with a *Diverged if that may hold an acknowledged write; with
-	// discard, an approved loss, it keeps it aside and goes on.
+	// Resync makes this replica a standby of the call's primary. Before it changes anything, it measures the writes that
+	// this replica has and the primary lacks. If any of them may have been acknowledged, it returns a *Diverged.
+	// discard means that an operator has approved their loss. Resync then saves them separately, and continues.
 	Resync(ctx context.Context, c Call, discard bool) (Resynced, error)
-	// SetSyncSet makes this primary wait for exactly the call's sync set,
-	// itself left out. On return every standby in it surely holds every write
-	// acknowledged so far. A driver that cannot wait for so many waits for some:
-	// the observation's Acknowledges names them, and the hub commits no other.
+	// SetSyncSet makes this primary wait for the standbys in the call's sync set, and for no others. On return, each standby
+	// in the observation's Acknowledges has every acknowledged write. A driver that cannot wait for all of them may list
+	// fewer, and the hub then relies only on those.
 	SetSyncSet(ctx context.Context, c Call) (Observation, error)
 }
 
-// ManyObserver is a Driver that observes many datasets at a smaller price than one after
-// the other.
-type ManyObserver interface {
-	// ObserveMany returns an observation for each dataset, in their order; nil for one
-	// that is to be observed by itself.
-	ObserveMany(ctx context.Context, datasets []Dataset) []*Observation
-}
-
-// Maintainer is a Driver that cares for a running copy between role changes.
-type Maintainer interface {
-	// Maintain is called every few ticks, beside any other call. peers are the other members.
-	Maintain(ctx context.Context, c Call, peers []string) error
-	// Restart restarts a replica of the call's primary with the call's parameters.
-	Restart(ctx context.Context, c Call) error
-}
-
-// Recloner is a Driver that can replace a replica whose contents differ from the primary's.
-type Recloner interface {
-	// Reclone replaces this replica with a new clone of the call's primary and keeps the old data
-	// on the volume. It does nothing if the copy's CopyID is no longer copyID.
-	Reclone(ctx context.Context, c Call, copyID string) (Resynced, error)
-}
-
-// QuorumDriver is a Driver whose primary can wait for any one of several standbys. Before a
-// promotion the engine compares those standbys.
-type QuorumDriver interface {
-	// Detach makes this replica stop following, also across its restarts. The observation's
-	// position is where its log ends.
-	Detach(ctx context.Context, c Call) (Observation, error)
-	// Fetch makes this replica follow the detached replica at the call's PrimaryAddress. It does
-	// not wait for the log.
-	Fetch(ctx context.Context, c Call) error
-}
-
-// Runner is a Driver with work of its own, such as watches. Every replica of the agent runs it.
-type Runner interface {
-	// Run returns when ctx ends. An error ends the agent.
-	Run(ctx context.Context) error
-}
-
-// Driller is a Driver that makes its own drills. A database under tripod-guard needs none: the
-// agent drills it in a pod. Both calls may be repeated, and may come beside any other.
-type Driller interface {
-	// StartDrill copies this replica apart from production, proves the copy, and returns what it
-	// has measured.
-	StartDrill(ctx context.Context, d Drill) (string, error)
-	// StopDrill returns when nothing of the drill is left.
-	StopDrill(ctx context.Context, d Drill) error
-}
-
-// Drill is one dataset's part of a drill.
-type Drill struct {
-	// RunUID tells the run from others of its name; an older hub sends none.
-	Run, RunUID string
-	Incarnation uint64
-	Dataset     Dataset
-}
-
-// Identity says what a driver can do.
+// Identity describes a driver's capabilities.
 type Identity struct {
+	// Name is the value of spec.driver in the driver's Datasets.
 	Name    string
 	Version string
-	// ZeroLoss: it can hold a write until a sync set has it.
+	// ZeroLoss is true if the primary can delay the acknowledgement of a write until the sync set has it.
 	ZeroLoss bool
-	// Unfenced: no guard of Tripod's stops every process that can write when the proof
-	// of the primary role runs out, whatever became of driver and agent. So elapsed
-	// time proves nothing of it.
+	// Unfenced is true unless tripod-guard stops every writing process when the primary's lease expires, even without
+	// the driver and the agent. The hub never takes elapsed time as a proof that an Unfenced primary has stopped.
 	Unfenced bool
-	// Proof is empty if Promote and Probe try a write. Else it says what they see instead, as a
-	// sentence for the evidence of a run.
+	// Proof is empty if Promote and Probe attempt a write. Otherwise it is a sentence for a run's evidence, which says what
+	// they check instead.
 	Proof string
-	// Empty: its datasets hold no data, so there is no writer to guard.
+	// Empty is true if the driver's Datasets have no data, so that there is no writer to stop.
 	Empty bool
 	// StorageFencing is true if the driver's storage supports the calls of StorageFencer.
 	StorageFencing bool
 }
 
-// Dataset names this cluster's copy.
+// Dataset identifies this cluster's replica of a Dataset.
 type Dataset struct {
-	Namespace  string
-	Name       string
-	Cluster    string
+	Namespace string
+	Name      string
+	// Cluster is the cluster in which the driver runs.
+	Cluster string
+	// Parameters are this replica's, from spec.members.
 	Parameters map[string]string
-	// Address is this replica's HOST:PORT from spec.members, or empty. A driver out of process is not told it.
+	// Address is this replica's HOST:PORT from spec.members, or empty. A separate process does not receive it.
 	Address string
-	// Peers are the clusters of the other copies. A driver out of process is not told them.
+	// Peers are the clusters of the other replicas. A separate process does not receive them.
 	Peers []string
-	// Grant is for an Empty driver, which has no copy to look at; nil for others.
+	// Grant is set only for an Empty driver, which has no replica to observe.
 	Grant *Grant
 }
 
-// Grant is the hub's latest word about a copy.
+// Grant is the role that the hub has last assigned to a replica.
 type Grant struct {
 	Primary bool
 	Epoch   int64
@@ -147,229 +81,88 @@ type Grant struct {
 // Key is NAMESPACE/NAME.
 func (d Dataset) Key() string { return d.Namespace + "/" + d.Name }
 
-// Call is a committed decision as the agent hands it on.
+// Call is a committed decision of the hub.
 type Call struct {
+	// Incarnation, Epoch and Revision order the calls, with decreasing significance.
 	Incarnation uint64
 	Epoch       int64
-	// Revision of the committed decision; 0 for what the agent does by itself.
-	// At one epoch a lower one than was carried out is refused.
+	// Revision is the hub's revision of the decision. It is 0 for an action that the agent takes on its own, which is
+	// ordered by the other two fields alone.
 	Revision int64
 	Dataset  Dataset
-	// Primary is the cluster with the role at Epoch; PrimaryAddress is
-	// HOST:PORT, for a replica to follow.
+	// Primary is the cluster that has the primary role in Epoch, and PrimaryAddress is the HOST:PORT at which standbys reach it.
 	Primary        string
 	PrimaryAddress string
-	SyncSet        []string
-	// Alternates, for SetSyncSet of a QuorumDriver, may acknowledge a write in the standby's place.
+	// SyncSet lists the clusters, including the primary, that must have a write before it is acknowledged.
+	SyncSet []string
+	// Alternates may acknowledge a write instead of the standby in SyncSet. They are set only in SetSyncSet of a QuorumDriver.
 	Alternates []string
-	// LosslessEpochs are recent epochs whose primary began with every acknowledged write.
+	// LosslessEpochs are recent epochs whose primary began with every acknowledged write. Whatever such a primary lacks of
+	// an earlier epoch was never acknowledged.
 	LosslessEpochs []int64
 	// Peer is the cluster that a call of StorageFencer acts on.
 	Peer string
 }
 
-// Role of a copy as it was observed, whatever it should be.
-type Role string
-
-// Roles.
-const (
-	RoleNone    Role = "None"
-	RoleReplica Role = "Replica"
-	RolePrimary Role = "Primary"
-)
-
-// State of a copy; the values are v1alpha1.MemberState's.
-type State string
-
-// States.
-const (
-	StateRunning    State = "Running"
-	StateStreaming  State = "Streaming"
-	StateCatchingUp State = "CatchingUp"
-	StateDetached   State = "Detached"
-	StateStopped    State = "Stopped"
-	StateClosed     State = "Closed"
-	StateFenced     State = "Fenced"
-	StateDiverged   State = "Diverged"
-	StateCopying    State = "Copying"
-	StateUnknown    State = "Unknown"
-)
-
-// CopyState is what the volume of a copy holds; empty if that is not known. The
-// values are v1alpha1.CopyState's.
-type CopyState string
-
-// States of a volume.
-const (
-	CopyWhole   CopyState = "Whole"
-	CopyPartial CopyState = "Partial" // nothing that may be started
-	CopyEmpty   CopyState = "Empty"
-)
-
-// Position is how far a copy's log reaches. The engine shows Text, and compares the two numbers
-// without knowing what they count.
-type Position struct {
-	// Text is the driver's own form.
-	Text string
-	// Bytes grows with the log, in the driver's unit; it compares copies of one lineage only.
-	Bytes int64
-	// Timeline numbers the log's branch: Bytes of another branch may stand for other writes.
-	Timeline int64
-}
-
-// Observation is one copy at one moment.
-type Observation struct {
-	Role  Role
-	State State
-	// Epoch the copy acts on: of its role as primary, or the highest it saw.
-	Epoch    int64
-	Position Position
-	// LagBytes and LagSeconds are behind the primary; nil when not known.
-	LagBytes   *int64
-	LagSeconds *int64
-	// Acknowledges are the standbys that surely hold every acknowledged write.
-	Acknowledges []string
-	// HeldEpoch is the last epoch at which this copy was the primary, also while it
-	// is stopped, and HeldSyncSet the standbys that surely held every write that
-	// was acknowledged then.
-	HeldEpoch   int64
-	HeldSyncSet []string
-	// Answers is what is known of what clients were told at HeldEpoch; nil if nothing is.
-	Answers *Answers
-	// ClientsAwait are the standbys that must have this primary's log up to its last
-	// start before it lets clients in; empty when it does.
-	ClientsAwait []string
-	// Streaming receive the log now; CaughtUp are those nearly without lag.
-	Streaming []string
-	CaughtUp  []string
-	// Quorum names the standbys of which a primary waits for any one; Acknowledges is empty then.
-	// Stalled are those of Streaming that have stopped acknowledging. Only a QuorumDriver tells these.
-	Quorum, Stalled []string
-	SupportsQuorum  bool
-	// GuardPledges is set by the agent if the guard can end its cluster's pledges.
-	GuardPledges bool
-	// WriteLatency is set by the agent if the guard's test writes are slow.
-	WriteLatency time.Duration
-	// Guarded: every process that can write would be killed at the deadline.
-	// GuardKnown is false while no guard answers.
-	Guarded    bool
-	GuardKnown bool
-	// Copy is told also while the copy does not run.
-	Copy    CopyState
-	Message string
-	// Waits continues a sentence that begins with the cluster's name: which work or fault
-	// keeps the copy from its role, with the progress or the remedy.
-	Waits  string
-	Checks []Check
-	// Replay is how long a replica needs for the log that it has received; nil if not known.
-	Replay *time.Duration
-	// Send is how long a primary needs to bring each receiver of its log level.
-	Send map[string]time.Duration
-	// Behind is for storage whose replicas do not know how far they are: a primary says of each
-	// that it surely holds everything that was acknowledged until this long ago.
-	Behind map[string]time.Duration
-	// Outdated names the change for which the copy must restart, or is empty.
-	Outdated string
-	// KnownSyncSet is the sync set of Epoch as a replica's volume remembers it.
-	KnownSyncSet []string
-	// CopyID changes whenever the copy is cloned from its primary. The agent fills it in from the guard, if there is one.
-	CopyID string
-	// Crashes counts how often a primary has ended by itself within the last minute. GuardSilent is
-	// true when Guarded is false only because the guard's report is overdue. The agent fills both in.
-	Crashes     int32
-	GuardSilent bool
-	// Synchronized is true if a StorageFencer's standby has every write that the storage has acknowledged to any
-	// cluster. It is never cached, and stays true if the other array fails while the two are in sync.
-	Synchronized bool
-	// FencedPeers are the clusters whose storage access this cluster blocks.
-	FencedPeers []string
-	// VolumeID identifies the volumes, or is empty. Clusters that share storage report the same value.
-	VolumeID string
-	// FenceCIDRs are the ranges that FencePeer would block, if they must cover the other cluster's NodeAddresses.
-	// A driver out of process cannot report these two.
-	FenceCIDRs, NodeAddresses []string
-}
-
-// Never is the time left of work that stands still.
-const Never = 365 * 24 * time.Hour
-
-// Check is one question of the preflight. Problem is empty when the check has passed, and has
-// no number that jitters. An Advisory problem would not hold up a promotion.
-type Check struct {
-	Name, Problem string
-	Advisory      bool
-}
-
-// Answers say whether a client can have been told of a write, or have read it, before
-// every standby that the primary waits for had it.
-type Answers struct {
-	// Enforced: none can, whatever clients do.
-	Enforced bool
-	// Early counts the writes of which that is known, the last one at Last. There may
-	// be more.
-	Early int64
-	Last  time.Time
-	// Lowered names those whose writes wait for less, by their settings.
-	Lowered []string
-	// Reason says to people why it is not enforced.
-	Reason string
-}
-
-// Probed is what a write met.
+// Probed is the result of a test write.
 type Probed struct {
+	// Writable is true if the write succeeded.
 	Writable bool
-	// Listening: something accepted the connection.
+	// Listening is true if anything accepted the connection.
 	Listening bool
-	Message   string
+	// Message explains a failed write.
+	Message string
 	// Caveat, if set, describes a primary that serves with a limitation. The run records it as the probe's result.
 	Caveat string
 }
 
-// Method of a resynchronisation, from the least to the most that it changes.
+// Method is how Resync has made a replica a standby.
 type Method string
 
-// Methods.
+// The methods are ordered by how much they change.
 const (
-	MethodNone   Method = "None"   // it followed that primary already
-	MethodAttach Method = "Attach" // nothing to take back
-	MethodRewind Method = "Rewind" // the log after the fork was kept aside and taken back
-	MethodCopy   Method = "Copy"   // a fresh base copy
+	MethodNone   Method = "None"   // The replica already followed that primary.
+	MethodAttach Method = "Attach" // The replica had nothing that the primary lacks.
+	MethodRewind Method = "Rewind" // The replica's extra writes were saved, and undone.
+	MethodCopy   Method = "Copy"   // The replica was cloned from the primary.
 )
 
-// Resynced is what a resynchronisation did.
+// Resynced is the result of Resync.
 type Resynced struct {
 	Method      Method
 	Divergence  Divergence
 	Observation Observation
 }
 
-// Divergence is what a copy holds that its primary does not.
+// Divergence describes the writes that a replica has and its primary lacks.
 type Divergence struct {
-	// Measured is false when it is there and cannot be counted.
+	// Measured is false if their amount is unknown.
 	Measured bool
-	Fork     string
-	Bytes    int64
-	// Commits counts transactions made durable after the fork.
+	// Fork is the last position that the two have in common, in the driver's format.
+	Fork string
+	// Bytes and Commits are the size and the number of the replica's transactions after the fork.
+	Bytes   int64
 	Commits int64
 }
 
-// Errors of a driver. Both are final for the call.
+// A driver returns these errors, or wraps them. Both are final for the call.
 var (
-	// ErrOlder: a newer incarnation or epoch has been seen (invariant I5).
+	// ErrOlder means that the replica has seen a later incarnation, epoch or revision (invariant I5).
 	ErrOlder = errors.New("the request is stale and was ignored")
-	// ErrRefused: not allowed, or the driver is not sure.
+	// ErrRefused means that the call is not allowed, or that the driver cannot tell whether it is safe.
 	ErrRefused = errors.New("refused")
 )
 
-// Diverged is returned by Resync when going on would discard writes that may
-// have been acknowledged.
+// Diverged is the error of a Resync that would discard writes which may have been acknowledged.
 type Diverged struct {
+	// Dataset is the Dataset's Key.
 	Dataset    string
 	Divergence Divergence
-	Reason     string
+	// Reason completes the sentence "Re-cloning needs your approval, because".
+	Reason string
 }
 
-// Error names what would be lost and what a person can do.
+// Error says what would be lost, and how to approve that.
 func (d *Diverged) Error() string {
 	commits := fmt.Sprintf("%d transactions (%d bytes)", d.Divergence.Commits, d.Divergence.Bytes)
 	if !d.Divergence.Measured {
