@@ -123,14 +123,14 @@ func same(a, b Object) bool {
 	if a.Version != "" || b.Version != "" {
 		return a.Version == b.Version
 	}
-	return bytes.Equal(a.Body, b.Body)
+	return bytes.Equal(a.Body, b.Body) && bytes.Equal(a.JSON, b.JSON)
 }
 
 func (j *Journal) append(e *entry) {
 	j.head++
 	e.at = j.head
 	if old := j.entries[e.object.Key]; old != nil {
-		old.object.Body = nil // the stale record stays until the next compaction
+		old.object.Body, old.object.JSON = nil, nil // the stale record stays until the next compaction
 		if !old.deleted {
 			j.digest.Toggle(old.object.Key, old.object.Version)
 		}
@@ -205,7 +205,7 @@ func (j *Journal) collect(batch *Batch, c *Cursor, limit Limit) (more bool) {
 			continue
 		}
 		count := len(batch.Upserts) + len(batch.Deletes)
-		size += max(r.entry.object.Size, len(r.entry.object.Body))
+		size += max(r.entry.object.Size, len(r.entry.object.Body), len(r.entry.object.JSON))
 		if count > 0 && (count >= limit.Objects || size > limit.Bytes) {
 			return true
 		}

@@ -41,6 +41,8 @@ type Object struct {
 	Body []byte
 	// Size is the length of a packed Body's JSON; a batch's limit counts it.
 	Size int
+	// Deprecated: use Body. A Journal treats JSON as it treats Body, and returns the field that it was given.
+	JSON []byte
 }
 
 // Checkpoint is a position in a source's order of changes. It only grows.

@@ -47,6 +47,15 @@ type Params struct {
 	// Without, unless nil, replaces the value "without"; see Features.
 	Without []string
 	Values  Values
+
+	// Deprecated: set the value hubAPI.
+	HubAPI []string
+	// Deprecated: set the values peerPort, image and logLevel.
+	Address, Image, LogLevel string
+	// Deprecated: set the value replicas.
+	Replicas int
+	// Deprecated: set the value direct.
+	Direct bool
 }
 
 // Render returns the manifest as YAML documents for `kubectl apply -f -`.
@@ -65,7 +74,11 @@ func Render(p Params) ([]byte, error) {
 		}
 		heading = fmt.Appendf(nil, "# Tripod's agent for cluster %s. It holds a join token: keep it secret.\n", p.Cluster)
 	}
-	values := p.Values.With(Values{
+	values, err := p.deprecatedValues()
+	if err != nil {
+		return nil, err
+	}
+	values = values.With(p.Values).With(Values{
 		"cluster": p.Cluster, "joinToken": strings.TrimSpace(p.Token), "hub": endpoint.Parse(strings.Join(p.Hub, ","), endpoint.RPCPort),
 	})
 	if p.Without != nil {

@@ -47,7 +47,7 @@ type Core struct {
 // without any proof. margin is how long before the deadline the database is
 // killed.
 func NewCore(memory Memory, margin time.Duration) *Core {
-	return &Core{margin: margin, memory: memory, mode: agentv1.DatabaseMode_DATABASE_MODE_STOPPED}
+	return &Core{margin: margin, memory: memory.withoutOrigins(), mode: agentv1.DatabaseMode_DATABASE_MODE_STOPPED}
 }
 
 // Memory returns what must be durable.
@@ -56,7 +56,7 @@ func (c *Core) Memory() Memory {
 	m.WaitsFor, m.Incoming, m.Alternates = slices.Clone(m.WaitsFor), slices.Clone(m.Incoming), slices.Clone(m.Alternates)
 	m.Known.SyncSet = slices.Clone(m.Known.SyncSet)
 	m.Lineage = slices.Clone(m.Lineage)
-	return m
+	return m.withOrigins()
 }
 
 // Mode is what the database runs as, or is being started as.

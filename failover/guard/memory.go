@@ -49,6 +49,10 @@ type Memory struct {
 	// Lineage is the driver's word about the history of the source that this copy was last made
 	// to follow, rewound to or copied from. The guard does not read it. Its key is the released one.
 	Lineage json.RawMessage `json:"origins,omitempty"`
+	// Origins is the Lineage of a PostgreSQL replica. It is set when the state is read, and stored if Lineage is empty.
+	//
+	// Deprecated: use Lineage.
+	Origins map[int64]string `json:"-"`
 	// Commits is what is known of the answers that this copy gave as the primary
 	// of the epoch in it.
 	Commits Commits `json:"commits,omitzero"`

@@ -15,6 +15,8 @@ import (
 type Limits struct {
 	// Clusters, if any, are the only networks of clusters in mode Direct.
 	Clusters []netip.Prefix
+	// Deprecated: use Clusters, to which these networks are added.
+	Allow []netip.Prefix
 	// Steps are networks that steps of plans may call although they would be refused.
 	Steps []netip.Prefix
 	// Own are the addresses of the hub's members, and OwnPorts the ports that they
@@ -41,8 +43,8 @@ func (l Limits) Cluster(target netip.AddrPort) error {
 	switch address := plain(target.Addr()); {
 	case slices.Contains(l.OwnPorts, target.Port()) && l.own(address):
 		return fmt.Errorf("spec.access.server resolves to %s, which is the hub itself. Set the address of the cluster's API server", target)
-	case within(l.Clusters, address):
-	case len(l.Clusters) > 0:
+	case within(l.Clusters, address), within(l.Allow, address):
+	case len(l.Clusters)+len(l.Allow) > 0:
 		return fmt.Errorf("spec.access.server resolves to %s, which is not on the hub's allowlist. "+
 			"Add the address to directAccess.allow in the hub's configuration", target)
 	case local(address):

@@ -11,3 +11,8 @@ func (s *Server) ReadViewAgain(cluster string) {
 		}
 	}
 }
+
+// Resubscribe was renamed.
+//
+// Deprecated: use ReadViewAgain.
+func (s *Server) Resubscribe(cluster string) { s.ReadViewAgain(cluster) }

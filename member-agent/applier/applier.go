@@ -47,6 +47,10 @@ type Config struct {
 	// Routes tells pod updates whether the gateways have applied a traffic split. By default, no Service has a route.
 	Routes func(namespace, service, id string) split.Status
 	Log    *slog.Logger
+	// Send, if set, gets the full status after each change. It must not block.
+	//
+	// Deprecated: use Tell or TellWhole.
+	Send func(*agentv1.AppliedStatus)
 
 	// cluster replaces RESTConfig in tests.
 	cluster cluster
@@ -317,6 +321,9 @@ func (a *Applier) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	running.Go(func() { a.cluster.run(ctx) })
 	running.Go(func() { a.resync(ctx) })
+	if send := a.config.Send; send != nil {
+		running.Go(func() { _ = a.TellWhole(ctx, func(s *agentv1.AppliedStatus) error { send(s); return nil }) }) // It ends only with ctx.
+	}
 	if a.podUpdates != nil {
 		running.Go(func() {
 			if err := a.podUpdates.Run(ctx); err != nil {

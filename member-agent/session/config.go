@@ -156,3 +156,9 @@ func (c Config) Validate() error {
 	}
 	return errors.Join(errs...)
 }
+
+// ConnectionObserver is an optional interface of a Receiver.
+type ConnectionObserver interface {
+	// Connected is called when a session with a hub member has opened. It must return soon.
+	Connected(member string)
+}

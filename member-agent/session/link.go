@@ -203,6 +203,9 @@ func (l *link) carry(ctx context.Context, hangUp context.CancelCauseFunc, member
 		group.Go(func() error { return tellWhole(ctx, orders, out) })
 	}
 	defer l.sessions.sources.add(from)()
+	if observer, ok := l.sessions.config.Receiver.(ConnectionObserver); ok {
+		observer.Connected(welcome.GetMember())
+	}
 	l.sessions.Hurry() // a lease should not wait for the tick
 	views := newViews(l.sessions.config.Receiver.Stream, cmp.Or(from.bulk, out))
 	defer views.stop()

@@ -20,6 +20,11 @@ type Event struct {
 	Deleted        bool
 	// Touched are the objects in clusters that Object names otherwise than Before.
 	Touched []delta.ID
+
+	// Deprecated: use the type of Object.
+	Topic Topic
+	// Deprecated: read Object.
+	Kind, Namespace, Name string
 }
 
 func (c *Catalog) notify(informer cache.SharedIndexInformer) {
@@ -58,6 +63,7 @@ func (c *Catalog) emit(event Event) {
 		handlers = append(handlers, h)
 	}
 	c.mu.Unlock()
+	event = event.withDeprecatedFields()
 	for _, h := range handlers {
 		h(event)
 	}

@@ -55,6 +55,8 @@ type Config struct {
 	// Now returns the wall time for conditions. The default is time.Now.
 	Now func() time.Time
 	Log *slog.Logger
+	// Deprecated: the controller reacts to every change, so it ignores this interval.
+	Resync time.Duration
 }
 
 // Validate returns an error that names a missing field.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"time"
 
 	"tripod.dev/tripod/placement/catalog"
 	"tripod.dev/tripod/proto/agent/delta"
@@ -20,6 +21,8 @@ type Config struct {
 	// Incarnation of the hub now.
 	Incarnation func() uint64
 	Log         *slog.Logger
+	// Deprecated: a change is sent at once, so this delay is ignored.
+	Settle time.Duration
 }
 
 // Validate says what is missing.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/client-go/rest"
 
 	"tripod.dev/tripod/failover/traffic"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -42,6 +43,10 @@ type Config struct {
 	// Registerer takes the metrics; nil registers none.
 	Registerer prometheus.Registerer
 	Log        *slog.Logger
+	// RESTConfig reaches an API server from which the routes are read, unless Stored is set.
+	//
+	// Deprecated: call Switch and Retain.
+	RESTConfig *rest.Config
 }
 
 // Validate says what is missing or wrong, and how to mend it.
@@ -90,6 +95,9 @@ func New(config Config) (*Server, error) {
 	}
 	if err := config.Validate(); err != nil {
 		return nil, err
+	}
+	if config.Stored == nil && config.RESTConfig != nil {
+		config.Stored = &storedInAPI{config: config.RESTConfig}
 	}
 	s := &Server{config: config, table: NewTable(), metrics: newMetrics(config.Registerer)}
 	for _, z := range config.Zones {
