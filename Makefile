@@ -56,11 +56,14 @@ SEED ?= 0
 SEEDS ?= 100000
 FIRST ?= 1
 
+# make help lists these first.
+COMMON_TARGETS := demo demo-down lab install programs test-quick test precheck verify generate
+
 ##@ Try it
 
 .PHONY: help
 help: ## List the targets
-	@awk 'BEGIN{FS=":.*## "} /^##@ /{printf "\n%s\n",substr($$0,5)} /^[a-z-]+:.*## /{printf "  %-24s %s\n",$$1,$$2}' $(MAKEFILE_LIST)
+	@awk -v common='$(COMMON_TARGETS)' -f make/help.awk $(MAKEFILE_LIST)
 
 .PHONY: demo
 demo: demo-setup ## Write in three centers and cut the power of one; ROUNDS=3 takes each in turn; EXAMPLE=ledger has one primary; EXAMPLE=region loses the north

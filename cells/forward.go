@@ -86,7 +86,7 @@ func (f *Forwarder) Handler(serve func(http.ResponseWriter, *http.Request) error
 			http.Error(w, "The data for this request is temporarily unavailable. The request has not run. Try again.", http.StatusServiceUnavailable)
 		case r.Header.Get(HeaderForwarded) != "" || f.Gateway == nil:
 			setOwner(w.Header(), refusal)
-			http.Error(w, fmt.Sprintf("The request has not run, because its key belongs to cell (shard) %s.", refusal.Cell), http.StatusMisdirectedRequest)
+			http.Error(w, fmt.Sprintf("The request has not run, because its key belongs to cell %s.", refusal.Cell), http.StatusMisdirectedRequest)
 		default:
 			f.forward(w, r, body, refusal, maxOwners)
 		}
@@ -134,7 +134,7 @@ func (f *Forwarder) forward(w http.ResponseWriter, r *http.Request, body []byte,
 				return
 			}
 			slog.WarnContext(r.Context(), "a forwarded request has received no response", "cell", owner.Cell, "error", err)
-			http.Error(w, fmt.Sprintf("Cell (shard) %s did not respond to the forwarded request. The request may have run.", owner.Cell), http.StatusBadGateway)
+			http.Error(w, fmt.Sprintf("Cell %s did not respond to the forwarded request. The request may have run.", owner.Cell), http.StatusBadGateway)
 		},
 	}
 	if proxy.Transport == nil {

@@ -12,7 +12,6 @@ import (
 	"tripod.dev/tripod/failover/internal/precedence"
 	"tripod.dev/tripod/failover/internal/protection"
 	"tripod.dev/tripod/failover/internal/runstate"
-	"tripod.dev/tripod/failover/internal/runstatus"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/failover/internal/traffic"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -172,7 +171,7 @@ func (t *turn) collect(x *runstate.Step) {
 			x.RecordPlanEdits()
 		}
 		hooks.UpdateJournal(x)
-		runstatus.Reporter{Step: x}.Report()
+		statusReporter{Step: x}.Report()
 	}
 	st, next := x.Committed, x.Next
 	t.out.Commands = append(t.out.Commands, x.Commands...)

@@ -21,7 +21,6 @@ import (
 	"tripod.dev/tripod/hub/identity"
 	"tripod.dev/tripod/hub/internal/carotation"
 	"tripod.dev/tripod/hub/internal/directory"
-	"tripod.dev/tripod/hub/internal/logtail"
 	"tripod.dev/tripod/hub/internal/restore"
 	"tripod.dev/tripod/hub/reach"
 	"tripod.dev/tripod/hub/session"
@@ -49,7 +48,7 @@ var ErrStartAgain = hubstore.ErrStartAgain
 type Member struct {
 	controllers
 	routes    *gateway.Routes
-	logTail   logtail.Buffer
+	logTail   logBuffer
 	terminals *terminal.Terminals
 	entrance  *entrance.Entrance
 	console   *console.Console

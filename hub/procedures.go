@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"tripod.dev/tripod/hub/internal/carotation"
-	"tripod.dev/tripod/hub/internal/keyrotation"
 	"tripod.dev/tripod/hub/internal/restore"
 )
 
@@ -18,8 +17,8 @@ func (m *replica) openCARotation(context.Context) error {
 	return nil
 }
 
-func (m *Member) newKeyRotation() *keyrotation.Rotation {
-	return &keyrotation.Rotation{
+func (m *Member) newKeyRotation() *keyRotation {
+	return &keyRotation{
 		Member: m.config.Name, ConfigFile: m.config.EncryptionConfigFile, Store: m.store, Identity: m.identity, Box: m.box,
 		RewriteAll: m.apiserver.RewriteAll, RewrapFiles: m.terminals.Rewrap, Log: m.logger,
 	}

@@ -38,7 +38,7 @@ func newHealth(listen string, ready func() error, lacking func() string, margins
 		gauge("sessions", "Number of hub members to which this agent has an open control connection.", sessions),
 		gauge("tunnels", "Number of hub members to which this agent has an open tunnel, through which the hub reaches the cluster's Kubernetes API.", tunnels),
 		gauge("active", "1 if this agent replica is the elected leader among the cluster's agent replicas, otherwise 0.", active),
-		gauge("lease_remaining_seconds", "Seconds until the cluster's lease (the hub's permission to run primary databases) expires; "+
+		gauge("lease_remaining_seconds", "Seconds until the cluster's lease expires; "+
 			"negative after it has expired.", leaseSeconds),
 	)
 	return &health{listen: listen, ready: ready, lacking: lacking, gauges: registry}
@@ -85,7 +85,7 @@ func queueMetrics() ([]*dto.MetricFamily, error) {
 func newLeaseMargins() prometheus.Histogram {
 	return prometheus.NewHistogram(prometheus.HistogramOpts{
 		Namespace: "tripod", Subsystem: "agent", Name: "lease_margin_seconds", Buckets: []float64{0, 1, 2, 3, 5, 10},
-		Help: "Seconds left on the cluster's lease (the hub's permission to run primary databases) at each renewal. " +
+		Help: "Seconds left on the cluster's lease at each renewal. " +
 			"The 0 bucket counts renewals that arrived after expiry.",
 	})
 }

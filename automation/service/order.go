@@ -135,7 +135,7 @@ func (o *order) ofApplication(ctx context.Context) error {
 	if o.spec.Action == v1alpha1.ActionFailback {
 		d := datasets[max(0, slices.IndexFunc(datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Primary != "" && d.Status.Primary != d.Home() }))]
 		from, to, already = d.Status.Primary, d.Home(),
-			"there is nothing to fail back, because every dataset of application %s already has its primary in its home (preferred) cluster "+
+			"there is nothing to fail back, because every dataset of application %s already has its primary in its home cluster "+
 				"(%s for dataset "+d.Name+")"
 	}
 	o.spec.From.Cluster, o.spec.To.Cluster = from, to

@@ -57,11 +57,11 @@ func validateSlotMoves(r *hubv1.StartRunRequest) error {
 	case err != nil:
 		return invalid("move_slots.slots", "%w", err)
 	case len(set) == 0 && m.GetDrainCell() == "" && !m.GetRebalance():
-		return invalid("move_slots", "the request does not say which data to move between cells (shards). Set slots (groups of keys), drain_cell or rebalance")
+		return invalid("move_slots", "the request does not say which data to move between cells. Set slots, drain_cell or rebalance")
 	case len(set) > 0 && m.GetToCell() == "":
-		return invalid("move_slots.to_cell", "the request does not name the cell (shard) to move the data to. Set to_cell")
+		return invalid("move_slots.to_cell", "the request does not name the cell to move the data to. Set to_cell")
 	case m.GetRebalance() && m.GetToCell() != "":
-		return invalid("move_slots.to_cell", "a rebalancing chooses the target cells (shards) automatically. Omit to_cell")
+		return invalid("move_slots.to_cell", "a rebalancing chooses the target cells automatically. Omit to_cell")
 	}
 	return validatePauseLimit(r)
 }
@@ -84,7 +84,7 @@ func (o *order) planSlotMoves(ctx context.Context) error {
 	default:
 		set, _ := slots.Parse(m.GetSlots()) // validateSlotMoves has checked the syntax.
 		plan, err = moves.To(k, set, m.GetToCell())
-		satisfied = "cell " + m.GetToCell() + " already owns the requested slots (groups of keys)"
+		satisfied = "cell " + m.GetToCell() + " already owns the requested slots"
 	}
 	if err != nil {
 		return invalid("move_slots", "%w", err)
@@ -120,7 +120,7 @@ func (o *order) idleKeySpace(ctx context.Context, name string) (*v1alpha1.KeySpa
 		return nil, err
 	case len(k.Status.Ranges) == 0:
 		return nil, Failure(codes.FailedPrecondition, "",
-			"KeySpace %s has not assigned its keys to cells (shards) yet, so no data can be moved. `tripodctl cells %[1]s` shows what the hub is waiting for",
+			"KeySpace %s has not assigned its keys to cells yet, so no data can be moved. `tripodctl cells %[1]s` shows what the hub is waiting for",
 			client.ObjectKeyFromObject(k))
 	case k.Status.Move == nil:
 		return k, nil
@@ -134,7 +134,7 @@ func (o *order) idleKeySpace(ctx context.Context, name string) (*v1alpha1.KeySpa
 		conflict = conflicts[v1alpha1.ReasonSameOrder]
 	}
 	conflict.run = current.Name
-	conflict.error = fmt.Errorf("run %s is already moving slots (groups of keys) between the shards of KeySpace %s. "+
+	conflict.error = fmt.Errorf("run %s is already moving slots between the shards of KeySpace %s. "+
 		"Follow the run with `tripodctl run %[1]s -w`, or abort it with `tripodctl run abort %[1]s`", current.Name, client.ObjectKeyFromObject(k))
 	return nil, &conflict
 }
@@ -144,13 +144,13 @@ func (o *order) setSlotMoves(k *v1alpha1.KeySpace, plan []v1alpha1.SlotMove, sat
 	key := client.ObjectKeyFromObject(k)
 	if len(plan) == 0 {
 		return Failure(codes.FailedPrecondition, hubv1.ReasonNothingToDo,
-			"no data has to move between the cells (shards) of KeySpace %s, because %s", key, satisfied)
+			"no data has to move between the cells of KeySpace %s, because %s", key, satisfied)
 	}
 	source := plan[0].From
 	i := slices.IndexFunc(k.Status.Cells, func(c v1alpha1.CellStatus) bool { return c.Name == source && c.Primary != "" })
 	if i < 0 {
 		return Failure(codes.FailedPrecondition, "",
-			"cell (shard) %s has no primary database, so its data cannot be copied to another cell. See `tripodctl cells %s`", source, key)
+			"cell %s has no primary database, so its data cannot be copied to another cell. See `tripodctl cells %s`", source, key)
 	}
 	o.spec.Application = v1alpha1.ApplicationReference{Namespace: k.Namespace, Name: source}
 	o.spec.From = v1alpha1.Place{Cluster: k.Status.Cells[i].Primary}

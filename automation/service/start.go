@@ -46,7 +46,7 @@ func (r *recovery) StartRun(ctx context.Context, asked *hubv1.StartRunRequest) (
 	case apierrors.IsAlreadyExists(err):
 		return r.started(ctx, run)
 	case err != nil && run.Spec.Slots != nil:
-		return nil, ofWrite(fmt.Errorf("cannot request the move of key slots between cells (shards): %w", err))
+		return nil, ofWrite(fmt.Errorf("cannot request the move of key slots between cells: %w", err))
 	case err != nil:
 		return nil, ofWrite(fmt.Errorf("cannot request the %s: %w", strings.ToLower(string(run.Spec.Action)), err))
 	}
@@ -133,7 +133,7 @@ func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) 
 	switch {
 	case asked.GetBreakGlass() && strings.TrimSpace(asked.GetReason()) == "":
 		return invalid("reason",
-			"an emergency (break-glass) request bypasses mandatory recovery plans, so it needs a reason. Add --reason, or set the \"reason\" field")
+			"a break-glass request bypasses mandatory recovery plans, so it needs a reason. Add --reason, or set the \"reason\" field")
 	case asked.GetRepeat() != "" && spec != (v1alpha1.RecoveryRunSpec{}):
 		return invalid("repeat", "the \"repeat\" field resubmits an earlier run's request, so it cannot be combined with a new request: omit the other fields")
 	case asked.GetRepeat() != "":
@@ -158,7 +158,7 @@ func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) 
 			"A drill or a failback also accepts a recovery plan alone")
 	case spec.Action == v1alpha1.ActionFailback && asked.GetTo() != "":
 		return invalid("to",
-			"a failback takes no target, because it always returns the application to its home (preferred) cluster. Omit the target, or request a switchover")
+			"a failback takes no target, because it always returns the application to its home cluster. Omit the target, or request a switchover")
 	}
 	return nil
 }

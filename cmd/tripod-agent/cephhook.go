@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc"
 
 	"tripod.dev/tripod/cmd/tripod-agent/internal/cephhook"
-	"tripod.dev/tripod/cmd/tripod-agent/internal/cephhook/kubestore"
 	"tripod.dev/tripod/failover/driver/claims"
 	"tripod.dev/tripod/failover/driver/socket"
 	"tripod.dev/tripod/internal/durable"
@@ -28,7 +27,7 @@ file in CEPH_CONF, and further options from CEPH_ARGS, for example "--id tripod"
 
 func newCephHookCommand() *cobra.Command {
 	var path, kubeconfig string
-	var store kubestore.Store
+	var store cephhook.KubeStore
 	command := &cobra.Command{
 		Use: "ceph-hook", Short: "Serve the storage hook for Ceph RBD mirroring", Long: cephHookHelp, Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -55,7 +54,7 @@ func newCephHookCommand() *cobra.Command {
 	return command
 }
 
-func serveCephHook(ctx context.Context, path, kubeconfig string, store kubestore.Store) error {
+func serveCephHook(ctx context.Context, path, kubeconfig string, store cephhook.KubeStore) error {
 	for _, program := range []string{"rbd", "rados", "ceph"} {
 		if _, err := exec.LookPath(program); err != nil {
 			return fmt.Errorf("the command %s is missing. Run the hook in a Ceph image, or install ceph-common", program)

@@ -89,7 +89,7 @@ func (f *flags) addTo(c *cobra.Command) {
 	fs.StringSliceVar(&f.guard.Hubs, "hubs", nil, "HOST:PORT of hub members to contact while no agent responds, in addition to those in the credentials directory")
 	fs.StringVar(&f.guard.Address, "address", os.Getenv("POD_IP"), "address where pods of this cluster reach the database; the port is added when missing")
 	fs.StringVar(&f.guard.Pod, "pod", os.Getenv("HOSTNAME"), "this pod's name")
-	fs.DurationVar(&f.guard.Tick, "tick", time.Second, "how often tripod-guard asks to renew its lease (its permission to run the primary)")
+	fs.DurationVar(&f.guard.Tick, "tick", time.Second, "how often tripod-guard asks to renew its lease")
 	fs.DurationVar(&f.guard.Margin, "margin", 500*time.Millisecond, "safety margin: tripod-guard kills the primary this long before its lease (permission "+
 		"to run the primary) expires")
 	fs.StringVar(&f.credentials, "credentials", "/etc/tripod-guard", "directory with tls.crt, tls.key, ca.crt and hubs, from the Secret that the agent creates")

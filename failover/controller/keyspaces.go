@@ -139,9 +139,9 @@ func (r *keySpaceReporter) announceMove(ctx context.Context, name types.Namespac
 		return
 	}
 	r.moves.WithLabelValues(name.Namespace, name.Name, string(m.Phase)).Inc()
-	kind, message := corev1.EventTypeNormal, fmt.Sprintf("run %s moved rows from cell (shard) %s to %s (key slots %s)", m.Run, m.From, m.To, m.Slots)
+	kind, message := corev1.EventTypeNormal, fmt.Sprintf("run %s moved rows from cell %s to %s (key slots %s)", m.Run, m.From, m.To, m.Slots)
 	if m.Phase == v1alpha1.SlotsReturned {
-		kind, message = corev1.EventTypeWarning, fmt.Sprintf("run %s canceled moving rows from cell (shard) %s to %s (key slots %s), because %s",
+		kind, message = corev1.EventTypeWarning, fmt.Sprintf("run %s canceled moving rows from cell %s to %s (key slots %s), because %s",
 			m.Run, m.From, m.To, m.Slots, m.Message)
 	}
 	if m.ClosedAt != nil && m.OpenedAt != nil {

@@ -57,12 +57,12 @@ func newMetrics() *metrics {
 			Help: "1 while the application meets its RTO and RPO, 0 while it does not; absent while that is unknown. Reported by the leader."},
 			[]string{"namespace", "application"}),
 		preflight: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_preflight_result",
-			Help: "Result of each failover readiness (preflight) check of an application: 0 passed, 1 warning, 2 failed. " +
+			Help: "Result of each failover preflight check of an application: 0 passed, 1 warning, 2 failed. " +
 				"Reported by the leader."}, []string{"namespace", "application", "check", "target"}),
 		planReady: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_plan_ready",
 			Help: "1 while a run of the plan would succeed now without an operator. Reported by the leader."}, []string{"plan"}),
 		planPreflight: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_plan_preflight_result",
-			Help: "Worst result of each readiness (preflight) check of a RecoveryPlan: 0 passed, 1 warning, 2 failed. Reported by the leader."},
+			Help: "Worst result of each preflight check of a RecoveryPlan: 0 passed, 1 warning, 2 failed. Reported by the leader."},
 			[]string{"plan", "check"}),
 	}
 }

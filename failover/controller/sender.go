@@ -112,7 +112,7 @@ func (s *sender) exchange(ctx context.Context, c failover.Command, d *agentv1.Di
 	defer cancel()
 	if c.Cell != nil {
 		if d.Cell, err = json.Marshal(c.Cell); err != nil {
-			return result, fmt.Errorf("cannot encode the command for the cell (shard): %w", err)
+			return result, fmt.Errorf("cannot encode the command for the cell: %w", err)
 		}
 	}
 	if c.Application != nil {
@@ -130,7 +130,7 @@ func (s *sender) exchange(ctx context.Context, c failover.Command, d *agentv1.Di
 		Promotion: time.Duration(r.GetPromotionMillis()) * time.Millisecond}
 	if c.Cell != nil && result.Outcome == failover.Done {
 		if err := json.Unmarshal(r.GetCell(), &result.Cell); err != nil {
-			return result, fmt.Errorf("cannot decode the response from the cell (shard): %w", err)
+			return result, fmt.Errorf("cannot decode the response from the cell: %w", err)
 		}
 	}
 	if reported := r.GetApplicationDrill(); len(reported) > 0 {

@@ -62,7 +62,7 @@ func (g cellServer) admit(cmd *agentv1.GuardCommand) error {
 	defer g.mu.Unlock()
 	switch memory := g.core.Memory(); {
 	case g.parts.Cell == nil:
-		return fmt.Errorf("only a PostgreSQL database can be a cell (shard) of a KeySpace: %w", ErrRefused)
+		return fmt.Errorf("only a PostgreSQL database can be a cell of a KeySpace: %w", ErrRefused)
 	case cmd.GetIncarnation() < memory.Incarnation || cmd.GetEpoch() < memory.Epoch:
 		return fmt.Errorf("%w. The request predates a hub recovery or a change of primary", ErrOlder)
 	case cmd.GetIncarnation() > memory.Incarnation:

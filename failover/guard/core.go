@@ -20,7 +20,7 @@ func (i Instant) Add(d time.Duration) Instant { return i + Instant(d) }
 // next proof.
 var (
 	ErrOlder   = errors.New("the request is stale and was ignored")
-	ErrNoProof = errors.New("its pod has no valid lease (the hub's permission to run the primary)")
+	ErrNoProof = errors.New("its pod has no valid lease")
 	ErrRefused = errors.New("not allowed")
 )
 
@@ -81,7 +81,7 @@ func (c *Core) Deadline() Instant {
 func (c *Core) Learn(asked Instant, proof *agentv1.Proof) (changed bool, err error) {
 	role := proof.GetRole()
 	if proof.GetIncarnation() < c.memory.Incarnation {
-		return false, fmt.Errorf("the lease (permission to run the primary) was issued before the hub's latest recovery (hub generation %d, now %d): %w",
+		return false, fmt.Errorf("the lease was issued before the hub's latest recovery (hub generation %d, now %d): %w",
 			proof.GetIncarnation(), c.memory.Incarnation, ErrOlder)
 	}
 	if role == nil {
@@ -94,7 +94,7 @@ func (c *Core) Learn(asked Instant, proof *agentv1.Proof) (changed bool, err err
 		c.claim = nil
 	}
 	if role.GetEpoch() < c.memory.Epoch {
-		return changed, fmt.Errorf("the lease (permission to run the primary) was issued before the latest change of primary (failover epoch %d, now %d): %w",
+		return changed, fmt.Errorf("the lease was issued before the latest change of primary (failover epoch %d, now %d): %w",
 			role.GetEpoch(), c.memory.Epoch, ErrOlder)
 	}
 	changed = c.advance(proof.GetIncarnation(), role.GetEpoch()) || changed
@@ -174,13 +174,13 @@ func (c *Core) Check(now Instant) (kill bool, reason string) {
 	}
 	switch {
 	case c.claim == nil:
-		return true, "the database was stopped because it has no lease (the hub's permission to run the primary)"
+		return true, "the database was stopped because it has no lease"
 	case c.claim.GetEpoch() < c.memory.Epoch:
 		return true, "the database was stopped because the hub has reassigned the primary role"
 	case c.claim.GetRole() != agentv1.Role_ROLE_PRIMARY:
 		return true, "the database was stopped because another cluster has the primary role"
 	}
-	return true, "the database was stopped because its lease (the hub's permission to run the primary) expired"
+	return true, "the database was stopped because its lease expired"
 }
 
 // Waits returns the standbys that a primary starting now must wait for: those

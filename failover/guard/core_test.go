@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	stoppedWithoutLease = "the database was stopped because it has no lease (the hub's permission to run the primary)"
-	stoppedAtExpiry     = "the database was stopped because its lease (the hub's permission to run the primary) expired"
+	stoppedWithoutLease = "the database was stopped because it has no lease"
+	stoppedAtExpiry     = "the database was stopped because its lease expired"
 )
 
 const margin = 500 * time.Millisecond

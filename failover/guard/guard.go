@@ -333,7 +333,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 }
 
 func (g worker) proveStopped(ctx context.Context) error {
-	if left := g.kill("the database was stopped (fenced) so that it cannot accept writes"); len(left) > 0 {
+	if left := g.kill("the database was fenced so that it cannot accept writes"); len(left) > 0 {
 		return fmt.Errorf("the database processes %v survived SIGKILL. Power the node off so that the database cannot accept writes", left)
 	}
 	g.stopped(nil)

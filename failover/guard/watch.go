@@ -54,7 +54,7 @@ func (g *Guard) nextCheck() Instant {
 
 func (g *Guard) enforce() {
 	if !g.suspendOrResume() {
-		g.kill("the database was stopped because its lease (the hub's permission to run the primary) expired, and it could not be suspended")
+		g.kill("the database was stopped because its lease expired, and it could not be suspended")
 		return
 	}
 	g.mu.Lock()

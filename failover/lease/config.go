@@ -89,15 +89,15 @@ func (c Config) Shortest() Config {
 func (c Config) Validate() error {
 	switch {
 	case c.Tick <= 0:
-		return fmt.Errorf("the lease tick (heartbeat interval) is %v: it must be positive, for instance 1s", c.Tick)
+		return fmt.Errorf("the lease tick is %v: it must be positive, for instance 1s", c.Tick)
 	case c.TTL < 3*c.Tick:
-		return fmt.Errorf("the lease TTL (how long a primary may run without a renewal) is %v, which is too short for a tick (heartbeat interval) of %v. "+
+		return fmt.Errorf("the lease TTL is %v, which is too short for a tick of %v. "+
 			"Set the TTL to at least three ticks, %v", c.TTL, c.Tick, 3*c.Tick)
 	case c.RaftElection <= 0 || c.RaftHeartbeat <= 0 || c.RaftLease <= 0:
 		return fmt.Errorf("all Raft timeouts must be positive, but the heartbeat timeout is %v, the election timeout is %v, and the leader lease is %v",
 			c.RaftHeartbeat, c.RaftElection, c.RaftLease)
 	case c.TTL < 2*c.RaftElection:
-		return fmt.Errorf("the lease TTL (how long a primary may run without a renewal) is %v, which is too short for a Raft election timeout of %v. "+
+		return fmt.Errorf("the lease TTL is %v, which is too short for a Raft election timeout of %v. "+
 			"Set the TTL to at least twice that timeout, %v",
 			c.TTL, c.RaftElection, 2*c.RaftElection)
 	case c.RaftLease > c.RaftHeartbeat:

@@ -101,7 +101,7 @@ func checkSlotMoves(ctx context.Context, c *check, run *v1alpha1.RecoveryRun) er
 	slices.Sort(cells)
 	namespace := run.Spec.Application.Namespace
 	for _, cell := range slices.Compact(cells) {
-		c.require(ctx, onTripod(v1alpha1.VerbMove, "applications", namespace, cell), "moving data from or to cell (shard) "+cell)
+		c.require(ctx, onTripod(v1alpha1.VerbMove, "applications", namespace, cell), "moving data from or to cell "+cell)
 		app, err := get[v1alpha1.Application](ctx, c.rules, tripod("applications"), namespace, cell)
 		if app != nil {
 			err = requireDatasetClusters(ctx, c, app)

@@ -190,7 +190,7 @@ func (s *Server) waitForStore(ctx context.Context) error {
 		_, err := client.Get(attempt, s.config.Store.Prefix+"/health")
 		if err != nil && time.Since(reported) > 10*time.Second && time.Since(begun) > time.Second {
 			reported = time.Now()
-			s.config.Logger.Warn("the API server waits for the store (the hub's database), "+
+			s.config.Logger.Warn("the API server waits for the store, "+
 				"which is unavailable until a majority of the hub members is running",
 				"member", s.config.Member, "endpoints", s.config.Store.Endpoints, "error", err)
 		}

@@ -14,9 +14,11 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"tripod.dev/tripod"
 	"tripod.dev/tripod/hub/api/consoledoor"
 	"tripod.dev/tripod/hub/api/endpoint"
 	"tripod.dev/tripod/hub/audit"
+	"tripod.dev/tripod/internal/manualsite"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
@@ -75,6 +77,9 @@ func New(config Config) (*Console, error) {
 	} {
 		c.open.HandleFunc(pattern, handler)
 	}
+	const manual = consoledoor.Root + "manual"
+	c.open.Handle("GET "+manual+"/", http.StripPrefix(manual, manualsite.Handler(tripod.Manual)))
+	c.open.Handle("GET "+manual, http.RedirectHandler(manual+"/", http.StatusFound))
 	return c, nil
 }
 

@@ -87,7 +87,7 @@ func locateByDatasets(s ApplicationState) (location, error) {
 		case status.Phase == v1alpha1.DatasetClosing:
 			reasons = append(reasons, fmt.Sprintf("dataset %s is being switched over from cluster %s", name, status.Primary))
 		case status.Phase == v1alpha1.DatasetFencing:
-			reasons = append(reasons, fmt.Sprintf("the old primary of dataset %s is being stopped (fenced) in cluster %s before cluster %s takes over",
+			reasons = append(reasons, fmt.Sprintf("the old primary of dataset %s is being fenced in cluster %s before cluster %s takes over",
 				name, status.PreviousPrimary, status.Primary))
 		case status.Phase == v1alpha1.DatasetPromoting:
 			reasons = append(reasons, fmt.Sprintf("the replica of dataset %s is being promoted in cluster %s", name, status.Primary))

@@ -34,7 +34,7 @@ func TestWhereAnApplicationIsActive(t *testing.T) {
 			want: location{cluster: "north-1", serial: 11, unsettled: "dataset db is being switched over from cluster north-1"}},
 		"while the old one is fenced, the coming one is read": {datasets: []*v1alpha1.Dataset{datasetAt("db", "north-2", v1alpha1.DatasetFencing)},
 			want: location{cluster: "north-2", serial: 12,
-				unsettled: "the old primary of dataset db is being stopped (fenced) in cluster old-1 before cluster north-2 takes over"}},
+				unsettled: "the old primary of dataset db is being fenced in cluster old-1 before cluster north-2 takes over"}},
 		"a promotion": {datasets: []*v1alpha1.Dataset{datasetAt("db", "north-2", v1alpha1.DatasetPromoting)},
 			want: location{cluster: "north-2", serial: 12, unsettled: "the replica of dataset db is being promoted in cluster north-2"}},
 		"two datasets that are not together": {datasets: []*v1alpha1.Dataset{datasetAt("db", "north-2", v1alpha1.DatasetSteady),

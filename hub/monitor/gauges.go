@@ -84,7 +84,7 @@ var (
 		"as last reported by each cluster.",
 		"namespace", "placement", "cluster")
 
-	runBreakGlass = gauge("tripod_run_break_glass_timestamp_seconds", "Unix time at which each emergency (break-glass) run was requested. "+
+	runBreakGlass = gauge("tripod_run_break_glass_timestamp_seconds", "Unix time at which each break-glass run was requested. "+
 		"Such a run bypasses mandatory recovery plans.", "run", "requester")
 	runsByPhase = gauge("tripod_runs", "Number of RecoveryRuns (such as failovers, switchovers and drills) stored in the hub, by action and phase.",
 		"action", "phase")

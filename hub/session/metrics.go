@@ -32,10 +32,9 @@ func newMetrics() *metrics {
 		streams: counter("tunnel_streams_total", "Number of connections that this hub member has opened to clusters through their agents' tunnels.",
 			"cluster"),
 		heartbeats: counter("heartbeats_total", "Number of heartbeats that this hub member has received from agents.", "cluster"),
-		grants: counter("grants_total", "Number of renewals of a cluster's lease (its permission to run database primaries) sent through "+
+		grants: counter("grants_total", "Number of renewals of a cluster's lease sent through "+
 			"this hub member.", "cluster"),
-		unanswered: counter("heartbeats_unanswered_total", "Number of agent heartbeats that were dropped without renewing the cluster's lease (its "+
-			"permission to run database primaries).", "cluster"),
+		unanswered: counter("heartbeats_unanswered_total", "Number of agent heartbeats that were dropped without renewing the cluster's lease.", "cluster"),
 		relays:     counter("relays_total", "Number of requests in which this hub member forwarded agent heartbeats to the hub leader.", "leader", "outcome"),
 		directives: counter("directives_total", "Number of commands that this hub member has sent to agents.", "cluster", "verb"),
 		refused: prometheus.NewCounter(prometheus.CounterOpts{Namespace: "tripod", Subsystem: "session", Name: "refused_total",

@@ -209,7 +209,7 @@ func (l *Leaser) Run(ctx context.Context, term uint64) error {
 		r := l.take()
 		started := l.config.Clock()
 		if err := l.renew(ctx, r, term); err != nil && ctx.Err() == nil {
-			l.config.Logger.Warn("the hub leader could not renew the clusters' leases (their permission to run database primaries)",
+			l.config.Logger.Warn("the hub leader could not renew the clusters' leases",
 				"term", term, "error", err)
 		}
 		if len(r.clusters) == 0 {

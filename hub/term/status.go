@@ -268,18 +268,17 @@ func (c *ClusterStatus) reached(name string, vantages []v1alpha1.Vantage) metav1
 }
 
 func leased(cluster *v1alpha1.Cluster, over, renewed bool) metav1.Condition {
-	c := metav1.Condition{Type: v1alpha1.ConditionLeased, Status: metav1.ConditionTrue, Reason: "Renewed", Message: "the hub is renewing the cluster's " +
-		"lease, which is its permission to run database primaries"}
+	c := metav1.Condition{Type: v1alpha1.ConditionLeased, Status: metav1.ConditionTrue, Reason: "Renewed", Message: "the hub is renewing the cluster's lease"}
 	switch {
 	case !over && !renewed:
 		c.Status, c.Reason = metav1.ConditionUnknown, "LeaderStarted"
-		c.Message = "the hub has a new leader, which has not yet renewed the cluster's lease (its permission to run database primaries). Until then, " +
+		c.Message = "the hub has a new leader, which has not yet renewed the cluster's lease. Until then, " +
 			"the previous lease may still be valid"
 	case over && fleetstate.Admission(cluster) != nil:
 		c.Status, c.Reason, c.Message = metav1.ConditionFalse, "NotAccepted", fleetstate.Admission(cluster).Error()
 	case over:
 		c.Status, c.Reason = metav1.ConditionFalse, "Expired"
-		c.Message = "the cluster has no lease (permission to run database primaries), because no agent is connected to the hub. " +
+		c.Message = "the cluster has no lease, because no agent is connected to the hub. " +
 			"Check the Deployment tripod-agent in namespace tripod-system of the cluster"
 	}
 	return c

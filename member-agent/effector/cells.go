@@ -24,7 +24,7 @@ func (e cellForwarder) ask(ctx context.Context, d *agentv1.Directive) ([]byte, e
 	set := driver.Dataset{Namespace: d.GetDataset().GetNamespace(), Name: d.GetDataset().GetName()}
 	name := d.GetRole().GetDriver()
 	if e.cfg.Catalog.Find(name).Guard == nil {
-		return nil, fmt.Errorf("dataset %s cannot be a cell (shard) of a KeySpace because it uses driver %q. A cell requires PostgreSQL: %w",
+		return nil, fmt.Errorf("dataset %s cannot be a cell of a KeySpace because it uses driver %q. A cell requires PostgreSQL: %w",
 			set.Key(), name, driver.ErrRefused)
 	}
 	g, err := guardclient.Begin(e.guards, driver.Call{Incarnation: d.GetIncarnation(), Epoch: d.GetEpoch(), Dataset: set})
@@ -32,7 +32,7 @@ func (e cellForwarder) ask(ctx context.Context, d *agentv1.Directive) ([]byte, e
 		return nil, err
 	}
 	if !g.Status.GetCanOwnSlots() {
-		return nil, fmt.Errorf("dataset %s (driver %s) cannot be a cell (shard) of a KeySpace. "+
+		return nil, fmt.Errorf("dataset %s (driver %s) cannot be a cell of a KeySpace. "+
 			"A cell requires PostgreSQL with the current tripod-guard image in the database pod: %w",
 			set.Key(), name, driver.ErrRefused)
 	}

@@ -100,7 +100,7 @@ func TestMariaDBIsKilledAtItsDeadlineUnderLoad(t *testing.T) {
 	ended()
 	t.Logf("clients were cut off %v after the last grant of %v", time.Since(silenced), f.lease)
 	wait(t, 10*time.Second, "the guard says why", func() bool {
-		return strings.Contains(f.observed("north-1").GetMessage(), "permission to run the primary) expired")
+		return strings.Contains(f.observed("north-1").GetMessage(), "lease expired")
 	})
 	t.Logf("promoted in %d ms", f.failOver("north-2").GetElapsedMillis())
 	f.transfers("north-2", 5)

@@ -229,7 +229,7 @@ func (l *link) receive(ctx context.Context, from *source, stream agentv1.Session
 		case *agentv1.HubMessage_Grant:
 			from.granted(kind.Grant)
 			if verdict := l.sessions.answer(kind.Grant); verdict != lease.Accepted {
-				l.log.Debug("ignored a renewal of the cluster's lease (permission to run primaries) from a hub member",
+				l.log.Debug("ignored a renewal of the cluster's lease from a hub member",
 					"verdict", verdict.String(), "seq", kind.Grant.GetSeq())
 			}
 		case *agentv1.HubMessage_Desired:

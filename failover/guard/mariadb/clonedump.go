@@ -9,7 +9,6 @@ import (
 	"os"
 	"slices"
 
-	"tripod.dev/tripod/failover/guard/mariadb/internal/dumpproxy"
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/internal/mysql/server"
 	"tripod.dev/tripod/internal/sqlquote"
@@ -67,7 +66,7 @@ type unversioned struct {
 	// renames counts RENAME TABLE statements: two tables that swap names would be swapped twice.
 	renames int64
 	views   []view
-	floats  dumpproxy.Columns
+	floats  dumpColumns
 }
 
 func (c clone) readUnversioned(ctx context.Context) (u unversioned, err error) {
@@ -86,7 +85,7 @@ func (c clone) readUnversioned(ctx context.Context) (u unversioned, err error) {
 }
 
 // floatColumns lists the stored FLOAT columns. Those with a scale are printed with all its digits anyway.
-func floatColumns(ctx context.Context, source *server.Client) (dumpproxy.Columns, error) {
+func floatColumns(ctx context.Context, source *server.Client) (dumpColumns, error) {
 	tables, err := source.Rows(ctx, "SELECT table_schema AS db, table_name AS name"+server.UserTables+" AND engine NOT IN ('MRG_MyISAM', 'FEDERATED')")
 	if err != nil {
 		return nil, err
@@ -98,7 +97,7 @@ func floatColumns(ctx context.Context, source *server.Client) (dumpproxy.Columns
 	columns, err := source.Rows(ctx, `SELECT table_schema AS db, table_name AS name, column_name FROM information_schema.COLUMNS
 		WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
 		AND data_type = 'float' AND numeric_scale IS NULL AND is_generated = 'NEVER' ORDER BY ordinal_position`)
-	floats := dumpproxy.Columns{}
+	floats := dumpColumns{}
 	for _, column := range columns {
 		if table := sqlquote.MySQLIdentifier(column["db"], column["name"]); dumped[table] {
 			floats[table] = append(floats[table], sqlquote.MySQLIdentifier(column["column_name"]))
@@ -120,7 +119,7 @@ func (c clone) loadDump(ctx context.Context, schema unversioned) error {
 	return c.loadThroughProxy(ctx, dump, schema.floats)
 }
 
-func (c clone) loadThroughProxy(ctx context.Context, dump process.Spec, floats dumpproxy.Columns) error {
+func (c clone) loadThroughProxy(ctx context.Context, dump process.Spec, floats dumpColumns) error {
 	socket := c.Volume.Path("run", "dump.sock")
 	if err := os.RemoveAll(socket); err != nil {
 		return err
@@ -130,7 +129,7 @@ func (c clone) loadThroughProxy(ctx context.Context, dump process.Spec, floats d
 		return err
 	}
 	relayed := make(chan error, 1)
-	go func() { relayed <- dumpproxy.Serve(ctx, listener, c.login, floats) }()
+	go func() { relayed <- serveDumpProxy(ctx, listener, c.login, floats) }()
 	dump.Args = append(dump.Args, "--protocol=socket", "--socket="+socket, "--skip-ssl")
 	if err = c.Own(socket); err == nil {
 		err = c.load(ctx, dump)

@@ -88,7 +88,7 @@ func (c *cell) whyNotReady() string {
 	if c.status.Message == "" {
 		return ""
 	}
-	return fmt.Sprintf("cell (shard) %s is not ready: %s", c.name, c.status.Message)
+	return fmt.Sprintf("cell %s is not ready: %s", c.name, c.status.Message)
 }
 
 // hasPrimaryOf is true while the primary of a Dataset epoch is available.

@@ -30,7 +30,7 @@ func (x *reconciler) reportFindings() {
 		case c.audit.cell == nil || c.status.Message != "":
 		case c.audit.Outcome == cellcommand.Refused:
 			x.setCondition(metav1.Condition{Type: v1alpha1.ConditionSchemaValid, Status: metav1.ConditionUnknown, Reason: reasonNotExamined,
-				Message: fmt.Sprintf("the schema of cell (shard) %s cannot be examined: %s", c.name, c.audit.problem())})
+				Message: fmt.Sprintf("the schema of cell %s cannot be examined: %s", c.name, c.audit.problem())})
 			return
 		case !c.audit.done():
 			return
@@ -45,7 +45,7 @@ func (x *reconciler) reportFindings() {
 	}
 	findings := x.collectFindings(audits)
 	condition := metav1.Condition{Type: v1alpha1.ConditionSchemaValid, Status: metav1.ConditionTrue, Reason: reasonRulesMet,
-		Message: "the cells (shards) have the same schema, it meets the rules for moving rows, and no misplaced row was found"}
+		Message: "the cells have the same schema, it meets the rules for moving rows, and no misplaced row was found"}
 	if x.next.Status.Findings = findings; len(findings) > 0 {
 		condition.Status, condition.Reason = metav1.ConditionFalse, reasonRulesViolated
 		condition.Message = fmt.Sprintf("in cell %s, %s (rule %s). See all findings with tripodctl cells %s",

@@ -38,7 +38,7 @@ func (x *reconciler) reportLosses() {
 	st.Losses = st.Losses[max(0, len(st.Losses)-maxLosses):]
 
 	condition := metav1.Condition{Type: v1alpha1.ConditionLossReconciled, Status: metav1.ConditionTrue, Reason: reasonLossReconciled,
-		Message:            "an operator has confirmed that the data of the cells (shards) is reconciled",
+		Message:            "an operator has confirmed that the data of the cells is reconciled",
 		ObservedGeneration: x.committed.Generation, LastTransitionTime: metav1.NewTime(x.Now)}
 	if len(st.Losses) > 0 {
 		condition.Status, condition.Reason, condition.Message = metav1.ConditionFalse, reasonWritesMayBeLost, describeLosses(x.next)
@@ -135,7 +135,7 @@ func describeLosses(k *v1alpha1.KeySpace) string {
 			caveat = " If the attestation that an old primary had stopped was false, its writes after the time window are also lost."
 		}
 	}
-	return fmt.Sprintf("a failover may have lost acknowledged writes of these cells (shards): %s. Other cells, the global cell and outside systems "+
+	return fmt.Sprintf("a failover may have lost acknowledged writes of these cells: %s. Other cells, the global cell and outside systems "+
 		"may refer to transactions that no longer exist, delivered messages may be missing or be sent again, and sequence values may be issued again. "+
 		"status.losses has the key slots and time windows.%s Reconcile the application's data, and then run `tripodctl cells reconciled %s`",
 		strings.Join(names, ", "), caveat, snapshot.Key(k))

@@ -74,7 +74,7 @@ func (x *reconciler) readMap() {
 		x.storeMap(storedMap{ranges: expected, pinned: scheme.Pinned})
 		x.next.Status.Epoch, x.next.Status.Incarnation = cellcommand.FirstEpoch, x.Incarnation
 	}
-	x.setReady(reasonReadingSlotMap, cmp.Or(problem, "the hub is asking the database of every cell (shard) which keys it owns"))
+	x.setReady(reasonReadingSlotMap, cmp.Or(problem, "the hub is asking the database of every cell which keys it owns"))
 }
 
 // readInto merges the map of the cell's database, and sets c.responded if that was possible.
@@ -172,7 +172,7 @@ func initialMap(k *v1alpha1.KeySpace) (scheme slots.Scheme, m slots.Map, problem
 		}
 	}
 	if len(unassigned) > 0 {
-		return scheme, m, fmt.Sprintf("no cell (shard) owns the key slots %s. Add them to the initialSlots of a cell with the role Keyed", unassigned)
+		return scheme, m, fmt.Sprintf("no cell owns the key slots %s. Add them to the initialSlots of a cell with the role Keyed", unassigned)
 	}
 	for i, pin := range k.Spec.PinnedKeys {
 		ordinary, err := scheme.Unpinned().Slot(pin.Key)

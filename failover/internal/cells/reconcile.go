@@ -145,7 +145,7 @@ func (x *reconciler) reportReadiness() {
 		x.setReady(reasonRoutingInvalid, problem)
 		return
 	}
-	x.setReady(reasonCellsReady, "the database of every cell (shard) accepts writes only for the keys that it owns")
+	x.setReady(reasonCellsReady, "the database of every cell accepts writes only for the keys that it owns")
 }
 
 // cellProblems describes the first cell that is not ready and counts the others, or is empty.

@@ -29,7 +29,7 @@ func (x *reconciler) removeCheck() {
 			continue
 		}
 		reason = v1alpha1.ReasonRemovingCheck
-		message = fmt.Sprintf("cell (shard) %s still has the ownership check: %s", c.name, cmp.Or(removed.problem(), c.status.Message, "it has not responded yet"))
+		message = fmt.Sprintf("cell %s still has the ownership check: %s", c.name, cmp.Or(removed.problem(), c.status.Message, "it has not responded yet"))
 		if removed.Outcome == cellcommand.Refused {
 			reason = v1alpha1.ReasonRemovalDenied
 		}

@@ -49,11 +49,11 @@ func NextRun(c *runstate.Case) *runstate.Step {
 		if x.InPhase(v1alpha1.RunPending) {
 			x.Enter(v1alpha1.RunPreflight)
 		}
-		x.Wait(reasonReadingSlotMap, fmt.Sprintf("the run waits until every cell (shard) has reported its keys. See tripodctl cells %s", snapshot.Key(k)))
+		x.Wait(reasonReadingSlotMap, fmt.Sprintf("the run waits until every cell has reported its keys. See tripodctl cells %s", snapshot.Key(k)))
 	case len(run.Status.SlotMoves) == 0:
 		x.start(k)
 	case k.Status.Migration != nil && m == nil && x.InPhase(v1alpha1.RunMoving):
-		x.Wait(reasonMigrating, fmt.Sprintf("the next move waits until ReleaseOrder %s has migrated every cell (shard)", k.Status.Migration.Order))
+		x.Wait(reasonMigrating, fmt.Sprintf("the next move waits until ReleaseOrder %s has migrated every cell", k.Status.Migration.Order))
 	}
 	return x.Step
 }
@@ -117,7 +117,7 @@ func (x recorder) record(m *v1alpha1.SlotMoveStatus) {
 		x.abort(m.Reason, fmt.Sprintf("%s was rolled back. Cause: %s", moveName(m), m.Message))
 	case currentMove(st) < 0:
 		x.Complete()
-		x.Wait("", cmp.Or(m.Message, "all rows have moved to their new cells (shards)"))
+		x.Wait("", cmp.Or(m.Message, "all rows have moved to their new cells"))
 	case needsApproval(st) && (m.Phase == v1alpha1.SlotsFollowing || x.InPhase(v1alpha1.RunAwaitingApproval)):
 		x.awaitApproval(m)
 	case needsApproval(st) || m.Reason != snapshot.ReasonApproval: // otherwise the KeySpace has not seen the approval yet
@@ -139,7 +139,7 @@ func (x recorder) awaitApproval(m *v1alpha1.SlotMoveStatus) {
 		st.Timeline.ApprovedAt = x.Timestamp()
 		return
 	}
-	message := fmt.Sprintf("moving key slots %s from cell (shard) %s to %s needs approval, because writes to their rows will be blocked for up to %v",
+	message := fmt.Sprintf("moving key slots %s from cell %s to %s needs approval, because writes to their rows will be blocked for up to %v",
 		m.Slots, m.From, m.To, x.Committed.Run.Spec.PauseLimit())
 	if len(st.SlotMoves) > 1 {
 		message += fmt.Sprintf(". The approval covers all %d moves of this run", len(st.SlotMoves))
@@ -164,13 +164,13 @@ func (x recorder) noteChanges(was, m *v1alpha1.SlotMoveStatus) {
 		x.Note(kind, x.Committed.Run.Spec.Application.Namespace+"/"+cell, text, 0)
 	}
 	if m.Digest != "" && m.Digest != was.Digest {
-		note(snapshot.NoteResult, m.To, fmt.Sprintf("the copy is verified: cells (shards) %s and %s have the same %d rows of key slots %s, with digest %s",
+		note(snapshot.NoteResult, m.To, fmt.Sprintf("the copy is verified: cells %s and %s have the same %d rows of key slots %s, with digest %s",
 			m.From, m.To, m.Rows, m.Slots, m.Digest))
 	}
 	if m.SourcePosition != "" && was.SourcePosition == "" {
-		note(snapshot.NoteResult, m.From, fmt.Sprintf("every replica of the source cell (shard) %s refuses writes to key slots %s, as of WAL position %s",
+		note(snapshot.NoteResult, m.From, fmt.Sprintf("every replica of the source cell %s refuses writes to key slots %s, as of WAL position %s",
 			m.From, m.Slots, m.SourcePosition))
-		note(snapshot.NoteResult, m.To, fmt.Sprintf("every replica of the target cell (shard) %s has all writes to key slots %s, as of WAL position %s",
+		note(snapshot.NoteResult, m.To, fmt.Sprintf("every replica of the target cell %s has all writes to key slots %s, as of WAL position %s",
 			m.To, m.Slots, m.TargetPosition))
 	}
 	if m.Phase != was.Phase {
@@ -183,5 +183,5 @@ func describe(m *v1alpha1.SlotMoveStatus) string {
 }
 
 func moveName(m *v1alpha1.SlotMoveStatus) string {
-	return fmt.Sprintf("the move of rows (key slots %s) from cell (shard) %s to %s", m.Slots, m.From, m.To)
+	return fmt.Sprintf("the move of rows (key slots %s) from cell %s to %s", m.Slots, m.From, m.To)
 }

@@ -80,7 +80,7 @@ func proveLocally(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revisio
 					"automatically. Reconnect cluster %s%s",
 					cluster, snapshot.Key(d), cluster, attestHint(c, cluster))
 		default:
-			kept.Text = fmt.Sprintf("the run is waiting for the lease of cluster %s (its permission to run the primary) to expire. "+
+			kept.Text = fmt.Sprintf("the run is waiting for the lease of cluster %s to expire. "+
 				"The old primary then stops itself, and a standby can be promoted safely", cluster)
 		}
 		return kept
@@ -102,7 +102,7 @@ func byAgent(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) Result
 		found.Proof, found.Text = v1alpha1.FenceAcknowledged, result.Message
 	case done && result.Outcome == snapshot.Refused:
 		found.Reason, found.Text = snapshot.ReasonRefused,
-			fmt.Sprintf("cluster %s refused to stop (fence) its primary of dataset %s: %s%s",
+			fmt.Sprintf("cluster %s refused to fence its primary of dataset %s: %s%s",
 				cluster, snapshot.Key(d), result.Message, c.ResumeHint())
 	default:
 		found.Text = whyNotFenced(c, d, cluster, name)
@@ -118,11 +118,11 @@ func commandFor(d *v1alpha1.Dataset, cluster string, verb snapshot.Verb) snapsho
 func leaseExpired(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64) string {
 	// It takes an agent most of a full lease to report a guard that has stopped enforcing.
 	if over, age := c.Fence(cluster, revision); over && (c.Detection.Classes[cluster] == detection.Lost || age >= c.Config.Lease) {
-		return "the database's lease (permission to run as the primary) has expired"
+		return "the database's lease has expired"
 	}
 	former := snapshot.Copy{Dataset: snapshot.Key(d), Cluster: cluster}
 	if o := c.Observed[former]; o.Fault.DefeatsFence() && o.Age <= c.Config.Fresh && c.ProofsOver != nil && c.ProofsOver(former, revision) {
-		return "the last lease (permission to run as the primary) that reached the database pod has expired"
+		return "the last lease that reached the database pod has expired"
 	}
 	return ""
 }
@@ -147,7 +147,7 @@ func whyNotFenced(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) s
 	}
 	if replicas.IsGuarded(c.Snapshot, d, cluster) {
 		return fmt.Sprintf("cluster %s has not confirmed that the old primary has stopped (%s). "+
-			"The run is waiting until that primary's permission to run (lease) expires, which forces it to stop",
+			"The run is waiting until that primary's lease expires, which forces it to stop",
 			cluster, why)
 	}
 	return fmt.Sprintf("the run must stop the old primary in cluster %s before it promotes a standby, and is retrying (%s)%s",

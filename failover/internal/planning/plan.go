@@ -52,7 +52,7 @@ func SortApplications(b snapshot.Runbook, g *snapshot.Graph, apps []*v1alpha1.Ap
 		for _, dep := range g.Nearest(name, member) {
 			if waves[dep] > a.Wave {
 				seq.Remarks = append(seq.Remarks,
-					fmt.Sprintf("application %s will move later than planned. It is in wave (group) %s of the plan, but depends on application %s in the later wave %s. "+
+					fmt.Sprintf("application %s will move later than planned. It is in wave %s of the plan, but depends on application %s in the later wave %s. "+
 						"Put the dependency in the same wave or an earlier one",
 						name, b.Waves[a.Wave].Name, dep, b.Waves[waves[dep]].Name))
 				a.Wave = waves[dep]

@@ -98,7 +98,7 @@ func (x *Run) preflight() {
 	x.RecordRequest()
 	st.Timeline.DetectedAt = x.Timestamp()
 	x.Note(snapshot.NoteDecision, run.Name,
-		fmt.Sprintf("the run (%s) covers %d applications in %s, and handles them in %d successive groups (waves): %s",
+		fmt.Sprintf("the run (%s) covers %d applications in %s, and handles them in %d successive waves: %s",
 			run.Spec.Action, len(apps), detection.SiteName(run.Spec.From),
 			len(st.Waves), names(st.Applications, func(*v1alpha1.RunApplication) bool { return true })), 0)
 	x.round.enforceSafetyRules()

@@ -66,7 +66,7 @@ func validateHook(h *v1alpha1.PlanHook) string {
 	whole, site := h.OfWholePlan(), h.Site()
 	switch {
 	case h.Wave != "" && !wave:
-		return fmt.Sprintf("the hook is limited to wave %s (a group of the plan's applications), but its stage %s is not tied to a wave. "+
+		return fmt.Sprintf("the hook is limited to wave %s, but its stage %s is not tied to a wave. "+
 			"Run the hook at BeforeWave or AfterWave, or remove its \"wave\" field", h.Wave, h.At)
 	case whole && site.In != "" && site.In != v1alpha1.HookNamed:
 		return fmt.Sprintf("the hook must name its cluster. At stage %s it runs once for many applications, so \"in: %s\" does not identify one cluster. "+

@@ -45,7 +45,7 @@ func (x *Step) PermitPromotion(d *v1alpha1.Dataset, former string, proof v1alpha
 // After that commit no grant names the dataset to the old primary.
 func (j *Journal) RevokeRole(d *v1alpha1.Dataset, target string) {
 	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf("the primary moves from cluster %s to cluster %s. "+
-		"The dataset's failover counter (status.epoch) is now %d",
+		"The dataset's epoch is now %d",
 		d.Status.Primary, target, d.Status.Epoch+1),
 		j.input.SinceRenewal(d.Status.Primary, 0))
 	if j.input.TraitsOf(d).FromBackup {

@@ -50,7 +50,7 @@ func (x *Step) RevertRoleChange(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	case v1alpha1.DatasetFencing:
 		x.Note(snapshot.NoteDecision, snapshot.Key(d).String(),
 			fmt.Sprintf("cluster %s becomes the primary again, because the switchover was cancelled before any replica was promoted. "+
-				"The dataset's failover counter (status.epoch) is now %d",
+				"The dataset's epoch is now %d",
 				a, d.Status.Epoch+1), 0)
 		replicas.AdvanceEpoch(next, a)
 		next.Status.CatchUp = nil

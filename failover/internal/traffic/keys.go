@@ -24,7 +24,7 @@ func KeyRoutingProblem(s *snapshot.Snapshot, k *v1alpha1.KeySpace) string {
 		return problem
 	}
 	if len(front.Spec.HTTP.Rules) > 0 {
-		return fmt.Sprintf("requests may reach the wrong cell (shard), because GlobalService %s has its own HTTP routing rules. "+
+		return fmt.Sprintf("requests may reach the wrong cell, because GlobalService %s has its own HTTP routing rules. "+
 			"To route only by key, remove its spec.http.rules", front.Name)
 	}
 	for _, cell := range k.Spec.Cells {
@@ -34,13 +34,13 @@ func KeyRoutingProblem(s *snapshot.Snapshot, k *v1alpha1.KeySpace) string {
 		}
 		g := cellService(s, app, front)
 		if g == nil {
-			return fmt.Sprintf("gateways cannot route requests to cell (shard) %s, because its Application has no suitable GlobalService. "+
+			return fmt.Sprintf("gateways cannot route requests to cell %s, because its Application has no suitable GlobalService. "+
 				"Add a GlobalService with mode ActiveOnly and its own host. Copy the traffic driver, spec.http.gateway and protocol from GlobalService %s",
 				cell.Name, front.Name)
 		}
 		routed := g.RoutedClusters()
 		if missing := slices.DeleteFunc(front.RoutedClusters(), func(c string) bool { return slices.Contains(routed, c) }); len(missing) > 0 {
-			return fmt.Sprintf("the gateway of cluster %s cannot route requests to cell (shard) %s. Add that cluster to spec.clientClusters of GlobalService %s",
+			return fmt.Sprintf("the gateway of cluster %s cannot route requests to cell %s. Add that cluster to spec.clientClusters of GlobalService %s",
 				missing[0], cell.Name, g.Name)
 		}
 	}
@@ -64,7 +64,7 @@ func WhyCellCannotServe(s *snapshot.Snapshot, k *v1alpha1.KeySpace, cell string)
 	}
 	for _, cluster := range g.UnprovenClusters() {
 		if g.RouteIn(cluster).State != v1alpha1.RouteFailed {
-			unproven = fmt.Sprintf("the cutover waits until the gateway of cluster %s can route requests to the destination cell (shard) %s", cluster, cell)
+			unproven = fmt.Sprintf("the cutover waits until the gateway of cluster %s can route requests to the destination cell %s", cluster, cell)
 		}
 	}
 	return noBackend, unproven

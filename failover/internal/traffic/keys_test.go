@@ -59,8 +59,8 @@ func TestKeysAndProblemsOfACell(t *testing.T) {
 		"a host that was not checked":    {"{name: front}", "{name: front, generation: 2}", "", ""},
 		"a path key with gRPC":           {"protocol: HTTP", "protocol: GRPC", "", "gRPC"},
 		"a reserved header":              {"pathPrefix: /accounts/", "header: tripod-cell", "", "reserved"},
-		"a cell on another listener":     {"name: public", "name: public, listener: web", "", "to cell (shard) a"},
-		"a cell that serves everywhere":  {"ActiveOnly", "Nearest", "", "to cell (shard) a"},
+		"a cell on another listener":     {"name: public", "name: public, listener: web", "", "cannot route requests to cell"},
+		"a cell that serves everywhere":  {"ActiveOnly", "Nearest", "", "cannot route requests to cell"},
 		"a cluster without the cell":     {"API.test.", "api.test, clientClusters: [west]", all, "cluster west"},
 		"a front with rules":             {"protocol: HTTP", "rules: [{header: x}]", all, "spec.http.rules"},
 	} {

@@ -5,7 +5,6 @@ package builtin
 import (
 	"tripod.dev/tripod/failover/traffic"
 	"tripod.dev/tripod/failover/traffic/dns"
-	"tripod.dev/tripod/failover/traffic/internal/incluster"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -13,8 +12,8 @@ import (
 func Kinds() traffic.Kinds {
 	return traffic.Kinds{
 		dns.Kind(),
-		incluster.Kind(v1alpha1.TrafficService),
-		incluster.Kind(v1alpha1.TrafficGateway),
-		incluster.Kind(v1alpha1.TrafficIstio),
+		inClusterKind(v1alpha1.TrafficService),
+		inClusterKind(v1alpha1.TrafficGateway),
+		inClusterKind(v1alpha1.TrafficIstio),
 	}
 }

@@ -223,7 +223,7 @@ func (r *RecoveryRun) unpausable() string {
 	case r.Spec.Action.Drains():
 		return "is a maintenance run, which cannot be paused. Pause the switchover run that it started instead"
 	case r.Spec.Action == ActionMoveSlots:
-		return "moves data between cells (shards) and cannot be paused. You can abort the run instead, and the completed moves stay in effect"
+		return "moves data between cells and cannot be paused. You can abort the run instead, and the completed moves stay in effect"
 	case r.Spec.ForPlan():
 	case r.Spec.Action == ActionDrill:
 		return "is a failover drill of a single application, and such drills cannot be paused"

@@ -45,7 +45,7 @@ func (s *stamp) datasetAt(ctx context.Context, a admission.Attributes, namespace
 		return nil, apierrors.NewInternalError(err)
 	}
 	if d.Status.Epoch != epoch {
-		return nil, admission.NewForbidden(a, fmt.Errorf("this approval is outdated, because the failover counter (status.epoch) of dataset %s/%s is %d, not %d. "+
+		return nil, admission.NewForbidden(a, fmt.Errorf("this approval is outdated, because the epoch of dataset %s/%s is %d, not %d. "+
 			"The Dataset's conditions show the current approval command", namespace, name, d.Status.Epoch, epoch))
 	}
 	return d, nil

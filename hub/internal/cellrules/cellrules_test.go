@@ -45,9 +45,9 @@ func parse[T any](t *testing.T, text string) *T {
 func TestValidateKeySpace(t *testing.T) {
 	for _, test := range []struct{ before, old, next, want string }{
 		{created, "initialSlots", "home: north-1, values: {}, initialSlots", valid},
-		{created, "0-49", "0-48", "owns the slots (key buckets) 49"},
-		{created, "0-49", "0-50", "already lists the slots (key buckets) 50"},
-		{created, "50-99", "50-100", "has only the slots (key buckets) 0-99"},
+		{created, "0-49", "0-48", "owns the slots 49"},
+		{created, "0-49", "0-50", "already lists the slots 50"},
+		{created, "50-99", "50-100", "has only the slots 0-99"},
 		{created, "0-49", "49-0", "spec.cells[0].initialSlots"},
 		{created, "b, role: Keyed", "b, role: Global", "role Global holds"},
 		{created, "Keyed", "Draining", "at least one cell"},

@@ -23,11 +23,11 @@ func (n Namespace) ValidateRun(run *v1alpha1.RecoveryRunSpec) *field.Error {
 	case i < 0:
 		return field.Invalid(path, name, fmt.Sprintf("namespace %q has no such KeySpace. List the KeySpaces with tripodctl cells", run.Application.Namespace))
 	case len(n.KeySpaces[i].Status.Ranges) == 0:
-		return field.Invalid(path, name, fmt.Sprintf("the KeySpace has not assigned its keys to cells (shards) yet. See why with tripodctl cells %s/%s",
+		return field.Invalid(path, name, fmt.Sprintf("the KeySpace has not assigned its keys to cells yet. See why with tripodctl cells %s/%s",
 			run.Application.Namespace, name))
 	case run.Application.Name != run.Slots.Moves[0].From:
 		return field.Invalid(specPath.Child("application", "name"), run.Application.Name,
-			fmt.Sprintf("must be %q, the source cell (shard) in spec.slots.moves[0].from", run.Slots.Moves[0].From))
+			fmt.Sprintf("must be %q, the source cell in spec.slots.moves[0].from", run.Slots.Moves[0].From))
 	}
 	return keyspaces.ValidateMoves(&n.KeySpaces[i], run.Slots.Moves...)
 }

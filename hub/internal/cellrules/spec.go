@@ -75,13 +75,13 @@ func validateSharedData(k *v1alpha1.KeySpace) (errs field.ErrorList) {
 	layout, path := keyspaces.Layout(k), specPath.Child("referenceCell")
 	switch {
 	case layout.ReferenceCell == "" && len(layout.ReferenceTables)+len(layout.SeededTables) > 0:
-		errs = append(errs, field.Required(path, "name the cell (shard) from which the reference tables and initial rows are copied"))
+		errs = append(errs, field.Required(path, "name the cell from which the reference tables and initial rows are copied"))
 	case layout.ReferenceCell != "" && !mayOwnSlots(k.Cell(layout.ReferenceCell)):
 		errs = append(errs, field.Invalid(path, layout.ReferenceCell, "name a cell of spec.cells whose role is not Global"))
 	}
 	cells := len(slices.DeleteFunc(slices.Clone(k.Spec.Cells), func(c v1alpha1.Cell) bool { return !mayOwnSlots(&c) }))
 	if layout.Lanes > 0 && cells > int(layout.Lanes) {
-		errs = append(errs, field.Forbidden(cellsPath, fmt.Sprintf("spec.managedIDs.maxCells allows only %d cells (shards) that are not Global", layout.Lanes)))
+		errs = append(errs, field.Forbidden(cellsPath, fmt.Sprintf("spec.managedIDs.maxCells allows only %d cells that are not Global", layout.Lanes)))
 	}
 	return errs
 }
@@ -124,7 +124,7 @@ func (n Namespace) validateRouting(before, k *v1alpha1.KeySpace) field.ErrorList
 
 func (n Namespace) validateCells(k *v1alpha1.KeySpace) (errs field.ErrorList) {
 	if !slices.ContainsFunc(k.Spec.Cells, func(cell v1alpha1.Cell) bool { return cell.Role == v1alpha1.CellKeyed }) {
-		errs = append(errs, field.Required(cellsPath, "at least one cell (shard) must have the role Keyed, because only such cells receive keys"))
+		errs = append(errs, field.Required(cellsPath, "at least one cell must have the role Keyed, because only such cells receive keys"))
 	}
 	// A database holds one slot map, so two cells can share neither an Application nor a Dataset.
 	owners := map[string]string{}
@@ -149,7 +149,7 @@ func (n Namespace) validateCells(k *v1alpha1.KeySpace) (errs field.ErrorList) {
 		}
 		if cell.Origin == v1alpha1.CellFromTemplate && k.Spec.Template == nil {
 			errs = append(errs, field.Invalid(cellsPath.Index(i).Child("origin"), cell.Origin,
-				"the cell (shard) cannot be created without spec.template. Add a template, or set the origin to Existing to use an existing Application"))
+				"the cell cannot be created without spec.template. Add a template, or set the origin to Existing to use an existing Application"))
 		}
 	}
 	return errs
@@ -166,9 +166,9 @@ func validateInitialSlots(k *v1alpha1.KeySpace) (errs field.ErrorList) {
 		case len(set) > 0 && !mayOwnSlots(&cell):
 			problem = "a cell with the role Global holds only unsharded data, and owns no keys. Remove this field, or change the cell's role"
 		case len(set.Without(all)) > 0:
-			problem = fmt.Sprintf("the KeySpace has only the slots (key buckets) %s. Remove %s", all, set.Without(all))
+			problem = fmt.Sprintf("the KeySpace has only the slots %s. Remove %s", all, set.Without(all))
 		case len(set.Without(unassigned)) > 0:
-			problem = fmt.Sprintf("an earlier cell (shard) already lists the slots (key buckets) %s. Give each slot to one cell", set.Without(unassigned))
+			problem = fmt.Sprintf("an earlier cell already lists the slots %s. Give each slot to one cell", set.Without(unassigned))
 		default:
 			unassigned = unassigned.Without(set)
 			continue
@@ -177,7 +177,7 @@ func validateInitialSlots(k *v1alpha1.KeySpace) (errs field.ErrorList) {
 	}
 	if len(errs) == 0 && len(unassigned) > 0 && unassigned.Len() < all.Len() {
 		errs = append(errs, field.Required(cellsPath,
-			fmt.Sprintf("no cell (shard) owns the slots (key buckets) %s. Add them to one cell's initialSlots, or omit that field in every cell", unassigned)))
+			fmt.Sprintf("no cell owns the slots %s. Add them to one cell's initialSlots, or omit that field in every cell", unassigned)))
 	}
 	return errs
 }

@@ -75,7 +75,7 @@ func whyRequired(k *v1alpha1.KeySpace, cell string) string {
 		return moveInProgress(k, move.Run)
 	}
 	if len(keyspaces.Map(k).OwnedBy(cell)) > 0 || slices.ContainsFunc(k.Status.Ranges, func(r v1alpha1.SlotRange) bool { return r.MovingTo == cell }) {
-		return fmt.Sprintf("cell (shard) %s still owns keys of KeySpace %s. Move them with tripodctl cells drain %s/%[2]s %[1]s", cell, k.Name, k.Namespace)
+		return fmt.Sprintf("cell %s still owns keys of KeySpace %s. Move them with tripodctl cells drain %s/%[2]s %[1]s", cell, k.Name, k.Namespace)
 	}
 	return ""
 }

@@ -37,10 +37,10 @@ func NewMetrics() *Metrics {
 		apply:   histogram("apply_seconds", "Time taken to apply one batch of Raft log entries to the hub's database, in seconds.", seconds),
 		batch: histogram("apply_batch_entries", "Number of Raft log entries in each batch applied to the hub's database.",
 			prometheus.ExponentialBuckets(1, 2, 11)),
-		Reads: histogram("read_batch_size", "Number of consistent (linearizable) reads of the hub's database that shared one check of the Raft leader.",
+		Reads: histogram("read_batch_size", "Number of linearizable reads of the hub's database that shared one check of the Raft leader.",
 			prometheus.ExponentialBuckets(1, 2, 11)),
 		Confirmations: prometheus.NewCounterVec(prometheus.CounterOpts(opts("read_confirmations_total",
-			"Number of Raft leadership checks made for consistent (linearizable) reads, "+
+			"Number of Raft leadership checks made for linearizable reads, "+
 				"by who confirmed the leader (the followers or the requesting member).")), []string{"by"}),
 		applies: counter("entries_applied_total", "Number of Raft log entries applied to this hub member's database."),
 		skipped: counter("entries_skipped_total", "Number of Raft log entries skipped after a restart, "+

@@ -90,7 +90,7 @@ func (a *applier) applyCell(ctx context.Context, cell render.Cell) (changed bool
 		case stored == nil:
 			object.SetResourceVersion(absentVersion)
 		case stored.Labels[v1alpha1.LabelKeySpace] != a.keySpace.Name || stored.Labels[v1alpha1.LabelCell] != cell.Name:
-			return false, &templateError{reasonNameConflict, fmt.Sprintf("the template is not applied to cell (shard) %s, "+
+			return false, &templateError{reasonNameConflict, fmt.Sprintf("the template is not applied to cell %s, "+
 				"because %s already exists and was not created for that cell. Rename the object in the template, "+
 				"or set `origin: Existing` in spec.cells to manage the cell's objects yourself",
 				cell.Name, render.IDOf(object))}
@@ -156,6 +156,6 @@ func (a *applier) apply(ctx context.Context, object *unstructured.Unstructured) 
 }
 
 func applyError(object *unstructured.Unstructured, err error) error {
-	return &templateError{reasonApplyFailed, fmt.Sprintf("%s of cell (shard) %s cannot be applied: %v",
+	return &templateError{reasonApplyFailed, fmt.Sprintf("%s of cell %s cannot be applied: %v",
 		render.IDOf(object), object.GetLabels()[v1alpha1.LabelCell], err)}
 }

@@ -130,7 +130,7 @@ func (c *controller) applyTemplate(ctx context.Context, k *v1alpha1.KeySpace) er
 	for _, cell := range cells {
 		changed, err := a.applyCell(ctx, cell)
 		if changed && err == nil {
-			c.recordEvent(ctx, k, reasonApplied, fmt.Sprintf("the objects in spec.template were applied for cell (shard) %s. "+
+			c.recordEvent(ctx, k, reasonApplied, fmt.Sprintf("the objects in spec.template were applied for cell %s. "+
 				"The preferred cluster for its primary is %s", cell.Name, cell.Home))
 		}
 		first = cmp.Or(first, err)

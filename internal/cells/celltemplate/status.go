@@ -35,7 +35,7 @@ func (e *templateError) Error() string { return e.message }
 // setCondition reports success if failed is nil.
 func (c *controller) setCondition(ctx context.Context, k *v1alpha1.KeySpace, failed *templateError) error {
 	condition := metav1.Condition{Type: v1alpha1.ConditionTemplateApplied, ObservedGeneration: k.Generation,
-		Status: metav1.ConditionTrue, Reason: reasonApplied, Message: "the objects in spec.template are applied for every cell (shard) that uses the template"}
+		Status: metav1.ConditionTrue, Reason: reasonApplied, Message: "the objects in spec.template are applied for every cell that uses the template"}
 	if failed != nil {
 		condition.Status, condition.Reason = metav1.ConditionFalse, failed.reason
 		condition.Message = strings.ToValidUTF8(failed.message[:min(len(failed.message), maxMessageBytes)], "")

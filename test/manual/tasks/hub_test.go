@@ -85,6 +85,7 @@ func TestHubPages(t *testing.T) {
 	keys := manual.Commands(t, "hub-runbook", "Register the operators' signing keys")
 	s.run(t, keys...)
 	s.with("alice", "bob").run(t, keys[1:]...)
+	s.run(t, manual.Commands(t, "upgrade", "List the steps for your fleet")...)
 	s.run(t, manual.Commands(t, "upgrade", "Before you begin")...)
 	c.run(t, "mkdir KEPT; cp -a DATADIR/pki KEPT")
 	b.shell = b.with("NEW", filepath.Join(s.bin, "tripod-hub"))

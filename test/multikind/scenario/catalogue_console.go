@@ -8,5 +8,8 @@ func console() []Scenario {
 		{ID: "S62", Disaster: "A user moves an application and restores a backup in the console",
 			Passes: "Both operations succeed, and the pages pass the axe-core accessibility check.",
 			Proofs: []Proof{sometimes("TestS62TheConsoleRestoresABackup")}},
+		{ID: "S62", Disaster: "An application's pod crashes at every start",
+			Passes: "The console and the CLI name the cause and the next step, and the console leads to the pod's log.",
+			Proofs: []Proof{sometimes("TestS62TheConsoleLeadsToAFailingPod")}},
 	}
 }

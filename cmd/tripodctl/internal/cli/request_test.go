@@ -77,7 +77,7 @@ func TestAnOrderThatLeadsNowhereMakesNoRun(t *testing.T) {
 		"switchover pay/ledger --pause-limit 1.5s": "whole seconds",
 		"switchover pay/ledger --pause-limit 2h":   "whole seconds",
 		"approve first resmue":                     `not waiting for an approval of step "resmue"`,
-		"failback pay/ledger":                      "in its home (preferred) cluster",
+		"failback pay/ledger":                      "in its home cluster",
 	} {
 		h := newLedgerHub(t, v1alpha1.RunCompleted)
 		if _, _, err := h.enter(t, strings.Fields(line)...); err == nil || !strings.Contains(err.Error(), want) || len(h.created) > 0 {

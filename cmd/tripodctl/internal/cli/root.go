@@ -25,9 +25,9 @@ import (
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/releases"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/restores"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/runs"
-	"tripod.dev/tripod/cmd/tripodctl/internal/cli/support"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/terminal"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/traffic"
+	"tripod.dev/tripod/cmd/tripodctl/internal/cli/upgrade"
 	"tripod.dev/tripod/cmd/tripodctl/internal/cli/views"
 )
 
@@ -82,7 +82,7 @@ func addCommands(root *cobra.Command, conn *hubconn.Connection, version string) 
 		apps.NewCommand(conn), clusters.NewCommand(conn), clusters.NewCapacityCommand(conn), apps.NewPreflightCommand(conn), apps.NewPlansCommand(conn),
 		apps.NewInspectionCommand(conn),
 		apps.NewDependenciesCommand(conn),
-		views.NewListCommand(conn), views.NewSearchCommand(conn), login.NewConsoleCommand(conn))
+		views.NewListCommand(conn), views.NewSearchCommand(conn), login.NewConsoleCommand(conn), login.NewManualCommand())
 	group("recovery", "Failover and Maintenance Commands:",
 		runs.NewSwitchoverCommand(conn), runs.NewFailoverCommand(conn), runs.NewFailbackCommand(conn), runs.NewDrillCommand(conn),
 		runs.NewRunsCommand(conn), runs.NewRunCommand(conn), runs.NewApproveCommand(conn), runs.NewAttestCommand(conn),
@@ -94,12 +94,13 @@ func addCommands(root *cobra.Command, conn *hubconn.Connection, version string) 
 		placements.NewPlacementForCommand(conn), placements.NewExplainCommand(conn), placements.NewLeftBehindCommand(conn),
 		placements.NewImagesCommand(conn), releases.NewCommand(conn))
 	group("admin", "Hub and Cluster Administration Commands:",
-		hubadmin.NewCommand(conn), clusters.NewAgentManifestCommand(conn, version), clusters.NewJoinTokenCommand(conn), newRemoveCommand(conn))
+		hubadmin.NewCommand(conn), clusters.NewAgentManifestCommand(conn, version), clusters.NewJoinTokenCommand(conn),
+		upgrade.NewCommand(conn), newRemoveCommand(conn))
 	group("access", "Access Commands:",
 		login.NewKubeconfigCommand(conn), login.NewUserCertificateCommand(conn), access.NewCommand(conn), terminal.NewCommand(conn))
 	group("audit", "Audit Commands:",
 		audit.NewReportCommand(conn), audit.NewComplianceCommand(conn), audit.NewEvidenceCommand(conn), audit.NewCommand(conn))
 	group("troubleshooting", "Troubleshooting Commands:",
 		isolations.NewIsolateCommand(conn), isolations.NewCommand(conn),
-		support.NewCommand(conn, version), views.NewDigestsCommand(conn), drivers.NewCommand(version))
+		newSupportCommand(conn, version), views.NewDigestsCommand(conn), drivers.NewCommand(version))
 }

@@ -51,7 +51,7 @@ func testCellOutput(t *testing.T) {
 		showCells + " -o jsonpath={.status.cells[*].slots}":    "^400 400 200",
 		"cells locate bank/accounts 4711":                      `4711 +711 +ledger-b +north-2 +north-2 +open`,
 		"cells locate bank/accounts -o jsonpath={.cell} -- -1": "^ledger-a$",
-		"preflight bank/ledger-a":                              `(?s)cell \(shard\) of KeySpace accounts.*Failover +south-1`,
+		"preflight bank/ledger-a":                              `(?s)cell of KeySpace accounts.*Failover +south-1`,
 		"preflight --key-space bank/accounts":                  `Failover +south-1`,
 		"__complete cells move b":                              "^bank/accounts\n",
 		"__complete cells drain bank/accounts l":               "^ledger-a\nledger-b\n",

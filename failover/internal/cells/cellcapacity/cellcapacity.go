@@ -47,7 +47,7 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, next *v1alpha1.KeySpa
 	next.Status.Preflight = slices.Concat(checks, spreadChecks(s, centers, cells), latencyChecks(s, cells), localReadChecks(s, centers, cells))
 
 	condition := metav1.Condition{Type: v1alpha1.ConditionSurvivesCenterLoss, ObservedGeneration: next.Generation, LastTransitionTime: metav1.NewTime(s.Now),
-		Status: metav1.ConditionTrue, Reason: reasonTargetReady, Message: "if any one data center is lost, its cells (shards) fail over automatically"}
+		Status: metav1.ConditionTrue, Reason: reasonTargetReady, Message: "if any one data center is lost, its cells fail over automatically"}
 	if i := slices.IndexFunc(checks, func(c v1alpha1.PreflightCheck) bool { return c.Result == v1alpha1.PreflightFailed }); i >= 0 {
 		condition.Status, condition.Reason, condition.Message = metav1.ConditionFalse, reasonNoTargetReady, checks[i].Message
 		if checks[i].Check == "Capacity" {
@@ -109,7 +109,7 @@ func failoverCheck(center string, lost []cell) v1alpha1.PreflightCheck {
 		} else if ready.Status == metav1.ConditionTrue {
 			continue
 		}
-		targetchecks.Fail(&check, fmt.Sprintf("if data center %s were lost, cell (shard) %s would not fail over automatically, "+
+		targetchecks.Fail(&check, fmt.Sprintf("if data center %s were lost, cell %s would not fail over automatically, "+
 			"because %s. See tripodctl preflight %s",
 			center, c.Name, why, snapshot.Key(c.app)))
 	}
@@ -138,12 +138,12 @@ func capacityCheck(s *snapshot.Snapshot, center string, lost []cell) v1alpha1.Pr
 		} else if free.CPU.Sign() >= 0 {
 			continue
 		}
-		targetchecks.Fail(&check, fmt.Sprintf("if data center %s were lost, cluster %s would not have enough %s for the cells (shards) that fail over to it. "+
+		targetchecks.Fail(&check, fmt.Sprintf("if data center %s were lost, cluster %s would not have enough %s for the cells that fail over to it. "+
 			"Add nodes to cluster %[2]s, or free up capacity", center, target, resource))
 	}
 	for _, c := range lost {
 		if result := s.Capacity[snapshot.Key(c.app).String()][c.target]; result.Verdict == v1alpha1.CapacityDoesNotFit && result.Loss == "center/"+center {
-			targetchecks.Fail(&check, fmt.Sprintf("if data center %s were lost, the pods of cell (shard) %s would not fit in cluster %s. See tripodctl preflight %s",
+			targetchecks.Fail(&check, fmt.Sprintf("if data center %s were lost, the pods of cell %s would not fit in cluster %s. See tripodctl preflight %s",
 				center, c.Name, c.target, snapshot.Key(c.app)))
 		}
 	}

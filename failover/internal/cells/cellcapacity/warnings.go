@@ -52,7 +52,7 @@ func latencyChecks(s *snapshot.Snapshot, cells []cell) (checks []v1alpha1.Prefli
 		})
 		if i >= 0 && c.dataset.Spec.Protection != v1alpha1.Asynchronous {
 			check := targetchecks.NewCheck("CommitLatency", c.Name)
-			check.Message = fmt.Sprintf("each commit of cell (shard) %s waits for a round trip between regions, because its primary is in cluster %s "+
+			check.Message = fmt.Sprintf("each commit of cell %s waits for a round trip between regions, because its primary is in cluster %s "+
 				"and its synchronous standby is in cluster %s", c.Name, c.primary, c.dataset.Spec.Members[i].Cluster)
 			checks = append(checks, check)
 		}

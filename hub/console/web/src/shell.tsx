@@ -28,6 +28,7 @@ import { SessionPage } from "./pages/sessions";
 import { SignIn } from "./pages/signin";
 import { TrafficList, TrafficPage } from "./pages/traffic";
 import { Page } from "./parts/layout";
+import { Navigation } from "./parts/navigation";
 import { Mark, Problem } from "./parts/state";
 import { route } from "./route";
 
@@ -99,7 +100,7 @@ export function Shell() {
           <img src="icon.svg" alt="" />
           Tripod
         </a>
-        {person.value && !wall && <Sections current={path[0] ?? ""} />}
+        {person.value && !wall && <Navigation current={path[0] ?? ""} />}
         <Own wall={wall} />
         {person.value && <Standing quiet={page === "" || wall} onRegions={page === "regions"} />}
       </header>
@@ -110,36 +111,6 @@ export function Shell() {
   );
 }
 
-function Sections({ current }: { current: string }) {
-  const sections = {
-    "": t("Map", "总览"),
-    applications: t("Applications", "应用"),
-    traffic: t("Traffic", "流量"),
-    cells: t("Cells", "单元"),
-    isolations: t("Isolations", "隔离"),
-    runs: t("Runs", "任务"),
-    plans: t("Plans", "预案"),
-    inspection: t("Inspection", "巡检"),
-    regions: t("Regions", "区域"),
-    clusters: t("Clusters", "集群"),
-    placements: t("Placements", "分发"),
-    releases: t("Releases", "发布"),
-    inventory: t("Inventory", "资源"),
-    objects: t("Objects", "对象"),
-    hub: "Hub",
-    audit: t("Audit", "审计"),
-  };
-  return (
-    <nav aria-label={t("Pages", "页面")}>
-      {Object.entries(sections).map(([name, label]) => (
-        <a href={`#/${name}`} aria-current={name === current ? "page" : undefined}>
-          {label}
-        </a>
-      ))}
-    </nav>
-  );
-}
-
 function Own({ wall }: { wall: boolean }) {
   const other = language.value === "en" ? "zh-CN" : "en";
   const speak = () => localStorage.setItem("language", (language.value = other));
@@ -147,6 +118,11 @@ function Own({ wall }: { wall: boolean }) {
     <div class="own">
       {person.value && <span class="person">{person.value.username}</span>}
       {person.value && <a href={wall ? "#/" : "#/wall"}>{wall ? t("Exit wallboard", "退出大屏") : t("Wallboard", "大屏")}</a>}
+      {!wall && (
+        <a href={t("manual/#/README", "manual/#/docs/zh/README")} target="_blank" rel="noopener">
+          {t("Manual", "手册")}
+        </a>
+      )}
       <button lang={other} onClick={speak}>
         {other === "en" ? "English" : "中文"}
       </button>

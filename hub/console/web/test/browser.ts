@@ -70,6 +70,13 @@ export class Person {
   button = (name: string | RegExp) => this.page.getByRole("button", { name, exact: true });
   heading = (name: string | RegExp) => this.page.getByRole("heading", { name, exact: true });
   link = (name: string | RegExp) => this.page.getByRole("link", { name, exact: true }).first();
+  /** Opens a page from one of the navigation's menus. */
+  async choose(menu: string, page: string) {
+    const navigation = this.page.getByRole("navigation");
+    await navigation.getByText(menu, { exact: true }).click();
+    await navigation.getByRole("link", { name: page, exact: true }).click();
+  }
+
   sees = (text: string | RegExp) => this.page.locator("main").getByText(text).filter({ visible: true }).first().waitFor();
 
   /** Presses a button, and then the button of the dialog that asks. */

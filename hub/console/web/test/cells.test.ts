@@ -5,7 +5,7 @@ import { ask, Person, play, setting } from "./browser";
 await play(async () => {
   const user = await Person.open(setting.local!);
   await user.sees("20% of bank/accounts");
-  await user.link("Cells").click();
+  await user.choose("Delivery", "Cells");
   await user.sees("south-1 20%");
   await user.inspect("cells-list");
   await user.link("bank/accounts").click();

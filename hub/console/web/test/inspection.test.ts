@@ -3,7 +3,7 @@ import { ask, Person, play, setting } from "./browser";
 
 await play(async () => {
   const user = await Person.open(setting.local!);
-  await user.link("Inspection").click();
+  await user.choose("Recovery", "Inspection");
   await user.sees("Inspection is disabled.");
   await ask("create the policy");
   await user.sees("cluster-2");

@@ -11,7 +11,7 @@ import { levelReached } from "../src/model/levels";
 import { rpoOf, rtoOf } from "../src/model/measured";
 import { datasetLoss, greatestLossFirst, regionReadiness, type RegionDataset } from "../src/model/regions";
 import { releaseActions, stageGrid } from "../src/model/releases";
-import { survey, type Facts } from "../src/model/survey";
+import { survey, type Facts, type Member } from "../src/model/survey";
 import { timelineOf } from "../src/model/timeline";
 import { proxiesOf, trafficOf } from "../src/model/traffic";
 import { columnsOf, wavesOf } from "../src/model/waves";
@@ -315,5 +315,24 @@ test("every condition of a KeySpace that is not True is a problem", () => {
   assert.deepEqual(
     problems.map(({ label }) => label),
     ["Not ready", "Novel: No", "Survives the loss of a center: Not known"],
+  );
+});
+
+test("the missing members of a hub without a leader come before the applications", () => {
+  const member = { name: "m", region: "r", center: "x", reachable: false, problems: [] as string[] } as Member;
+  const members = { member: "a", sealed: false, members: [member] };
+  const { findings } = survey({ ...well, led: false, members, applications: [app("a", "Unavailable:PrimaryLost")] });
+  assert.match(findings[1]!.label, /Hub member m/);
+});
+
+test("a lost center folds what it has degraded, but no outage", () => {
+  const { findings } = survey({ ...well, clusters: [lost], applications: [app("a", "Degraded:NotProtected"), app("b", "Unavailable:PrimaryLost")] });
+  assert.deepEqual(
+    findings.map(({ page, consequence = false }) => [page?.at(-1), consequence]),
+    [
+      ["clusters", false],
+      ["b", false],
+      ["a", true],
+    ],
   );
 });

@@ -5,7 +5,7 @@ import { ask, Person, play, setting } from "./browser";
 const regionsLink = "Open Regions to see what is down";
 
 async function readiness(user: Person) {
-  await user.link("Regions").click();
+  await user.choose("Recovery", "Regions");
   await user.sees("has 0 of the 2 operator keys");
   await user.inspect("regions-risks");
   await user.go("clusters/cluster-0");

@@ -36,7 +36,7 @@ await play(async () => {
 
   const approver = await Person.open(setting.atMember!);
   await approver.signIn("viewer");
-  await approver.link("Releases").click();
+  await approver.choose("Delivery", "Releases");
   await approver.sees("Trading hours");
   await approver.sees("Paused: approval required");
   await approver.inspect("release-list");

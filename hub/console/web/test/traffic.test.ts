@@ -3,7 +3,7 @@ import { ask, Person, play, setting } from "./browser";
 
 await play(async () => {
   const user = await Person.open(setting.local!);
-  await user.link("Traffic").click();
+  await user.choose("Delivery", "Traffic");
   await user.sees("cluster-0 75%, cluster-1 25%");
   await user.inspect("traffic-list");
   await user.link("default/web").click();

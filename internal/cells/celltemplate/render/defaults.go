@@ -38,7 +38,7 @@ func (c Cell) setDefaults(fleet Fleet) error {
 	}
 	for _, object := range c.Objects {
 		if IDOf(object).GroupKind == tripodKind("Dataset") && !moveToFront(membersOf(object), c.Home) {
-			return fmt.Errorf("the template's Dataset %s has no replica in cluster %s, where cell (shard) %s should run its primary. "+
+			return fmt.Errorf("the template's Dataset %s has no replica in cluster %s, where cell %s should run its primary. "+
 				"Add that cluster to the Dataset's spec.members",
 				object.GetName(), c.Home, c.Name)
 		}

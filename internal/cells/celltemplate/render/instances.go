@@ -99,12 +99,12 @@ func chooseHome(k *v1alpha1.KeySpace, fleet Fleet, instance v1alpha1.CellInstanc
 	case err != nil:
 		return "", err
 	case len(cell.Dataset.Spec.Members) == 0 || cell.Dataset.Member("") != nil:
-		return "", fmt.Errorf("the hub cannot choose a cluster for the primary of cell (shard) %s. "+
+		return "", fmt.Errorf("the hub cannot choose a cluster for the primary of cell %s. "+
 			"In the template's Dataset, list the replicas in spec.members, each with a cluster name", cell.Name)
 	case cell.Dataset.Member(instance.Home) != nil:
 		return instance.Home, nil
 	case spec.Home != "":
-		return "", fmt.Errorf("cell (shard) %s should run its primary in cluster %s (its home), but the template's Dataset has no replica there. "+
+		return "", fmt.Errorf("cell %s should run its primary in its home cluster %s, but the template's Dataset has no replica there. "+
 			"Add that cluster to the Dataset's spec.members, or change the cell's home",
 			cell.Name, spec.Home)
 	}

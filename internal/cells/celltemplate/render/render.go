@@ -80,7 +80,7 @@ func Cells(k *v1alpha1.KeySpace, fleet Fleet) (cells []Cell, instances []v1alpha
 		}
 		for i, object := range cell.Objects {
 			if owner, taken := owners[IDOf(object)]; taken {
-				return nil, nil, fmt.Errorf("spec.template.objects[%d] would create %s twice, for the cells (shards) %s and %s. "+
+				return nil, nil, fmt.Errorf("spec.template.objects[%d] would create %s twice, for the cells %s and %s. "+
 					"Add ${cell} to the object's name, or create a shared object outside the template", i, IDOf(object), owner, cell.Name)
 			}
 			owners[IDOf(object)] = cell.Name
@@ -102,7 +102,7 @@ func expandCell(k *v1alpha1.KeySpace, instance v1alpha1.CellInstance) (Cell, err
 			err = validateObject(object, k.Namespace)
 		}
 		if err != nil {
-			return cell, fmt.Errorf("for cell (shard) %s, spec.template.objects[%d] %w", cell.Name, i, err)
+			return cell, fmt.Errorf("for cell %s, spec.template.objects[%d] %w", cell.Name, i, err)
 		}
 		object.SetNamespace(k.Namespace)
 		object.SetLabels(labels.Merge(object.GetLabels(), labels.Set{v1alpha1.LabelKeySpace: k.Name, v1alpha1.LabelCell: cell.Name}))
@@ -146,7 +146,7 @@ func validateObject(object *unstructured.Unstructured, namespace string) error {
 func (c Cell) findDataset() (*v1alpha1.Dataset, error) {
 	object := c.Find(ObjectID{tripodKind("Application"), c.Name})
 	if object == nil {
-		return nil, fmt.Errorf("spec.template.objects has no Application for cell (shard) %s. Add one with the name ${cell}, "+
+		return nil, fmt.Errorf("spec.template.objects has no Application for cell %s. Add one with the name ${cell}, "+
 			"or set `origin: Existing` in spec.cells to manage the cell's objects yourself", c.Name)
 	}
 	names, _, _ := unstructured.NestedStringSlice(object.Object, "spec", "datasets")
@@ -157,7 +157,7 @@ func (c Cell) findDataset() (*v1alpha1.Dataset, error) {
 		}
 		dataset, err := decode[v1alpha1.Dataset](object)
 		if err != nil {
-			return nil, fmt.Errorf("for cell (shard) %s, spec.template.objects[%d] is not a valid Dataset: %w",
+			return nil, fmt.Errorf("for cell %s, spec.template.objects[%d] is not a valid Dataset: %w",
 				c.Name, i, err)
 		}
 		if dataset.Spec.Driver == driverPostgreSQL && slices.Contains(names, dataset.Name) {
@@ -165,7 +165,7 @@ func (c Cell) findDataset() (*v1alpha1.Dataset, error) {
 		}
 	}
 	if len(found) != 1 {
-		return nil, fmt.Errorf("cell (shard) %s needs exactly one PostgreSQL Dataset, but spec.template.objects gives it %d. "+
+		return nil, fmt.Errorf("cell %s needs exactly one PostgreSQL Dataset, but spec.template.objects gives it %d. "+
 			"Define one Dataset with the driver postgresql, and list it in the Application's spec.datasets", c.Name, len(found))
 	}
 	return found[0], nil

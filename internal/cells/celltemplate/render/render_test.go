@@ -105,20 +105,20 @@ func TestAnExplicitWALLevelStays(t *testing.T) {
 
 func TestInvalidTemplates(t *testing.T) {
 	for want, edits := range map[string][]string{
-		"objects[0] is a Secret":                 {"kind: Service\n", "kind: Secret\n"},
-		"twice, for the cells (shards) ledger-a": {"${cell}-db", "db"},
-		"undeclared variable":                    {"${cell}-db", "${cel}-db"},
-		"has no Application":                     {"kind: Application", "kind: Other"},
-		"needs exactly one":                      {"postgresql", "mariadb"},
-		"remove metadata.namespace":              {`{name: "`, `{namespace: other, name: "`},
-		"Remove metadata.ownerReferences":        {`{name: "`, `{ownerReferences: [{name: x}], name: "`},
-		"has invalid metadata":                   {`{name: "`, `{labels: {a: 1}, name: "`},
-		"is not an integer":                      {"{{port}}", "{{cell}}"},
-		"inside a string":                        {":${port}", ":${{port}}"},
-		"only other cells define":                {"ledger-a", "a, values: {type: NodePort}", "NodePort", "${type}"},
-		"a built-in variable has that name":      {"port: 30440", "index: 1"},
-		"change the cell's home":                 {"ledger-a", "a, home: west-1"},
-		"each with a cluster name":               {"members:", "members:\n        - null"},
+		"objects[0] is a Secret":            {"kind: Service\n", "kind: Secret\n"},
+		"twice, for the cells ledger-a":     {"${cell}-db", "db"},
+		"undeclared variable":               {"${cell}-db", "${cel}-db"},
+		"has no Application":                {"kind: Application", "kind: Other"},
+		"needs exactly one":                 {"postgresql", "mariadb"},
+		"remove metadata.namespace":         {`{name: "`, `{namespace: other, name: "`},
+		"Remove metadata.ownerReferences":   {`{name: "`, `{ownerReferences: [{name: x}], name: "`},
+		"has invalid metadata":              {`{name: "`, `{labels: {a: 1}, name: "`},
+		"is not an integer":                 {"{{port}}", "{{cell}}"},
+		"inside a string":                   {":${port}", ":${{port}}"},
+		"only other cells define":           {"ledger-a", "a, values: {type: NodePort}", "NodePort", "${type}"},
+		"a built-in variable has that name": {"port: 30440", "index: 1"},
+		"change the cell's home":            {"ledger-a", "a, home: west-1"},
+		"each with a cluster name":          {"members:", "members:\n        - null"},
 	} {
 		if _, _, err := Cells(example(t, edits...), Fleet{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error that says %q", err, want)

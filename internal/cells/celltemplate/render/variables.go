@@ -36,7 +36,7 @@ func variablesOf(k *v1alpha1.KeySpace, instance v1alpha1.CellInstance) (variable
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		source := "spec.template.counters"
 		if _, set := k.Cell(instance.Name).Values[name]; set {
-			source = "the values of cell (shard) " + instance.Name
+			source = "the values of cell " + instance.Name
 		}
 		if _, reserved := builtIn[name]; reserved {
 			return variables{}, fmt.Errorf("%q is not a valid variable name in %s, because a built-in variable has that name. Choose another name", name, source)

@@ -81,7 +81,7 @@ func SetLayout(spec *v1alpha1.KeySpaceSpec, l cellcommand.Layout) {
 func WhyNotRemovable(k *v1alpha1.KeySpace) string {
 	switch {
 	case !Map(k).NeverDivided(Scheme(k), cellcommand.FirstEpoch):
-		return "its keys have been divided among cells (shards)"
+		return "its keys have been divided among cells"
 	case k.Status.Move != nil || len(k.Status.Cleanups) > 0:
 		return "a move is in progress, or its rows have not been deleted yet"
 	}

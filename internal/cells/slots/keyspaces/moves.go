@@ -22,7 +22,7 @@ func CheckTarget(k *v1alpha1.KeySpace, cell string) error {
 	case c == nil:
 		return UnknownCell(k, cell)
 	case !ReceivesSlots(c):
-		return fmt.Errorf("cell (shard) %s cannot receive data, because its role in the KeySpace is %q. Choose an ordinary shard (role \"Keyed\")",
+		return fmt.Errorf("cell %s cannot receive data, because its role in the KeySpace is %q. Choose an ordinary shard (role \"Keyed\")",
 			cell, c.Role)
 	}
 	return nil
@@ -34,7 +34,7 @@ func UnknownCell(k *v1alpha1.KeySpace, cell string) error {
 	for _, c := range k.Spec.Cells {
 		names = append(names, c.Name)
 	}
-	return fmt.Errorf("KeySpace %s/%s has no cell %q. Its cells (shards) are %s", k.Namespace, k.Name, cell, strings.Join(names, ", "))
+	return fmt.Errorf("KeySpace %s/%s has no cell %q. Its cells are %s", k.Namespace, k.Name, cell, strings.Join(names, ", "))
 }
 
 // ValidateMoves checks each move of a run against the map that the earlier ones leave. The error's Detail can be shown alone.
@@ -50,9 +50,9 @@ func ValidateMoves(k *v1alpha1.KeySpace, moves ...v1alpha1.SlotMove) *field.Erro
 			return field.Required(path.Child("slots"), "list the key slots to move, such as 300-399")
 		case len(foreign) > 0:
 			return field.Invalid(path.Child("from"), move.From,
-				fmt.Sprintf("cell (shard) %s does not own the key slots %s. See their owners with tripodctl cells %s", move.From, foreign, name))
+				fmt.Sprintf("cell %s does not own the key slots %s. See their owners with tripodctl cells %s", move.From, foreign, name))
 		case move.To == move.From:
-			return field.Invalid(path.Child("to"), move.To, fmt.Sprintf("cell (shard) %s already owns these key slots. Choose another target", move.To))
+			return field.Invalid(path.Child("to"), move.To, fmt.Sprintf("cell %s already owns these key slots. Choose another target", move.To))
 		case badTarget != nil:
 			return field.Invalid(path.Child("to"), move.To, badTarget.Error())
 		}

@@ -21,7 +21,7 @@ func To(k *v1alpha1.KeySpace, wanted slots.Set, cell string) ([]v1alpha1.SlotMov
 	}
 	all := slots.Set{{Last: k.Spec.Slots + int32(len(k.Status.PinnedKeys)) - 1}}
 	if unknown := wanted.Without(all); len(unknown) > 0 {
-		return nil, fmt.Errorf("slots %s do not exist. KeySpace %s/%s has only the slots (key buckets) %s", unknown, k.Namespace, k.Name, all)
+		return nil, fmt.Errorf("slots %s do not exist. KeySpace %s/%s has only the slots %s", unknown, k.Namespace, k.Name, all)
 	}
 	var transfers []slots.Transfer
 	owners := keyspaces.Map(k)
@@ -48,13 +48,13 @@ func Drain(k *v1alpha1.KeySpace, cell, target string) ([]v1alpha1.SlotMove, erro
 	case c.Role == v1alpha1.CellGlobal:
 		return nil, fmt.Errorf("there is nothing to drain, because cell %s stores only unsharded data (role \"Global\")", cell)
 	case target == cell:
-		return nil, fmt.Errorf("cell (shard) %s cannot be drained into itself. Name another cell as the target, or omit the target", cell)
+		return nil, fmt.Errorf("cell %s cannot be drained into itself. Name another cell as the target, or omit the target", cell)
 	case target != "":
 		return To(k, owned, target)
 	}
 	receivers := slices.DeleteFunc(shares(k), func(s slots.Share) bool { return s.Weight == 0 || s.Cell == cell })
 	if len(receivers) == 0 {
-		return nil, fmt.Errorf("cell (shard) %s cannot be drained, because no other cell can receive its data. "+
+		return nil, fmt.Errorf("cell %s cannot be drained, because no other cell can receive its data. "+
 			"First add a cell with `tripodctl cells add %s/%s CELL`", cell, k.Namespace, k.Name)
 	}
 	// Pinned keys have the highest slots, so they join the last transfer and need no write pause of their own.

@@ -42,7 +42,7 @@ func Compile(keys *v1alpha1.KeyRoute) Match {
 	pinned, allPinned := pack(before+"(", pinnedAlternatives(keys), ")"+after, limit, maxPatterns)
 	ordinary, allOrdinary := pack(before+"[-+]?(", slotAlternatives(keys), ")"+after, limit, maxPatterns-len(pinned))
 	if !allPinned || !allOrdinary {
-		m.Warning = fmt.Sprintf("cell (shard) %s needs more routing rules than fit into a gateway route. Some of its requests will reach another cell, "+
+		m.Warning = fmt.Sprintf("cell %s needs more routing rules than fit into a gateway route. Some of its requests will reach another cell, "+
 			"and the application must forward them", keys.Cell)
 	}
 	m.Patterns = slices.Concat(pinned, ordinary)

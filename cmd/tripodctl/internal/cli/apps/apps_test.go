@@ -17,7 +17,7 @@ func TestAppsSaysWhyAnApplicationIsNotReady(t *testing.T) {
 			{Type: v1alpha1.ConditionReady, Status: ready, Message: "tripodctl hold north-2 --clear"}}}}
 	}
 	var table, notes strings.Builder
-	err := printApps(&table, &notes, []v1alpha1.Application{app("ledger", metav1.ConditionFalse), app("shop", metav1.ConditionTrue)}, false)
+	err := printApps(&table, &notes, []v1alpha1.Application{app("ledger", metav1.ConditionFalse), app("shop", metav1.ConditionTrue)}, false, false)
 	if exit.Code(err) != exit.CodeNotReady || strings.Count(table.String(), "\n") != 3 ||
 		notes.String() != "application pay/ledger is not Ready: tripodctl hold north-2 --clear\n" {
 		t.Errorf("%q, %q, %v", table.String(), notes.String(), err)

@@ -90,7 +90,7 @@ func printReadiness(w, notes io.Writer, subject string, answer *hubv1.PreflightR
 	if err != nil || len(answer.GetKeySpaceChecks()) == 0 {
 		return err
 	}
-	fmt.Fprintf(w, "\nThe application is one cell (shard) of KeySpace %s. The following checks apply to the whole KeySpace:\n",
+	fmt.Fprintf(w, "\nThe application is one cell of KeySpace %s. The following checks apply to the whole KeySpace:\n",
 		path.Base(answer.GetKeySpace()))
 	return printChecks(w, notes, answer.GetKeySpaceChecks())
 }

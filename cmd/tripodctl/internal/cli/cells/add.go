@@ -40,7 +40,7 @@ If you sync the KeySpace from Git, add the cell there first.`,
 	noRebalance := c.Flags().Bool("no-rebalance", false, "stop when the cell is ready, and move no slots")
 	bindOperation(c, conn, func(o *operation, args []string) error {
 		if cell.Weight < 1 {
-			return errors.New("--weight must be at least 1. Use --no-rebalance to add a cell (shard) without moving data to it")
+			return errors.New("--weight must be at least 1. Use --no-rebalance to add a cell without moving data to it")
 		}
 		if cell.Name = args[1]; *existing {
 			cell.Origin = v1alpha1.CellExisting
@@ -61,7 +61,7 @@ func (o *operation) add(cell v1alpha1.Cell, rebalance bool) error {
 		}
 		return o.printPlan(nil)
 	}
-	o.printf("cell (shard) %s is now part of KeySpace %s/%s", cell.Name, o.keySpace.Namespace, o.keySpace.Name)
+	o.printf("cell %s is now part of KeySpace %s/%s", cell.Name, o.keySpace.Namespace, o.keySpace.Name)
 	if err := o.await("cell "+cell.Name+" is ready", func(k *v1alpha1.KeySpace) (string, error) { return o.whyCannotReceive(k, cell.Name) }); err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (o *operation) declare(k *v1alpha1.KeySpace, cell v1alpha1.Cell) error {
 		have, want any
 	}{{"home", listed.Home, cell.Home}, {"weight", listed.Weight, cell.Weight}, {"set", listed.Values, cell.Values}, {"existing", listed.Origin, cell.Origin}} {
 		if o.cmd.Flags().Changed(flag.name) && !reflect.DeepEqual(flag.have, flag.want) {
-			return fmt.Errorf("cell (shard) %s already exists with settings that differ from --%s. Omit the flag, "+
+			return fmt.Errorf("cell %s already exists with settings that differ from --%s. Omit the flag, "+
 				"or change the cell with `kubectl --context hub -n %s edit keyspace %s`", cell.Name, flag.name, k.Namespace, k.Name)
 		}
 	}

@@ -80,7 +80,7 @@ they were moved. Exit code 2 means that it has kept other rows.`,
 		if len(k.Status.Cleanups) > 0 {
 			return errors.Join(printCleanups(cmd.OutOrStdout(), k), exit.ErrNotReady)
 		}
-		fmt.Fprintf(cmd.OutOrStdout(), "no cell (shard) of KeySpace %s has old copies of moved rows\n", args[0])
+		fmt.Fprintf(cmd.OutOrStdout(), "no cell of KeySpace %s has old copies of moved rows\n", args[0])
 		return nil
 	}
 	return c

@@ -81,7 +81,7 @@ func locate(k *v1alpha1.KeySpace, key string) (location, error) {
 }
 
 func errNoSlotMap(k *v1alpha1.KeySpace) error {
-	return fmt.Errorf("the keys of KeySpace %s are not assigned to cells (shards) yet. Run `tripodctl cells %[1]s` to see what the hub is waiting for",
+	return fmt.Errorf("the keys of KeySpace %s are not assigned to cells yet. Run `tripodctl cells %[1]s` to see what the hub is waiting for",
 		client.ObjectKeyFromObject(k))
 }
 

@@ -25,7 +25,7 @@ of several owners move one owner at a time, and completed moves stay in effect.`
 		Args: cobra.ExactArgs(1),
 	}
 	slots := c.Flags().String("slots", "", "the slots and ranges to move, such as 300-399,512")
-	to := targetFlag(c, "the cell (shard) to which the rows are moved")
+	to := targetFlag(c, "the cell to which the rows are moved")
 	requireFlags(c, "slots", "to")
 	bindOperation(c, conn, func(o *operation, _ []string) error {
 		return o.submit(&hubv1.MoveSlots{Selection: &hubv1.MoveSlots_Slots{Slots: *slots}, ToCell: *to})
@@ -68,7 +68,7 @@ To empty a data center, use "tripodctl maintenance start" instead, which copies 
   tripodctl cells drain bank/accounts ledger-c --to ledger-d`,
 		Args: cobra.ExactArgs(2),
 	}
-	to := targetFlag(c, "the cell (shard) to which all rows are moved (default: spread over the other cells by weight)")
+	to := targetFlag(c, "the cell to which all rows are moved (default: spread over the other cells by weight)")
 	bindOperation(c, conn, func(o *operation, args []string) error {
 		return o.submit(&hubv1.MoveSlots{Selection: &hubv1.MoveSlots_DrainCell{DrainCell: args[1]}, ToCell: *to})
 	})

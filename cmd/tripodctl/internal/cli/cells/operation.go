@@ -28,7 +28,7 @@ const repeatHelp = `
 You can safely repeat the command. It continues where it stopped. If data is still being moved,
 the command shows the progress. If all data is already in place, the command succeeds.`
 
-var errCellRemoved = errors.New("someone removed the cell (shard) from the KeySpace while this command was running. " +
+var errCellRemoved = errors.New("someone removed the cell from the KeySpace while this command was running. " +
 	"Run `tripodctl cells` to see the current state")
 
 // operation is one invocation of a command that moves slots.
@@ -129,7 +129,7 @@ func (o *operation) whyCannotReceive(k *v1alpha1.KeySpace, cell string) (string,
 	case status.Message != "":
 		return status.Message, nil
 	case status.Epoch == 0:
-		return "the database of cell (shard) " + cell + " has not acknowledged its assignment of keys yet", nil
+		return "the database of cell " + cell + " has not acknowledged its assignment of keys yet", nil
 	}
 	var app v1alpha1.Application
 	if err := o.objects.Get(o.cmd.Context(), client.ObjectKey{Namespace: k.Namespace, Name: cell}, &app); err != nil {

@@ -26,7 +26,7 @@ If you sync the KeySpace from Git, add the key there first.`,
 		Example: "  tripodctl cells pin bank/accounts 4711 --to ledger-c",
 		Args:    cobra.ExactArgs(2),
 	}
-	to := targetFlag(c, "the cell (shard) to which the key's rows are moved")
+	to := targetFlag(c, "the cell to which the key's rows are moved")
 	requireFlags(c, "to")
 	bindOperation(c, conn, func(o *operation, args []string) error { return o.pin(args[1], *to) })
 	return c
@@ -52,7 +52,7 @@ func (o *operation) pin(key, cell string) error {
 	}
 	slot := fmt.Sprint(at.Slot)
 	if o.request.DryRun() && !at.Pinned {
-		o.printf("the hub would give key %s its own bucket (slot %s), so that its rows can move between shards separately. This is a dry run, "+
+		o.printf("the hub would give key %s its own slot %s, so that its rows can move between shards separately. This is a dry run, "+
 			"so nothing was changed",
 			key, slot)
 		if at.Cell == cell {
@@ -60,7 +60,7 @@ func (o *operation) pin(key, cell string) error {
 		}
 		return o.printPlan([]v1alpha1.SlotMove{{Slots: slot, From: at.Cell, To: cell}})
 	}
-	if err := o.await("key "+key+" has its own bucket (slot)", func(k *v1alpha1.KeySpace) (string, error) {
+	if err := o.await("key "+key+" has its own slot", func(k *v1alpha1.KeySpace) (string, error) {
 		if slices.Contains(k.Status.PinnedKeys, key) {
 			return "", nil
 		}
@@ -68,7 +68,7 @@ func (o *operation) pin(key, cell string) error {
 	}); err != nil {
 		return err
 	}
-	o.printf("key %s now has its own bucket (slot %s), so its rows can move between cells (shards) separately from other keys", key, slot)
+	o.printf("key %s now has its own slot %s, so its rows can move between cells separately from other keys", key, slot)
 	return o.submit(&hubv1.MoveSlots{Selection: &hubv1.MoveSlots_Slots{Slots: slot}, ToCell: cell})
 }
 

@@ -91,7 +91,7 @@ func printList(w io.Writer, all []v1alpha1.KeySpace, wide bool) error {
 }
 
 func printDetails(w io.Writer, k *v1alpha1.KeySpace, wide bool) error {
-	fmt.Fprintf(w, "%s/%s: %d slots (buckets) of %s keys; their assignment to shards is at version %d\n",
+	fmt.Fprintf(w, "%s/%s: %d slots of %s keys; their assignment to shards is at version %d\n",
 		k.Namespace, k.Name, k.Spec.Slots, strings.ToLower(string(k.Spec.KeyType)), k.Status.Epoch)
 	printLines(w, "problem", problems(k)...)
 	if m := k.Status.Migration; m != nil {
@@ -161,7 +161,7 @@ func printMove(w io.Writer, move *v1alpha1.SlotMoveStatus) error {
 	if move == nil {
 		return nil
 	}
-	fmt.Fprintf(w, "\nRows are being moved between cells (shards). Follow the move with `tripodctl run %s -w`.\n", move.Run)
+	fmt.Fprintf(w, "\nRows are being moved between cells. Follow the move with `tripodctl run %s -w`.\n", move.Run)
 	return runs.PrintSlotMoves(w, *move)
 }
 

@@ -45,7 +45,7 @@ func PrintRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 			fmt.Fprintf(w, "dataset   %s: a drill does not move the primary\n", d.Name)
 			continue
 		}
-		fmt.Fprintf(w, "dataset   %s: old primary %s; new primary promoted: %t; traffic switched: %t; failover counter (epoch) from %d to %d\n",
+		fmt.Fprintf(w, "dataset   %s: old primary %s; new primary promoted: %t; traffic switched: %t; epoch from %d to %d\n",
 			d.Name, describeFence(d.FenceProof), d.Promoted, d.Routed, d.PreviousEpoch, d.Epoch)
 	}
 	if len(s.Steps) == 0 {

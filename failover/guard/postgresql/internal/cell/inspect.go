@@ -42,7 +42,7 @@ func (c inspector) read(ctx context.Context) error {
 	}
 	scan := c.scan
 	if !scan.finished() {
-		return pending("Tripod is checking that the database has no rows whose keys belong to other cells (shards)")
+		return pending("Tripod is checking that the database has no rows whose keys belong to other cells")
 	}
 	c.scan, c.response.Problems = nil, scan.value
 	return scan.err

@@ -168,7 +168,7 @@ func (c *command) attempt(ctx context.Context) error {
 		c.loaded = true
 	}
 	if s := c.state; s.Epoch > 0 && (s.KeySpace != c.KeySpace || s.Cell != c.Cell) {
-		return refused("database %s is already cell %s of KeySpace %s, so it cannot also be cell %s of KeySpace %s. Give each cell (shard) its own database",
+		return refused("database %s is already cell %s of KeySpace %s, so it cannot also be cell %s of KeySpace %s. Give each cell its own database",
 			c.Database, s.Cell, s.KeySpace, c.Cell, c.KeySpace)
 	}
 	if c.Step.CarriesMap() {

@@ -101,7 +101,7 @@ func (c *command) protectTables(ctx context.Context) error {
 			c.report("table %s %s", t.Table, t.Problem)
 		} else if len(t.Repairs) > 0 && (len(invalid) == 0 || t.HasTriggers || !t.NeedsScan) {
 			if err := c.db.exec(ctx, strings.Join(t.Repairs, ";")); isBusy(err) {
-				c.report("table %s may accept rows of other cells (shards). Tripod cannot install its triggers because a transaction has locked the table. "+
+				c.report("table %s may accept rows of other cells. Tripod cannot install its triggers because a transaction has locked the table. "+
 					"Look for long transactions in pg_stat_activity", t.Table)
 				return nil
 			} else if err != nil {

@@ -2,6 +2,7 @@
 import type { Application, Cluster, Dataset, KeySpace, Placement, RecoveryRun, TerminalSession } from "api-types";
 import { clock, many, some, t } from "../language";
 import { keySpaceProblems } from "./cells";
+import { translation } from "./diagnosis";
 import {
   applicationHealth,
   clusterHealth,
@@ -55,8 +56,8 @@ export type Facts = {
 export type ClusterRow = Health & { name: string; cluster: Cluster };
 export type ApplicationRow = Health & { key: string; app: Application; datasets: Dataset[]; move: RecoveryRun | undefined };
 export type Center = { name: string; region: string; lost: boolean; clusters: ClusterRow[]; members: Member[] };
-/** page is where a person goes on. */
-export type Finding = Health & { page?: string[] | undefined };
+/** page is where a person goes on. A consequence is expected after another finding, and needs no action of its own. */
+export type Finding = Health & { page?: string[] | undefined; consequence?: boolean; translation?: string | undefined };
 
 export type Survey = {
   centers: Center[];
@@ -90,14 +91,16 @@ export function survey(facts: Facts): Survey {
   const [centers, applications] = [centersOf(clusters, members), applicationsOf(facts)];
   const findings = [
     ...ofHub(facts),
+    ...(facts.led ? [] : ofMembers(centers).map((finding): Finding => ({ ...finding, tone: "bad", consequence: false }))),
     ...ofRegions(centers),
     ...ofPlaces(centers),
-    ...ofApplications(applications),
-    ...ofPlacements(facts),
-    ...ofKeySpaces(facts.keySpaces),
+    ...[...ofApplications(applications), ...ofPlacements(facts), ...ofKeySpaces(facts.keySpaces)].map((finding) => ({
+      ...finding,
+      consequence: finding.tone !== "bad" && finding.tone !== "ask" && centers.some((center) => center.lost),
+    })),
     ...ofSessions(facts.sessions),
     ...ofRuns(facts.runs),
-    ...ofMembers(centers),
+    ...(facts.led ? ofMembers(centers) : []),
   ].sort(worstFirst);
   const doubt = doubtOf(facts);
   const verdict = doubt ?? verdictOf(findings, clusters.length + applications.length);
@@ -173,7 +176,7 @@ function ofMembers(centers: Center[]): Finding[] {
     reachable
       ? problems.map((message) => ({ tone: "warn", label: t(`Hub member ${name} has a problem`, `Hub 成员 ${name} 存在问题`), message }))
       : [{ tone: "warn", label: t(`Hub member ${name} is not responding`, `Hub 成员 ${name} 无应答`) }];
-  return centers.flatMap((center) => center.members.flatMap(finding));
+  return centers.flatMap((center) => center.members.flatMap(finding).map((found) => (center.lost ? { ...found, consequence: true } : found)));
 }
 
 /** One finding for all things in the same state, so that a thousand of them fit on the screen. */
@@ -219,9 +222,10 @@ function ofPlaces(centers: Center[]): Finding[] {
 function ofApplications(rows: ApplicationRow[]): Finding[] {
   return together(
     rows.filter((row) => !row.move || row.tone === "bad"), // a move is a finding of its own
-    ({ tone, label, message, key }) => ({
+    ({ tone, label, message, key, app }) => ({
       tone,
       message,
+      translation: app.status?.health?.problems?.map(translation)[0],
       label: t(`${key}: ${label}`, `${key}：${label}`),
       page: ["applications", ...key.split("/")],
     }),

@@ -5,14 +5,17 @@ import { applications, backupPolicies, fleet, runs, services } from "../hub/flee
 import { may, mayApprove, mayEdit, mayMove } from "../hub/permissions";
 import { request, tripod } from "../hub/request";
 import { duration, moment, t } from "../language";
-import { condition, commitsAlone, copiesOf, holdsNoCopies, movesByRestore, problemHealth, runHealth, type Check } from "../model/health";
+import { outageCause } from "../model/diagnosis";
+import { condition, commitsAlone, copiesOf, holdsNoCopies, movesByRestore, runHealth, type Check } from "../model/health";
 import { rpoOf, rtoOf, secondsOf } from "../model/measured";
-import { applicationOf, groupBy, newestFirst, type ApplicationRow } from "../model/survey";
+import { applicationOf, newestFirst, type ApplicationRow } from "../model/survey";
 import { modeText, phaseName, protectionText, runTitle } from "../model/words";
 import { Dependencies } from "../parts/dependencies";
 import { Readiness } from "../parts/checks";
 import { Dialog } from "../parts/form";
 import { Card, Facts, Figure, Links, Missing, Page, Table } from "../parts/layout";
+import { FailingPods } from "../parts/pods";
+import { Problems } from "../parts/problems";
 import { runColumns } from "../parts/runtable";
 import { Notice, Said, State } from "../parts/state";
 import { to } from "../route";
@@ -53,25 +56,18 @@ export function ApplicationPage({ name }: { name: string }) {
     </>
   );
   const routes = (row.app.spec.services ?? []).flatMap((service) => services.items?.get(`${row.app.metadata.namespace}/${service}`) ?? []);
-  const problems = row.app.status?.health?.problems?.filter((problem) => problem.kind !== "RecoveryRun") ?? [];
   return (
     <Page title={name} up={[t("Applications", "应用"), "#/applications"]} state={row} actions={actions}>
       {dialog === "Hold" && <HoldDialog among={places} close={close} />}
       {dialog === "Edit" && <ObjectivesDialog app={row.app} close={close} />}
       {dialog && dialog !== "Hold" && dialog !== "Edit" && <OrderDialog action={dialog} row={row} close={close} />}
-      {row.move && (
+      <Problems app={row.app} />
+      {row.move && !outageCause(row.app) && (
         <Notice tone={runHealth(row.move).tone}>
           <a href={to(["runs", row.move.metadata.name])}>{`${runTitle(row.move)} · ${runHealth(row.move).label}`}</a>
         </Notice>
       )}
-      {[...groupBy(problems.map(problemHealth), (problem) => problem.label)].map(([label, same]) => (
-        <Notice tone={same[0]!.tone}>
-          <strong>{label}</strong>
-          {same.map((problem) => (
-            <Said text={problem.message} />
-          ))}
-        </Notice>
-      ))}
+      <FailingPods namespace={row.app.metadata.namespace} />
       <NoBackup row={row} />
       <Measures row={row} history={history} />
       <div class="halves">
@@ -189,6 +185,12 @@ function Protection({ row: { app, datasets } }: { row: ApplicationRow }) {
           [t("Failback", "回切"), datasets.length > 0 && modeText(failover?.failback ?? "Manual")],
           [t("Probe", "探测"), app.spec.probe && <Said text={condition(app, "Reachable")?.message} />],
           [t("Depends on", "依赖"), dependsOn && <Links page="applications" names={dependsOn.map((d) => `${d.namespace}/${d.name}`)} />],
+          [
+            t("Workloads", "工作负载"),
+            <a href={to(["objects"], { kind: "Deployment,StatefulSet,Pod", namespace: app.metadata.namespace })}>
+              {t("Deployments, StatefulSets and pods", "Deployment、StatefulSet 和 Pod")}
+            </a>,
+          ],
           [t("Placements", "分发策略"), placements && <Links page="placements" names={placements.map(own)} />],
         ]}
       />

@@ -15,8 +15,8 @@ const pathOf = (namespace = "") => `${tripod}/namespaces/${encodeURIComponent(na
 
 function healthOf({ status }: Isolation): Health {
   const phases: Record<string, Health> = {
-    Isolated: { tone: "held", label: t("Isolated", "已隔离") },
-    Withheld: { tone: "bad", label: t("Faulty, not isolated", "故障，未隔离") },
+    Isolated: { tone: "held", label: t("Isolated", "已摘除") },
+    Withheld: { tone: "bad", label: t("Faulty, not isolated", "故障，未摘除") },
     Refused: { tone: "warn", label: t("Refused", "已拒绝") },
     Ended: { tone: "good", label: t("Ended", "已结束") },
   };
@@ -30,13 +30,13 @@ export function Isolations() {
   const created = (o: Isolation) => Date.parse(o.metadata.creationTimestamp);
   const releasable = (o: Isolation) => o.status?.phase === "Isolated" && o.spec.state !== "Released" && mayEdit("isolations", o.metadata);
   return (
-    <Page title={t("Isolations", "隔离")} actions={<button onClick={() => setIsolating(true)}>{t("Isolate", "隔离")}</button>}>
+    <Page title={t("Isolations", "摘除")} actions={<button onClick={() => setIsolating(true)}>{t("Isolate", "摘除")}</button>}>
       <FilteredTable
         from={isolations}
         rows={isolations.all.sort((a, b) => ended(a) - ended(b) || created(b) - created(a))}
         keyOf={keyOf}
         words={(o) => [keyOf(o), o.spec.cluster, o.spec.name, o.spec.cause, healthOf(o).label].join(" ")}
-        empty={t("No pod or node has been isolated.", "尚未隔离任何 Pod 或节点。")}
+        empty={t("No pod or node has been isolated.", "尚未摘除任何 Pod 或节点。")}
         columns={[
           [t("Pod or node", "Pod 或节点"), ({ metadata, spec }) => (spec.kind === "Pod" ? `${metadata.namespace}/${spec.name}` : spec.name)],
           [t("Cluster", "集群"), (o) => o.spec.cluster],
@@ -68,7 +68,7 @@ function IsolateDialog({ close }: { close: () => void }) {
     </Field>
   );
   return (
-    <Dialog title={t("Take out of service", "移出服务")} confirm={t("Isolate now", "立即隔离")} danger act={isolate} close={close}>
+    <Dialog title={t("Take out of service", "移出服务")} confirm={t("Isolate now", "立即摘除")} danger act={isolate} close={close}>
       <Choice name={t("Kind", "类型")} value={kind} options={kinds} choose={setKind} />
       {field(t("Cluster", "集群"), "cluster")}
       {kind === "Pod" && field(t("Namespace", "命名空间"), "namespace")}

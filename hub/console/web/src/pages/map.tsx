@@ -310,21 +310,22 @@ function Attention() {
   const { findings } = fleet.value;
   if (findings.length === 0) return null;
   // What a person can answer is never pushed off the screen.
-  const ordered = [...findings.filter((f) => f.tone === "ask"), ...findings.filter((f) => f.tone !== "ask")];
+  const ordered = [...findings.filter((f) => f.tone === "ask"), ...findings.filter((f) => f.tone !== "ask" && !f.consequence)];
   const list = (some: Finding[]) => (
     <ul class="findings">
-      {some.map(({ tone, label, message, page }) => (
+      {some.map(({ tone, label, message, page, translation }) => (
         <li key={label} class={tone}>
           <Mark tone={tone} />
           <div>
             {page ? <a href={to(page)}>{label}</a> : <strong>{label}</strong>}
+            {translation && <div>{translation}</div>}
             <Said text={message} />
           </div>
         </li>
       ))}
     </ul>
   );
-  const rest = ordered.slice(mostFindings);
+  const rest = [...ordered.slice(mostFindings), ...findings.filter((f) => f.consequence)];
   return (
     <Card title={t("Needs attention", "需要关注")}>
       {list(ordered.slice(0, mostFindings))}

@@ -9,7 +9,7 @@ import { Notice, State, Waiting } from "../parts/state";
 import { queryOf, route, to, withQuery, type Query } from "../route";
 
 /** As hub/api/search. */
-type Hit = {
+export type Hit = {
   cluster: string;
   apiVersion: string;
   kind: string;
@@ -18,6 +18,7 @@ type Hit = {
   name: string;
   created?: string;
   status?: string;
+  owners?: string[];
   now?: { cluster: string; status?: string; ageSeconds?: number }[];
 };
 type Freshness = { name: string; whole?: boolean; ageSeconds?: number; reason?: string };
