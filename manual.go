@@ -1,5 +1,5 @@
 // Package tripod holds the pages of the manual, which the hub and tripodctl serve. It is at the root of the module because
-// go:embed cannot reach a parent directory. docs/architecture.md describes the other packages.
+// embedding cannot reach a parent directory. docs/architecture.md describes the other packages.
 package tripod
 
 import "embed"

@@ -56,10 +56,7 @@ func again(ctx context.Context, err error, failures int) bool {
 	case c != codes.Unavailable && c != codes.DeadlineExceeded:
 		return false
 	}
-	if retry.Sleep(ctx, pause) != nil {
-		return false
-	}
-	return true
+	return retry.Sleep(ctx, pause) == nil
 }
 
 // Watch yields the events of a method such as Client.WatchRun, and begins the watch anew on another

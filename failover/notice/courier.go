@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/cache"
 
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/internal/retry/backoff"
 )
 
@@ -35,7 +36,7 @@ func (c *courier) run(ctx context.Context) {
 	defer c.pending.DeleteLabelValues(c.secret.Name)
 	to := readAddress(c.secret, &c.cfg.Dialer)
 	defer to.client.CloseIdleConnections()
-	for going := true; going; going = rest(ctx, lookEvery) {
+	for going := true; going; going = retry.Sleep(ctx, lookEvery) == nil {
 		if err := c.round(ctx, to); err != nil && ctx.Err() == nil {
 			c.cfg.Log.Warn("webhook notifications are delayed, because the hub cannot read or save their delivery state; retrying",
 				"address", c.secret.Name, "error", err)

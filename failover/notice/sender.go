@@ -83,7 +83,7 @@ func (s *Sender) Run(ctx context.Context) error {
 	})
 	running.Go(func() { secrets.RunWithContext(ctx) })
 	couriers := map[*corev1.Secret]func(){} // the informer has a new object for each change
-	for rest(ctx, lookEvery) {
+	for retry.Sleep(ctx, lookEvery) == nil {
 		present := secrets.GetStore().List()
 		for secret, stop := range couriers {
 			if !slices.Contains(present, any(secret)) {
@@ -101,12 +101,4 @@ func (s *Sender) Run(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// rest is false when ctx has ended.
-func rest(ctx context.Context, d time.Duration) bool {
-	if retry.Sleep(ctx, d) != nil {
-		return false
-	}
-	return true
 }

@@ -53,6 +53,9 @@ func withAnchor(line string) string {
 	if h[3] == "" {
 		h[3] = strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(h[2]), ""), " ", "-")
 	}
+	if strings.ContainsFunc(h[3], func(r rune) bool { return r > unicode.MaxASCII }) { // Docsify accepts only ASCII, and makes the same anchor itself.
+		return line
+	}
 	return fmt.Sprintf("%s %s :id=%s\n", h[1], h[2], h[3])
 }
 

@@ -22,9 +22,9 @@ func get(pages fs.FS, name string) (status int, body string) {
 func TestAPageGetsDocsifysLinksAndAnchors(t *testing.T) {
 	pages := fstest.MapFS{
 		"docs/a.md":    {},
-		"docs/zh/b.md": {Data: []byte("<!-- stamp -->\n# It's `b`\n## 限制 <a id=\"limits\"></a>\n[a\nb](../a.md#7d) [c](#limits) [d](../../x.go)\n```sh\n# [e](f)\n```\n")},
+		"docs/zh/b.md": {Data: []byte("<!-- stamp -->\n# It's `b`\n## 地址\n## 限制 <a id=\"limits\"></a>\n[a\nb](../a.md#7d) [c](#limits) [d](../../x.go)\n```sh\n# [e](f)\n```\n")},
 	}
-	const want = "# It's `b` :id=its-b\n## 限制 :id=limits\n[a\nb](/docs/a.md?id=_7d) [c](/docs/zh/b.md?id=limits) <abbr title=\"x.go\">d</abbr>\n```sh\n# [e](f)\n```\n"
+	const want = "# It's `b` :id=its-b\n## 地址\n## 限制 :id=limits\n[a\nb](/docs/a.md?id=_7d) [c](/docs/zh/b.md?id=limits) <abbr title=\"x.go\">d</abbr>\n```sh\n# [e](f)\n```\n"
 	if _, got := get(pages, "docs/zh/b.md"); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}

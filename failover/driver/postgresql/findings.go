@@ -31,11 +31,11 @@ type record struct {
 func newFindings() *findings { return &findings{records: map[string]*record{}} }
 
 // record lets use read and change a dataset's record. use must not block.
-func (f *findings) record(key string, use func(*record)) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.records[key] == nil {
-		f.records[key] = &record{}
+func (fs *findings) record(key string, use func(*record)) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	if fs.records[key] == nil {
+		fs.records[key] = &record{}
 	}
-	use(f.records[key])
+	use(fs.records[key])
 }

@@ -84,7 +84,8 @@ func (c channel) restart(ctx context.Context) error {
 		return err
 	}
 	// MySQL keeps the password of START REPLICA only in memory, so no clone or backup has it.
-	return runScript(ctx, c.pod, &scriptLog{}, "with-password", c.workerPrelude()+";\nSTART REPLICA USER = "+sqlquote.MySQLLiteral(c.Source.User)+" PASSWORD =", forChannel)
+	return runScript(ctx, c.pod, &scriptLog{}, "with-password",
+		c.workerPrelude()+";\nSTART REPLICA USER = "+sqlquote.MySQLLiteral(c.Source.User)+" PASSWORD =", forChannel)
 }
 
 // awaitResumePosition lets the applier finish the transactions that the source has purged, but that are still in the relay log.

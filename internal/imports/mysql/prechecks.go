@@ -103,7 +103,8 @@ func missingGrants(grants []string, database string) (problems []string) {
 		held["*"] = append(held["*"], "SHOW_ROUTINE")
 	}
 	require("*", held["*"], "REPLICATION SLAVE", "REPLICATION CLIENT", "PROCESS", "SHOW_ROUTINE")
-	require(sqlquote.MySQLIdentifier(escapeWildcards(database)), slices.Concat(held["*"], held[sqlquote.MySQLIdentifier(database)], held[sqlquote.MySQLIdentifier(escapeWildcards(database))]),
+	pattern := sqlquote.MySQLIdentifier(escapeWildcards(database))
+	require(pattern, slices.Concat(held["*"], held[sqlquote.MySQLIdentifier(database)], held[pattern]),
 		"SELECT", "SHOW VIEW", "TRIGGER", "EVENT", "LOCK TABLES", "ALTER")
 	return problems
 }

@@ -15,6 +15,7 @@ import (
 	"tripod.dev/tripod/internal/mysql/mycnf"
 	"tripod.dev/tripod/internal/mysql/server"
 	"tripod.dev/tripod/internal/netprobe"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // Driver implements driver.Driver.
@@ -143,18 +144,9 @@ func (d *Driver) Probe(ctx context.Context, c driver.Call) (driver.Probed, error
 	return driver.Probed{Listening: true, Writable: true}, nil
 }
 
-// within asks until met says yes, or for limit.
+// within reports whether met becomes true before the limit.
 func within(ctx context.Context, limit time.Duration, met func() bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for !met() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return false
-		}
-	}
-	return true
+	return retry.Poll(ctx, 50*time.Millisecond, func() (bool, error) { return met(), nil }) == nil
 }

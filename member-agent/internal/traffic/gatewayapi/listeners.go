@@ -37,7 +37,8 @@ func shadows(l, other listener) bool {
 func (g *gateway) clientListeners(service *v1alpha1.GlobalService) (allowed []listener, refusal error) {
 	peer, only := g.listener(peerListenerName), service.Spec.HTTP.Gateway.Listener
 	matching := slices.DeleteFunc(slices.Clone(g.Spec.Listeners), func(l listener) bool {
-		return l.Port == peer.Port || l.Protocol != gatewayv1.HTTPProtocolType && l.Protocol != gatewayv1.HTTPSProtocolType || !acceptsHost(l, httproute.Host(service))
+		isHTTP := l.Protocol == gatewayv1.HTTPProtocolType || l.Protocol == gatewayv1.HTTPSProtocolType
+		return l.Port == peer.Port || !isHTTP || !acceptsHost(l, httproute.Host(service))
 	})
 	for _, l := range matching {
 		if only != "" && string(l.Name) != only || slices.ContainsFunc(matching, func(other listener) bool { return shadows(other, l) }) {

@@ -74,7 +74,8 @@ func (c schemaCopier) export(ctx context.Context) error {
 func dumpSchema(ctx context.Context, cfg Config, database string, seeded []cellcommand.Table) (dump schemaDump, err error) {
 	run := func(args ...string) (string, error) {
 		out, err := cfg.RunTool(ctx, "pg_dump", append(args, "--encoding=UTF8", "--lock-wait-timeout=60000", fmt.Sprintf(
-			"--dbname=host=%s port=%d user=%s dbname=%s options='-c role=none'", sqlquote.ConnInfoValue(cfg.SocketDirectory), cfg.Port, superuser, sqlquote.ConnInfoValue(database)))...)
+			"--dbname=host=%s port=%d user=%s dbname=%s options='-c role=none'",
+			sqlquote.ConnInfoValue(cfg.SocketDirectory), cfg.Port, superuser, sqlquote.ConnInfoValue(database)))...)
 		return psqlCommand.ReplaceAllString(string(out), ""), err
 	}
 	dump.Schema, err = run("--schema-only", "--no-tablespaces", "--no-subscriptions", "--exclude-schema=tripod", "--exclude-schema=tripod_*")

@@ -5,8 +5,23 @@ export interface Term {
   meaning: string;
 }
 
-// These terms are also ordinary words, so a match would often be wrong.
-const ambiguous = new Set(["move", "target", "view", "hold", "run", "slot", "route", "plan", "hook", "gateway", "template", "driver", "primary"]);
+// These terms are also ordinary words, so a match would often be wrong. 代理 means both agent and proxy.
+const ambiguous = new Set([
+  "move",
+  "target",
+  "view",
+  "hold",
+  "run",
+  "slot",
+  "route",
+  "plan",
+  "hook",
+  "gateway",
+  "template",
+  "driver",
+  "primary",
+  "代理",
+]);
 
 /** Reads the glossary's table. A Chinese row has the English term in parentheses. */
 export function parseGlossary(page: string): Term[] {
@@ -14,7 +29,7 @@ export function parseGlossary(page: string): Term[] {
   return [...rows].slice(1).flatMap(([, names = "", meaning = ""]) => {
     const [own = "", english = own] = names.split(/[（）]/);
     const plain = meaning.replace(/\[([^\]]*)\]\([^)]*\)/g, "$1").replace(/[`*]/g, "");
-    return ambiguous.has(english.split(",")[0]!) ? [] : own.split(/, |、/).map((name) => ({ name, meaning: plain }));
+    return ambiguous.has(english.split(",")[0]!) || ambiguous.has(own) ? [] : own.split(/, |、/).map((name) => ({ name, meaning: plain }));
   });
 }
 
