@@ -10,6 +10,11 @@ import (
 	"tripod.dev/tripod/hub/api/endpoint"
 )
 
+// DefaultImage was the agent's image before images had versions.
+//
+// Deprecated: use DefaultRegistry and Params.Version.
+const DefaultImage = "tripod.dev/agent:dev"
+
 // Validate reports why Render would fail.
 //
 // Deprecated: call Render, which returns the same error.

@@ -57,7 +57,7 @@
 //
 // # Testing
 //
-// drivertest.Run checks the rules above against your real storage, in process or through the socket. test/toydrivers has
-// complete small drivers. Storage that can be controlled by commands or HTTP requests needs no Go code: see the driver
-// hook in docs/volumes.md.
+// drivertest.Run checks the rules above against your real storage, in process or through the socket.
+// `tripodctl driver test` does the same for a driver in any language. test/toydrivers has complete small drivers. Storage
+// that can be controlled by commands or HTTP requests needs no Go code: see the driver hook in docs/volumes.md.
 package driver

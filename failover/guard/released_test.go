@@ -61,7 +61,7 @@ func sampleMemory(t *testing.T, file string, remembered Memory) {
 			t.Fatal(err)
 		}
 		got.Lineage, _ = json.Marshal(got.Lineage) // without the file's indentation
-		if diff := cmp.Diff(remembered, got); diff != "" {
+		if diff := cmp.Diff(remembered.withOrigins(), got); diff != "" {
 			t.Errorf("the guard remembers otherwise (-want +got):\n%s", diff)
 		}
 	})

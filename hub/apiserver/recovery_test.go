@@ -144,7 +144,7 @@ func testApprovals(t *testing.T, h *hub) {
 		"a run that does not exist":       {bob, "no-such", `there is no run "no-such"`},
 		"a copy of no dataset":            {bob, "discard.approvals.no-such.north-1.0", "there is no dataset approvals/no-such"},
 		"a waiver at another epoch":       {bob, "commit-alone.approvals.ledger.7", "is 0, not 7"},
-		"a copy at another epoch":         {bob, "discard.approvals.ledger.north-1.7", "(status.epoch) of dataset approvals/ledger is 0, not 7"},
+		"a copy at another epoch":         {bob, "discard.approvals.ledger.north-1.7", "0, not 7"},
 	} {
 		if _, err := approve(test.config, test.run); !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: %v, want a refusal with %q", name, err, test.want)

@@ -10,6 +10,14 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
+// Withdraw removes a service's records.
+//
+// Deprecated: use Forget.
+func (t *Table) Withdraw(_ context.Context, service string) error {
+	t.Forget(func(name string) bool { return name == service })
+	return nil
+}
+
 // storedInAPI implements traffic.Stored for the deprecated Config.RESTConfig.
 type storedInAPI struct {
 	config *rest.Config

@@ -72,7 +72,7 @@ func (f trafficFleet) testCellRefusals(t *testing.T) {
 		"cells locate bank/accounts alice":                          "not a 64-bit integer",
 		moveSlots + "9-1 --to ledger-b":                             "ascending range",
 		moveSlots + "990-1005 --to ledger-b":                        "slots 1000-1005 do not exist",
-		moveSlots + "1 --to ledger-x":                               "Its cells .shards. are ledger-a, ledger-b, ledger-c",
+		moveSlots + "1 --to ledger-x":                               "Its cells are ledger-a, ledger-b, ledger-c",
 		moveSlots + "1 --to ledger-b --pause-limit 1ms":             "whole seconds",
 		moveSlots + "1 --to ledger-b" + viewer:                      "vera",
 		"cells drain bank/accounts ledger-a" + viewer:               "vera",
