@@ -60,7 +60,7 @@ func (g cellServer) execute(ctx context.Context, cmd *agentv1.GuardCommand) ([]b
 func (g cellServer) admit(cmd *agentv1.GuardCommand) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	switch memory := g.core.Memory(); {
+	switch memory := g.core.snapshot(); {
 	case g.parts.Cell == nil:
 		return fmt.Errorf("only a PostgreSQL database can be a cell of a KeySpace: %w", ErrRefused)
 	case cmd.GetIncarnation() < memory.Incarnation || cmd.GetEpoch() < memory.Epoch:

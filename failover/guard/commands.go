@@ -190,5 +190,5 @@ func (g worker) describe(ctx context.Context) {
 func (g *Guard) formed() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.core.Memory().Formed
+	return g.core.snapshot().Formed
 }

@@ -51,12 +51,15 @@ func NewCore(memory Memory, margin time.Duration) *Core {
 }
 
 // Memory returns what must be durable.
-func (c *Core) Memory() Memory {
+func (c *Core) Memory() Memory { return c.snapshot().withOrigins() }
+
+// snapshot returns a copy of the memory without its deprecated field (see deprecated.go), which costs a JSON decoding to fill.
+func (c *Core) snapshot() Memory {
 	m := c.memory
 	m.WaitsFor, m.Incoming, m.Alternates = slices.Clone(m.WaitsFor), slices.Clone(m.Incoming), slices.Clone(m.Alternates)
 	m.Known.SyncSet = slices.Clone(m.Known.SyncSet)
 	m.Lineage = slices.Clone(m.Lineage)
-	return m.withOrigins()
+	return m
 }
 
 // Mode is what the database runs as, or is being started as.

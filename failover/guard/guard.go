@@ -269,7 +269,7 @@ func (g *Guard) set(change func()) {
 func (g *Guard) holds() (epoch int64, waitsFor []string, running bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	m := g.core.Memory()
+	m := g.core.snapshot()
 	return m.Held, m.WaitsFor, g.core.Mode() == primary
 }
 
@@ -303,7 +303,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 	staging := g.parts.Stager.Staged()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	m := g.core.Memory()
+	m := g.core.snapshot()
 	status := &agentv1.GuardStatus{
 		Driver: m.Driver, Mode: g.core.Mode(), Formed: m.Formed, Torn: m.Torn,
 		Incarnation: m.Incarnation, Epoch: m.Epoch, HeldEpoch: m.Held, Fenced: m.Fenced,

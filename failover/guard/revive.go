@@ -24,7 +24,7 @@ func (g worker) serves(s *agentv1.DatabaseSettings) {
 // stopped or killed stays down until it is told otherwise.
 func (g worker) revive(ctx context.Context) {
 	g.mu.Lock()
-	s, m := g.serving, g.core.Memory()
+	s, m := g.serving, g.core.snapshot()
 	g.serving = nil
 	holds := m.Held == m.Epoch && !m.Standby && !m.Fenced && g.core.Mode() == agentv1.DatabaseMode_DATABASE_MODE_STOPPED
 	g.mu.Unlock()
@@ -40,7 +40,7 @@ func (g worker) revive(ctx context.Context) {
 // is done once and at the same epoch. After a second end the agent measures the copy.
 func (g worker) reviveReplica(ctx context.Context) {
 	g.mu.Lock()
-	last, m, mode := g.following, g.core.Memory(), g.core.Mode()
+	last, m, mode := g.following, g.core.snapshot(), g.core.Mode()
 	g.mu.Unlock()
 	if last == nil || mode != agentv1.DatabaseMode_DATABASE_MODE_STOPPED || !m.Standby || m.Fenced || m.Epoch != last.GetEpoch() {
 		return

@@ -117,7 +117,7 @@ func (v *verification) answer(ctx context.Context, cmd *agentv1.GuardCommand) *a
 func (v *verification) admit(cmd *agentv1.GuardCommand, response *agentv1.VerifyResponse) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	memory, mode := v.core.Memory(), v.core.Mode()
+	memory, mode := v.core.snapshot(), v.core.Mode()
 	response.CopyId = memory.CopyID
 	switch step := cmd.GetVerify().GetStep(); {
 	case v.parts.Verifier == nil:

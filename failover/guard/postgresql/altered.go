@@ -58,22 +58,22 @@ func (p *configFiles) writeSettings(path string, settings map[string]string) err
 
 // altered returns what ALTER SYSTEM has set, after it has taken out of the file what would do
 // harm. The module refuses most of that; a database may have it from before, or run without the module.
-func (p *configFiles) altered() (settings map[string]string, mended bool, err error) {
+func (p *configFiles) altered() (settings map[string]string, repaired bool, err error) {
 	if settings, err = readSettings(p.alteredFile()); err != nil {
 		return nil, false, err
 	}
 	maps.DeleteFunc(settings, func(name, value string) bool {
 		harm := parameters.Harm(name, value)
 		if harm != nil {
-			mended = true
+			repaired = true
 			fmt.Fprintln(os.Stderr, "tripod-guard: reverted a setting made with ALTER SYSTEM:", harm)
 		}
 		return harm != nil
 	})
-	if mended {
+	if repaired {
 		err = p.writeSettings(p.alteredFile(), settings)
 	}
-	return settings, mended, err
+	return settings, repaired, err
 }
 
 // sharing is an upkeep's memory of its looks at the table.
@@ -90,8 +90,8 @@ func (u *upkeep) shareAltered(ctx context.Context, primary bool) error {
 		}
 		u.asPrimary = primary
 	}
-	own, mended, err := u.altered()
-	if mended {
+	own, repaired, err := u.altered()
+	if repaired {
 		u.database.Signal(syscall.SIGHUP)
 	}
 	if err != nil || !primary {

@@ -21,8 +21,11 @@ const proxyDelay = 5 * time.Second
 // UnsafeFeedSource returns a replica from which binlog consumers may have read transactions that the target of a failover
 // lacks, or "". The target has everything that the members of the quorum have.
 func UnsafeFeedSource(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) string {
+	if !hasBinlog(d) {
+		return ""
+	}
 	for _, g := range s.Services {
-		if feed := g.Spec.ChangeFeed; feed == nil || feed.Dataset != d.Name || g.Namespace != d.Namespace || !hasBinlog(d) {
+		if feed := g.Spec.ChangeFeed; feed == nil || feed.Dataset != d.Name || g.Namespace != d.Namespace {
 			continue
 		}
 		for _, cluster := range slices.Concat(g.Status.Active, formerClusters(g)) {
@@ -50,7 +53,8 @@ func trackFormerSources(s *snapshot.Snapshot, g *v1alpha1.GlobalService, previou
 			former = nextFormerSources(s, d, g, previous)
 		}
 	}
-	if equality.Semantic.DeepEqual(former, g.Status.FormerSources) {
+	// Most services have neither, and this runs for each of them in every turn: the pointer comparison avoids the reflection.
+	if former == g.Status.FormerSources || equality.Semantic.DeepEqual(former, g.Status.FormerSources) {
 		return nil
 	}
 	next := g.DeepCopy()
