@@ -81,3 +81,31 @@ func TestADrillEstimatesTheRTOAndMeasuresNone(t *testing.T) {
 		d.failf("the drill has measured %+v, want an estimate of %s s", m, want)
 	}
 }
+
+func TestTheRTOIncludesAnEarlierMoveThatNeverServedTheClients(t *testing.T) {
+	for name, start := range map[string]func(*day){
+		"a failover whose hook delays the routes": func(d *day) {
+			d.runbook(v1alpha1.PlanOrdered, v1alpha1.PlanHook{Name: "hangs", At: "BeforeRoute", TimeoutSeconds: 600})
+			d.move("one", v1alpha1.ActionFailover, "north-2", "city")
+			d.play(8 * time.Second)
+		},
+		"a switchover whose target has not opened yet": func(d *day) {
+			d.runbook(v1alpha1.PlanOrdered, v1alpha1.PlanHook{Name: "hangs", At: "AfterClose", TimeoutSeconds: 60})
+			d.move("one", v1alpha1.ActionSwitchover, "north-2", "city")
+			d.play(8 * time.Second)
+			d.s.Results[d.calls[0].ID] = Result{Outcome: Done}
+			d.until("one", v1alpha1.RunRouting)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDay(t)
+			start(d)
+			d.blackout("north-2")
+			second := d.s.Runs[len(d.s.Runs)-1].Name
+			d.word(second, "", v1alpha1.DecisionApprove) // After the switchover, no standby is synchronous yet.
+			d.play(5 * time.Second)
+			d.wantRun("one", v1alpha1.RunAborted, ReasonTargetLost, "")
+			d.wantRTO(second, 13*time.Second, 19*time.Second)
+		})
+	}
+}

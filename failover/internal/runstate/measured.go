@@ -3,6 +3,7 @@ package runstate
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -40,7 +41,23 @@ func (c *Case) unavailableFor(d *v1alpha1.Dataset) (down time.Duration) {
 		loss := c.Index().RegionLoss.Spec.RegionLoss
 		down = max(down, c.Now.Sub(cmp.Or(loss.LastContact, &loss.StoppedAt).Time))
 	}
+	if start := c.inheritedOutage(d.Name, d.Status.Epoch, c.Now.Add(-max(down, c.SinceRenewal(d.Status.Primary, 0)))); start != nil {
+		down = max(down, c.Now.Sub(start.Time))
+	}
 	return max(0, down)
+}
+
+// inheritedOutage returns the start of an earlier move's outage, if that move promoted a dataset's primary of an epoch and had
+// not restored service when that primary failed. Otherwise it returns nil.
+func (c *Case) inheritedOutage(dataset string, epoch int64, failedAt time.Time) *metav1.MicroTime {
+	for _, run := range c.Index().RunsOf[snapshot.Key(c.Committed.App)] {
+		at := run.Status.Timeline
+		promoted := slices.ContainsFunc(run.Status.Datasets, func(rd v1alpha1.RunDataset) bool { return rd.Name == dataset && rd.Epoch == epoch && rd.Promoted })
+		if promoted && at.RoutedAt == nil && at.OpenedAt == nil && (at.FinishedAt == nil || !at.FinishedAt.Time.Before(failedAt)) {
+			return cmp.Or(at.OutageStartedAt, at.ClosingAt)
+		}
+	}
+	return nil
 }
 
 // recordOutage journals when the outage began, as far as that is known when the old primary loses its role.
@@ -62,13 +79,14 @@ func (j *Journal) recordOutage(d *v1alpha1.Dataset) {
 func (j *Journal) RecordLastCommit() {
 	c, st := j.input, j.Status()
 	// The primary that a replacement run leaves has had no clients, although its standbys may have received its test write.
+	// The same holds for a primary whose own run never restored service.
 	if c.IsPlanned() || c.Committed.Run.Spec.InsteadOf != "" || len(st.Datasets) == 0 || st.Measured == nil {
 		return
 	}
 	var down time.Duration
 	for _, rd := range st.Datasets {
 		d := c.Committed.Dataset(rd.Name)
-		if d == nil || d.Status.Epoch > rd.Epoch {
+		if d == nil || d.Status.Epoch > rd.Epoch || c.inheritedOutage(rd.Name, rd.PreviousEpoch, c.Now.Add(-j.SinceDown(&rd))) != nil {
 			return
 		}
 		age, known := replicas.SinceLastCommit(c.Snapshot, d, rd.PreviousPrimary, rd.FencingRevision)
