@@ -122,6 +122,7 @@ func newMember(ctx context.Context, config Config, logger *slog.Logger, metrics 
 	m.environment = environment{config: config, clock: fleetstate.Monotonic(), lease: config.leaseTiming(), metrics: metrics}
 	m.clusters = clustercache.New(m.dialCluster)
 	m.logger = slog.New(slog.NewMultiHandler(logger.Handler(), slog.NewTextHandler(&m.logTail, nil)))
+	apiserver.RouteUpstreamLogs(m.logger)
 	if err := m.lease.Validate(); err != nil {
 		return nil, err
 	}

@@ -1,13 +1,8 @@
 package apiserver
 
 import (
-	"context"
-	"log/slog"
-	"slices"
-	"strings"
 	"sync"
 
-	"github.com/go-logr/logr"
 	genericfeatures "k8s.io/apiserver/pkg/features"
 	genericapiserver "k8s.io/apiserver/pkg/server"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
@@ -57,73 +52,3 @@ var setProcessWide = sync.OnceValue(func() error {
 	}
 	return utilfeature.DefaultMutableFeatureGate.SetFromMap(turned)
 })
-
-// routeUpstreamLogs sends klog's lines to logger: what upstream calls
-// information is debugging to a hub's operator. Process-wide; last call wins.
-func routeUpstreamLogs(logger *slog.Logger) {
-	klog.SetLoggerWithOptions(logr.FromSlogHandler(quieter{logger.Handler()}), klog.ContextualLogger(true))
-}
-
-// quieter passes on as debugging what upstream calls information, and what it
-// calls an error that is none for a hub.
-type quieter struct{ slog.Handler }
-
-func (q quieter) Enabled(ctx context.Context, level slog.Level) bool {
-	return q.Handler.Enabled(ctx, quiet(level))
-}
-
-func (q quieter) Handle(ctx context.Context, record slog.Record) error {
-	if record.Level = quiet(record.Level); isNoise(record) {
-		record.Level = slog.LevelDebug
-	}
-	if !q.Handler.Enabled(ctx, record.Level) {
-		return nil
-	}
-	return q.Handler.Handle(ctx, record)
-}
-
-func (q quieter) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return quieter{q.Handler.WithAttrs(attrs)}
-}
-
-func (q quieter) WithGroup(name string) slog.Handler { return quieter{q.Handler.WithGroup(name)} }
-
-func quiet(level slog.Level) slog.Level {
-	if level <= slog.LevelInfo {
-		return min(level, slog.LevelDebug)
-	}
-	return level
-}
-
-// noise are upstream's errors that ask nothing of an operator, as they stand in
-// the message or in an error beside it.
-var noise = []string{
-	// An option that nobody gave is reported as empty.
-	"The manifest file is empty, ignoring.",
-	// Members start together; one of them is first.
-	`configmaps "extension-apiserver-authentication" already exists`,
-	// The client has gone or its time is over. The client is told; nobody else
-	// can do anything. Requests that are slow are in the metrics and the audit.
-	"http: Handler timeout",
-	"apiserver received an error that is not an metav1.Status: &errors.errorString{s:\"context canceled\"}",
-	"apiserver received an error that is not an metav1.Status: context.deadlineExceededError{}",
-	"Timeout or abort while handling",
-	"Post-timeout activity",
-	// Every watch says it when the leader is lost; the store says it once.
-	"watch chan error: etcdserver: no leader",
-	// Upstream waits for caches until its context ends: the leader has changed.
-	"Unable to sync caches",
-	"timed out waiting for dependency graph builder sync during GC sync",
-}
-
-func isNoise(record slog.Record) bool {
-	is := func(text string) bool {
-		return slices.ContainsFunc(noise, func(n string) bool { return strings.Contains(text, n) })
-	}
-	found := is(record.Message)
-	record.Attrs(func(a slog.Attr) bool {
-		found = found || (a.Key == "err" && is(a.Value.String()))
-		return !found
-	})
-	return found
-}

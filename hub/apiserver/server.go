@@ -46,7 +46,7 @@ func New(ctx context.Context, config Config) (*Server, error) {
 	if err := setProcessWide(); err != nil {
 		return nil, fmt.Errorf("cannot set feature gates: %w", err)
 	}
-	routeUpstreamLogs(config.Logger)
+	RouteUpstreamLogs(config.Logger)
 	listener, err := listen(ctx, config.Listen)
 	if err != nil {
 		return nil, err

@@ -134,6 +134,8 @@ func (b *bench) has(driver *toy, want string) {
 func (b *bench) says(name, want string) {
 	b.t.Helper()
 	synctest.Wait()
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	got := "nothing"
 	if c := meta.FindStatusCondition(b.stored[name].Status.Conditions, v1alpha1.ConditionSwitched); c != nil {
 		got = fmt.Sprintf("%s %s: %s", c.Status, c.Reason, c.Message)
