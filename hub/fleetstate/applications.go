@@ -64,15 +64,3 @@ func (c *Committed) number(ctx context.Context, serials map[string]uint64, clust
 	}
 	return nil
 }
-
-// find returns the object under key, behind the prefix, and the revision that
-// created it; nil if there is none.
-func (s *shelf[T, P]) find(ctx context.Context, key string) (P, int64, error) {
-	if _, _, _, err := s.read(ctx); err != nil {
-		return nil, 0, err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	found := s.held[s.prefix+key]
-	return found.object, found.created, nil
-}

@@ -2,15 +2,12 @@ package fleetstate
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -23,6 +20,11 @@ type Reader interface {
 	Decrypt(ctx context.Context, kv mvccpb.KeyValue) ([]byte, error)
 	// Revision is the newest one applied here.
 	Revision() int64
+}
+
+// changeReader is a Reader that can spare its caller the objects that have not changed. See fsm.State.Changes.
+type changeReader interface {
+	Changes(prefix string, since int64) (events []mvccpb.Event, revision int64, complete bool)
 }
 
 // DefaultPrefix is where the API server keeps Tripod's kinds.
@@ -143,76 +145,4 @@ func Admission(c *v1alpha1.Cluster) error {
 		return fmt.Errorf("cluster %q is not accepted into the hub any more, because its Cluster object is being deleted", c.Name)
 	}
 	return fmt.Errorf("cluster %q is not accepted into the hub. To admit it, set spec.admission of Cluster %q to Accepted", c.Name, c.Name)
-}
-
-type object[T any] interface {
-	*T
-	metav1.Object
-}
-
-// shelf keeps the decoded objects of one prefix; only what changed is decoded
-// again.
-type shelf[T any, P object[T]] struct {
-	reader Reader
-	prefix string
-
-	mu         sync.Mutex
-	revision   int64
-	generation uint64 // of the content; grows when any object has changed
-	held       map[string]entry[P]
-	list       []P
-}
-
-type entry[P any] struct {
-	created, modified int64
-	object            P
-}
-
-func (s *shelf[T, P]) read(ctx context.Context) (list []P, revision int64, generation uint64, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.held != nil && s.reader.Revision() == s.revision {
-		return s.list, s.revision, s.generation, nil
-	}
-	kvs, revision, err := s.reader.Range(ctx, s.prefix)
-	if err != nil {
-		return nil, 0, 0, err
-	}
-	if s.unchangedLocked(kvs) {
-		s.revision = revision
-		return s.list, revision, s.generation, nil
-	}
-	held := make(map[string]entry[P], len(kvs))
-	for _, kv := range kvs {
-		e, ok := s.held[string(kv.Key)]
-		if !ok || e.modified != kv.ModRevision {
-			o := P(new(T))
-			value, err := s.reader.Decrypt(ctx, kv)
-			if err != nil {
-				return nil, 0, 0, fmt.Errorf("cannot decrypt %s at revision %d: %w", kv.Key, kv.ModRevision, err)
-			}
-			if err := json.Unmarshal(value, o); err != nil {
-				return nil, 0, 0, fmt.Errorf("cannot decode %s at revision %d: %w", kv.Key, kv.ModRevision, err)
-			}
-			o.SetResourceVersion(strconv.FormatInt(kv.ModRevision, 10))
-			e = entry[P]{kv.CreateRevision, kv.ModRevision, o}
-		}
-		held[string(kv.Key)] = e
-		list = append(list, e.object)
-	}
-	s.held, s.list, s.revision = held, list, revision
-	s.generation++
-	return list, revision, s.generation, nil
-}
-
-func (s *shelf[T, P]) unchangedLocked(kvs []mvccpb.KeyValue) bool {
-	if s.held == nil || len(kvs) != len(s.held) {
-		return false
-	}
-	for _, kv := range kvs {
-		if e, ok := s.held[string(kv.Key)]; !ok || e.modified != kv.ModRevision {
-			return false
-		}
-	}
-	return true
 }

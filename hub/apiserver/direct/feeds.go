@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path"
 	"sync"
 
@@ -17,7 +16,6 @@ import (
 	"k8s.io/apiserver/pkg/storage/storagebackend/factory"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	kjson "sigs.k8s.io/json"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/controller/kinds"
@@ -90,14 +88,14 @@ func (f *Feeds) whole(obj client.Object) (feed, error) {
 			return o
 		}
 	}
-	return f.feed(feedKey{resource, keptWhole}, typedCodec{fresh(kind.Kind)}, fresh(kind.Kind), fresh(kind.Kind+"List"))
+	return f.feed(feedKey{resource, keptWhole}, newTypedCodec(fresh(kind.Kind)), fresh(kind.Kind), fresh(kind.Kind+"List"))
 }
 
 // Metadata returns the feed of what all objects have, of one of Tripod's kinds: of each
 // object nothing else is kept.
 func (f *Feeds) Metadata(resource schema.GroupResource) (toolscache.ListerWatcher, error) {
 	one := func() runtime.Object { return &metav1.PartialObjectMetadata{} }
-	return f.feed(feedKey{resource, keptMetadata}, typedCodec{one}, one, func() runtime.Object { return &metav1.PartialObjectMetadataList{} })
+	return f.feed(feedKey{resource, keptMetadata}, typedCodec{fresh: one}, one, func() runtime.Object { return &metav1.PartialObjectMetadataList{} })
 }
 
 func (f *Feeds) feed(key feedKey, codec runtime.Codec, one, many func() runtime.Object) (feed, error) {
@@ -183,28 +181,3 @@ func (f feed) Watch(options metav1.ListOptions) (watch.Interface, error) {
 
 // IsWatchListSemanticsUnSupported has a reflector list and then watch.
 func (feed) IsWatchListSemanticsUnSupported() bool { return true }
-
-// typedCodec decodes a custom resource as it is stored into its type. It encodes nothing.
-type typedCodec struct{ fresh func() runtime.Object }
-
-var _ runtime.Codec = typedCodec{}
-
-// Identifier implements runtime.Encoder.
-func (typedCodec) Identifier() runtime.Identifier { return "tripod-typed" }
-
-// Encode implements runtime.Encoder.
-func (typedCodec) Encode(obj runtime.Object, _ io.Writer) error {
-	return fmt.Errorf("internal error: the hub tried to write an object to read-only storage. Report this as a bug (Go type %T)", obj)
-}
-
-// Decode implements runtime.Decoder.
-func (c typedCodec) Decode(data []byte, _ *schema.GroupVersionKind, into runtime.Object) (runtime.Object, *schema.GroupVersionKind, error) {
-	if into == nil {
-		into = c.fresh()
-	}
-	if err := kjson.UnmarshalCaseSensitivePreserveInts(data, into); err != nil {
-		return nil, nil, fmt.Errorf("cannot decode a stored %T: %w", into, err)
-	}
-	kind := into.GetObjectKind().GroupVersionKind()
-	return into, &kind, nil
-}

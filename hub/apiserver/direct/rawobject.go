@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -44,9 +45,16 @@ func (recordCodec) Encode(obj runtime.Object, w io.Writer) error {
 	if !ok {
 		return fmt.Errorf("internal error: the hub cannot encode an object for its database. Report this as a bug (unexpected Go type %T)", obj)
 	}
-	encoder := json.NewEncoder(w)
-	encoder.SetEscapeHTML(false) // what is stored is escaped, or was not to be
-	if err := encoder.Encode(r.fields); err != nil {
+	// The fields are valid JSON already, which encoding/json would scan and compact again.
+	text := []byte{'{'}
+	for i, name := range slices.Sorted(maps.Keys(r.fields)) {
+		if i > 0 {
+			text = append(text, ',')
+		}
+		quoted, _ := json.Marshal(name) // a string always encodes
+		text = append(append(append(text, quoted...), ':'), r.fields[name]...)
+	}
+	if _, err := w.Write(append(text, "}\n"...)); err != nil {
 		return fmt.Errorf("cannot encode a stored object: %w", err)
 	}
 	return nil

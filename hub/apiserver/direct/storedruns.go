@@ -108,7 +108,7 @@ func (s *StoredRuns) Changed(ctx context.Context, run *v1alpha1.RecoveryRun) (bo
 
 func (s *StoredRuns) runs() (feed, error) {
 	one := func() runtime.Object { return &v1alpha1.RecoveryRun{} }
-	return s.Feeds.feed(feedKey{v1alpha1.Resource("recoveryruns"), keptUnfinished}, unfinishedCodec{typedCodec{one}}, one,
+	return s.Feeds.feed(feedKey{v1alpha1.Resource("recoveryruns"), keptUnfinished}, unfinishedCodec{typedCodec{fresh: one}}, one,
 		func() runtime.Object { return &v1alpha1.RecoveryRunList{} })
 }
 

@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"tripod.dev/tripod/hub/api/crds"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 func TestOnlyUnfinishedRunsAreDecoded(t *testing.T) {
+	codec := unfinishedCodec{typedCodec{fresh: func() runtime.Object { return &v1alpha1.RecoveryRun{} }}}
 	for _, phase := range []v1alpha1.RunPhase{v1alpha1.RunPending, v1alpha1.RunPaused, v1alpha1.RunCompleted, v1alpha1.RunAborted} {
 		run := &v1alpha1.RecoveryRun{ObjectMeta: metav1.ObjectMeta{Name: "one"}}
 		run.Annotations = map[string]string{"applied": `{"status":{"phase":"Completed"}}`, "phase": "Completed"}
@@ -25,7 +27,7 @@ func TestOnlyUnfinishedRunsAreDecoded(t *testing.T) {
 		byHandlers, _ := json.Marshal(fields)
 		for _, stored := range [][]byte{byEngine, byHandlers} {
 			var got v1alpha1.RecoveryRun
-			if _, _, err := (unfinishedCodec{}).Decode(stored, nil, &got); err != nil || got.Status.Phase != phase || (got.Name == "") != phase.Finished() {
+			if _, _, err := codec.Decode(stored, nil, &got); err != nil || got.Status.Phase != phase || (got.Name == "") != phase.Finished() {
 				t.Errorf("%s is read as %q in phase %q: %v", stored, got.Name, got.Status.Phase, err)
 			}
 		}
