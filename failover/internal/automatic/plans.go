@@ -44,11 +44,11 @@ func lostCenters(det detection.Detection) []string {
 }
 
 // planRunFor returns the run of one plan for one center, if the engine would move one of the
-// plan's applications and the plan has no run for this outage yet.
+// plan's applications and the plan has no run for this outage yet. If one run cannot hold them, each gets its own.
 func planRunFor(s *snapshot.Snapshot, det detection.Detection, plan, center string, covered map[types.NamespacedName]string) *v1alpha1.RecoveryRun {
 	run := &v1alpha1.RecoveryRun{Spec: v1alpha1.RecoveryRunSpec{Plan: plan, Action: v1alpha1.ActionFailover, From: v1alpha1.Place{Center: center}}}
 	apps := slices.DeleteFunc(planning.AffectedApplications(s, run), func(app *v1alpha1.Application) bool { return covered[snapshot.Key(app)] != "" })
-	if !slices.ContainsFunc(apps, func(app *v1alpha1.Application) bool { return needsFailover(s, det, app) }) {
+	if !slices.ContainsFunc(apps, func(app *v1alpha1.Application) bool { return needsFailover(s, det, app) }) || planning.WhyTooLarge(apps) != "" {
 		return nil
 	}
 	for n := 1; run.Name == "" || s.FindRun(run.Name) != nil; n++ {

@@ -1,6 +1,11 @@
 package planning
 
-import "time"
+import (
+	"fmt"
+	"time"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
 
 // Intervals and limits of a plan run, by wall clock.
 const (
@@ -16,3 +21,27 @@ const (
 	// are written.
 	MaxStartsPerTurn = 64
 )
+
+// maxJournalBytes is the store's limit for one object, less a reserve for the rest of the run.
+const maxJournalBytes = 1536<<10 - 96<<10
+
+// JournalBytes estimates the largest size of the applications' entries in a plan run, with their approvals, losses and evidence.
+func JournalBytes(apps []*v1alpha1.Application) (size int) {
+	const textBytes, mentionsOfName = 480, 6
+	for _, app := range apps {
+		size += textBytes + mentionsOfName*(len(app.Namespace)+len(app.Name))
+		for _, dependency := range app.Spec.DependsOn {
+			size += len(`"/",`) + len(dependency.Namespace) + len(dependency.Name)
+		}
+	}
+	return size
+}
+
+// WhyTooLarge explains why one run cannot hold the applications, or is empty. Such a run could never save its progress.
+func WhyTooLarge(apps []*v1alpha1.Application) string {
+	size := JournalBytes(apps)
+	if size <= maxJournalBytes {
+		return ""
+	}
+	return fmt.Sprintf("one run cannot record %d applications, but only about %d of them. Divide them among several plans", len(apps), len(apps)*maxJournalBytes/size)
+}

@@ -74,6 +74,10 @@ func (x *Run) preflight() {
 		x.Abort(snapshot.ReasonNothingToDo, x.whyNothingToDo())
 		return
 	}
+	if why := planning.WhyTooLarge(apps); why != "" {
+		x.Abort(snapshot.ReasonTooManyApplications, why+". The run has ended, and nothing was changed")
+		return
+	}
 	// A failover moves the applications that it may. The child run of each other application refuses
 	// itself.
 	if o := x.BypassesPlan(apps...); o != nil && x.IsPlanned() {

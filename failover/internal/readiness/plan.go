@@ -66,6 +66,9 @@ func planChecks(s *snapshot.Snapshot, det detection.Detection, plan *v1alpha1.Re
 	if len(apps) == 0 && !slices.ContainsFunc(plan.Spec.Hooks, func(h v1alpha1.PlanHook) bool { return h.Plan != nil }) {
 		targetchecks.Fail(&selected, "the plan selects no application: check spec.applications")
 	}
+	if why := tooLargeInACenter(s, apps); why != "" {
+		targetchecks.Fail(&selected, why)
+	}
 	request := targetchecks.NewCheck("Order", "")
 	if remarks := planning.SortApplications(runbook, s.Graph(), apps).Remarks; len(remarks) > 0 {
 		request.Result, request.Message = v1alpha1.PreflightWarning, snapshot.JoinFirst(remarks)
@@ -78,6 +81,26 @@ func planChecks(s *snapshot.Snapshot, det detection.Detection, plan *v1alpha1.Re
 	checks = append(checks, capacityChecks(s, det, apps)...)
 	checks = append(checks, memberChecks(s, plan, apps)...)
 	return append(checks, targetchecks.Packing(s, checks, apps...)...)
+}
+
+// tooLargeInACenter explains why one run could not move the applications out of a center, or is empty.
+func tooLargeInACenter(s *snapshot.Snapshot, apps []*v1alpha1.Application) string {
+	if planning.WhyTooLarge(apps) == "" {
+		return ""
+	}
+	byCenter := map[string][]*v1alpha1.Application{}
+	for _, app := range apps {
+		if datasets := s.DatasetsOf(app); len(datasets) > 0 {
+			primary, _ := s.Fleet.Cluster(datasets[0].Status.Primary)
+			byCenter[primary.Center] = append(byCenter[primary.Center], app)
+		}
+	}
+	for _, center := range detection.SortedKeys(byCenter) {
+		if why := planning.WhyTooLarge(byCenter[center]); why != "" {
+			return fmt.Sprintf("the plan selects too many applications in data center %s: %s", center, why)
+		}
+	}
+	return ""
 }
 
 // memberChecks reports the applications that are not ready, and those that an automatic plan leaves

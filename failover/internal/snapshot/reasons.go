@@ -77,6 +77,9 @@ type Refusal struct{ Reason, Message string }
 // ReasonPlanNames ends a request whose plan names something that does not exist.
 const ReasonPlanNames = "PlanNames"
 
+// ReasonTooManyApplications ends the run of a plan that selects more applications than one run can record.
+const ReasonTooManyApplications = "TooManyApplications"
+
 // ReasonStarting means that the workloads of a standby application are not available at the run's target
 // yet.
 const ReasonStarting = "WorkloadsStarting"
