@@ -41,6 +41,7 @@ func TestS170AllCentersLosePower(t *testing.T) {
 	noError(t, f.Repair(t.Context()))
 	noError(t, b.AwaitTransfers(t.Context(), 100, 3*time.Minute))
 	f.settled(t, primary, standby)
+	f.wantAuditLogsVerified(t)
 	audit(t, b)
 }
 

@@ -57,13 +57,12 @@ func (f *Fleet) audited(t *testing.T, run string) {
 	t.Helper()
 	err := f.await(t.Context(), 20*time.Second, "the refusals are audited", func(ctx context.Context) (string, error) {
 		for _, c := range f.Lab.Centers() {
-			command, err := f.Lab.Command(ctx, c.Name, "grep", "-h", `"resource":"approvals"`, "/var/lib/tripod-hub/data/apiserver/audit/audit.log")
+			log, err := f.auditLog(ctx, c.Name)
 			if err != nil {
 				return "", err
 			}
-			found, _ := command.Output() // grep fails when there is none
-			for line := range strings.Lines(string(found)) {
-				if strings.Contains(line, `"code":403`) && strings.Contains(line, run) {
+			for line := range strings.Lines(string(log)) {
+				if strings.Contains(line, `"resource":"approvals"`) && strings.Contains(line, `"code":403`) && strings.Contains(line, run) {
 					return "", nil
 				}
 			}
