@@ -50,7 +50,7 @@ bench-cell-check: ## The throughput of a transfer with and without a cell's owne
 bench-cell-simulation: ## Simulated moves with faults, and with 100 cells
 bench-cells: ## Three cells during moves and faults; ONLY='commit|move|lost-center|check|faults' BENCH="--moves 5 --faults 7"
 bench-cronjobs: ## Simulated schedules of a CronJob during faults
-bench-engine: ## The failover engine in one process: the loss of a center with 1,000 applications
+bench-engine: ## The failover engine in one process: the loss of a center with 1,000 and 10,000 applications
 bench-gateway: ## Gateway and tunnel beside a bare proxy and TLS; ONLY='^tunnel/'
 bench-idle: ## CPU time of hub, agent and guard in a lab at rest; BENCH="--applications 500"
 bench-isolation: ## Isolation, inspection and capacity beside Kubernetes' probes, node controller and scheduler; DURATION=10m of noise

@@ -10,6 +10,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -24,11 +26,15 @@ type memory struct {
 	revision      int64
 	objects       map[reflect.Type]map[client.ObjectKey]client.Object
 	ordered       map[reflect.Type][]client.ObjectKey
-	writes        map[string]int // by kind
+	writes        int
+	// informers holds the same objects by kind, as a hub member's informers do.
+	informers map[reflect.Type]toolscache.Store
+	completed int // the runs of single applications
 }
 
 func newMemory() *memory {
-	return &memory{objects: map[reflect.Type]map[client.ObjectKey]client.Object{}, ordered: map[reflect.Type][]client.ObjectKey{}, writes: map[string]int{}}
+	return &memory{objects: map[reflect.Type]map[client.ObjectKey]client.Object{}, ordered: map[reflect.Type][]client.ObjectKey{},
+		informers: map[reflect.Type]toolscache.Store{}}
 }
 
 func (m *memory) Get(ctx context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
@@ -78,9 +84,35 @@ func (m *memory) work(ctx context.Context) error {
 
 func (m *memory) putLocked(obj client.Object) {
 	m.revision++
-	m.writes[reflect.TypeOf(obj).Elem().Name()]++
+	m.writes++
 	obj.SetResourceVersion(fmt.Sprint(m.revision))
-	m.objects[reflect.TypeOf(obj)][client.ObjectKeyFromObject(obj)] = obj.DeepCopyObject().(client.Object)
+	kind, key, stored := reflect.TypeOf(obj), client.ObjectKeyFromObject(obj), obj.DeepCopyObject().(client.Object)
+	if isCompletedMove(stored) && !isCompletedMove(m.objects[kind][key]) {
+		m.completed++
+	}
+	m.objects[kind][key] = stored
+	utilruntime.Must(m.informerLocked(kind).Update(stored))
+}
+
+func isCompletedMove(obj client.Object) bool {
+	run, ok := obj.(*v1alpha1.RecoveryRun)
+	return ok && !run.Spec.ForPlan() && run.Status.Phase == v1alpha1.RunCompleted
+}
+
+func (m *memory) informerLocked(kind reflect.Type) toolscache.Store {
+	if m.informers[kind] == nil {
+		m.informers[kind] = toolscache.NewStore(toolscache.MetaNamespaceKeyFunc)
+	}
+	return m.informers[kind]
+}
+
+// inform lets a controller list the large kinds without copying them.
+func (m *memory) inform(c *Controller) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, obj := range []client.Object{&v1alpha1.Application{}, &v1alpha1.Dataset{}, &v1alpha1.RecoveryRun{}} {
+		c.objects.informed(obj, m.informerLocked(reflect.TypeOf(obj)))
+	}
 }
 
 func (m *memory) Update(ctx context.Context, obj client.Object, _ ...client.UpdateOption) error {

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 
 	"tripod.dev/tripod/hub/api/crds"
+	"tripod.dev/tripod/internal/controller/kinds"
 )
 
 // judged fails the test when the engine writes what the schema of its kind refuses. In a
@@ -63,7 +64,7 @@ func refusals(t testing.TB, obj client.Object) []error {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kind, err := apiutil.GVKForObject(obj, Scheme())
+	kind, err := apiutil.GVKForObject(obj, kinds.Scheme())
 	if err != nil {
 		t.Fatal(err)
 	}

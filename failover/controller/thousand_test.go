@@ -39,38 +39,11 @@ const layers = 5
 // long it took.
 func TestACenterWithManyApplicationsIsLost(t *testing.T) {
 	m := newMany(t, *applications)
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	c := m.controller(t)
-	begin := time.Now()
-	go func() { done <- c.Run(ctx) }()
-	defer func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
-	}()
-	await := func(count func() int) {
-		deadline := time.Now().Add(5 * time.Minute)
-		for count() < m.expected() {
-			if time.Now().After(deadline) {
-				t.Fatalf("%d of %d applications were moved: %+v", count(), m.expected(), m.plan(t).Status.Progress)
-			}
-			<-time.After(10 * time.Millisecond)
-		}
-	}
-	await(m.moved)
-	took := time.Since(begin)
-	await(func() int { return m.told(t) })
-	chain := layers * 2 * *driverTakes // each is promoted and probed
+	took := m.recoverAll(t)
+	m.await(t, func() int { return m.told(t) })
 	// The goal is that of scenario S22, and applies only to its number of applications.
-	row := report.Row{Bench: fmt.Sprintf("failover/plan/%d-applications", *applications), Ours: (took - chain).Seconds(),
-		Unit: "s beyond the drivers", Better: report.Lower, Counts: map[string]int{}}
-	m.store.mu.Lock()
-	for _, count := range m.store.writes {
-		row.Counts["writes"] += count
-	}
-	m.store.mu.Unlock()
+	row := report.Row{Bench: fmt.Sprintf("failover/plan/%d-applications", *applications), Ours: m.beyondDrivers(took, 2),
+		Unit: "s beyond the drivers", Better: report.Lower, Counts: m.counts()}
 	if *applications == benchmarkApplications {
 		row.Goal = new(20.0)
 	}
@@ -80,6 +53,39 @@ func TestACenterWithManyApplicationsIsLost(t *testing.T) {
 		}
 	}
 	m.judge(t)
+}
+
+// recoverAll runs the engine until the test ends, and returns how long it took to move the applications.
+func (m *many) recoverAll(t *testing.T) time.Duration {
+	c, done, began := m.controller(t), make(chan error, 1), time.Now()
+	go func() { done <- c.Run(t.Context()) }()
+	t.Cleanup(func() {
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+	})
+	m.await(t, m.moved)
+	return time.Since(began)
+}
+
+func (m *many) await(t *testing.T, moved func() int) {
+	deadline := time.Now().Add(5 * time.Minute)
+	for expected := m.expected(); moved() < expected; <-time.After(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("%d of %d applications were moved: %+v", moved(), expected, m.plan(t).Status.Progress)
+		}
+	}
+}
+
+// beyondDrivers deducts the time of the commands that each layer sends one after the other.
+func (m *many) beyondDrivers(took time.Duration, commands time.Duration) float64 {
+	return (took - layers*commands**driverTakes).Seconds()
+}
+
+func (m *many) counts() map[string]int {
+	m.store.mu.Lock()
+	defer m.store.mu.Unlock()
+	return map[string]int{"writes": m.store.writes}
 }
 
 // many plays the drivers of many datasets with a primary in a center that is lost.
@@ -92,11 +98,24 @@ type many struct {
 	failing string
 	began   []string // promotions, in the order in which they were commanded
 	ended   map[string]int
+	// detached counts the standbys that were compared.
+	detached int
 }
 
 func appName(i int) string { return fmt.Sprintf("app%04d", i) }
 
+// newMany returns applications of two replicas in an automatic plan. One of them cannot be promoted.
 func newMany(t testing.TB, n int) *many {
+	m := newManyOf(t, n, manyDataset)
+	m.failing = appName(n / layers / 2)
+	plan := &v1alpha1.RecoveryPlan{ObjectMeta: metav1.ObjectMeta{Name: "city"}, Spec: v1alpha1.RecoveryPlanSpec{Use: v1alpha1.PlanAutomatic}}
+	if err := m.store.Create(context.Background(), plan); err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func newManyOf(t testing.TB, n int, dataset func(name string) *v1alpha1.Dataset) *many {
 	f := newFleet("north-1", "north-2", "south-1")
 	f.t = t
 	m := &many{fleet: f, store: newMemory(), n: n, reports: map[client.ObjectKey]*agentv1.DatasetObservation{},
@@ -110,9 +129,7 @@ func newMany(t testing.TB, n int) *many {
 		create(&v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: c}, Spec: v1alpha1.ClusterSpec{Region: c[:5], Center: c, Admission: v1alpha1.AdmissionAccepted},
 			Status: v1alpha1.ClusterStatus{Vantages: []v1alpha1.Vantage{{Member: "hub-" + c, Center: c, LastHeard: metav1.NowMicro()}}}})
 	}
-	create(&v1alpha1.RecoveryPlan{ObjectMeta: metav1.ObjectMeta{Name: "city"}, Spec: v1alpha1.RecoveryPlanSpec{Use: v1alpha1.PlanAutomatic}})
 	width := n / layers
-	m.failing = appName(width / 2)
 	for i := range n {
 		name := appName(i)
 		app := &v1alpha1.Application{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: name}, Spec: v1alpha1.ApplicationSpec{Datasets: []string{name + "-db"},
@@ -124,9 +141,12 @@ func newMany(t testing.TB, n int) *many {
 			}
 		}
 		create(app)
-		create(manyDataset(name))
-		m.observe(name+"-db", "north-1", agentv1.Role_ROLE_PRIMARY, "Running", 1)
-		m.observe(name+"-db", "north-2", agentv1.Role_ROLE_REPLICA, "Streaming", 1)
+		d := dataset(name)
+		create(d)
+		m.observe(d.Name, "north-1", agentv1.Role_ROLE_PRIMARY, "Running", 1)
+		for _, standby := range d.Spec.Members[1:] {
+			m.observe(d.Name, standby.Cluster, agentv1.Role_ROLE_REPLICA, "Streaming", 1)
+		}
 	}
 	f.lose("north-1")
 	m.store.takes = *writeTakes
@@ -144,7 +164,13 @@ func manyDataset(name string) *v1alpha1.Dataset {
 
 func (m *many) observe(dataset, cluster string, role agentv1.Role, state string, epoch int64) {
 	m.reports[client.ObjectKey{Namespace: cluster, Name: dataset}] = &agentv1.DatasetObservation{Dataset: &agentv1.DatasetKey{Namespace: "pay", Name: dataset},
-		Role: role, State: state, Epoch: epoch, Guarded: true, GuardKnown: true, LagBytes: new(int64), LagSeconds: new(int64)}
+		SupportsQuorum: true, Role: role, State: state, Epoch: epoch, Guarded: true, GuardKnown: true, LagBytes: new(int64), LagSeconds: new(int64)}
+}
+
+func (m *many) Sight(cluster string) Sight {
+	sight := m.fleet.Sight(cluster)
+	sight.Quorums = true
+	return sight
 }
 
 func (m *many) Reports() []Report {
@@ -195,8 +221,14 @@ func (m *many) Direct(ctx context.Context, cluster string, d *agentv1.Directive)
 			return result, nil
 		}
 		m.observe(name, cluster, agentv1.Role_ROLE_PRIMARY, "Running", d.GetEpoch())
+		primary, standbys := m.reports[client.ObjectKey{Namespace: cluster, Name: name}], d.GetRole().GetSyncSet()[1:]
+		primary.Acknowledges, primary.Streaming, primary.CaughtUp = standbys, standbys, standbys
 	case agentv1.Verb_VERB_PROBE:
 		m.ended[app]++
+	case agentv1.Verb_VERB_DETACH:
+		m.detached++
+	case agentv1.Verb_VERB_FOLLOW:
+		m.observe(name, cluster, agentv1.Role_ROLE_REPLICA, "Streaming", d.GetEpoch())
 	}
 	return result, nil
 }
@@ -206,17 +238,20 @@ func (m *many) controller(t testing.TB) *Controller {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log := t.Output()
-	if m.n >= benchmarkApplications { // Thousands of log lines would hide the result.
-		log = io.Discard
+	log, statuses := t.Output(), Statuses(judged{throughClient{m.store}, t})
+	if m.n >= benchmarkApplications { // Log lines would hide the result, and the schema's validation would dominate it.
+		log, statuses = io.Discard, throughClient{m.store}
 	}
 	cfg := Config{Member: "hub-north-2", Incarnation: func() uint64 { return 1 }, Term: func() uint64 { return 7 },
 		Applied: func() int64 { return 1 << 40 }, HubPledges: func() bool { return true }, Leases: m, Vantages: m,
-		Observations: m, Directives: m, Statuses: judged{throughClient{m.store}, t}, Signer: key, Tick: 50 * time.Millisecond,
+		Observations: m, Directives: m, Statuses: statuses, Signer: key, Tick: 50 * time.Millisecond,
 		Log: slog.New(slog.NewTextHandler(log, nil))}
+	cfg.HubQuorums = func() bool { return true }
 	cfg.Engine = failover.DefaultConfig(time.Second, 5*time.Second)
 	cfg.Engine.Suspect, cfg.Engine.Grace = 10*time.Millisecond, time.Nanosecond
-	return newController(cfg, m.store, m.store)
+	c := newController(cfg, m.store, m.store)
+	m.store.inform(c)
+	return c
 }
 
 func (m *many) plan(t *testing.T) *v1alpha1.RecoveryRun {
@@ -232,13 +267,7 @@ func (m *many) plan(t *testing.T) *v1alpha1.RecoveryRun {
 func (m *many) moved() int {
 	m.store.mu.Lock()
 	defer m.store.mu.Unlock()
-	n := 0
-	for _, r := range itemsLocked[v1alpha1.RecoveryRun](m.store) {
-		if !r.Spec.ForPlan() && r.Status.Phase == v1alpha1.RunCompleted {
-			n++
-		}
-	}
-	return n
+	return m.store.completed
 }
 
 func (m *many) told(t *testing.T) int {

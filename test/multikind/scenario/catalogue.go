@@ -161,10 +161,10 @@ func operations() []Scenario {
 					"No failover starts, because two centers must confirm the loss. The application's status explains this."},
 			},
 			Proofs: []Proof{sometimes("TestS21TheLeaderDiesDuringAFailover")}},
-		{ID: "S22", Disaster: "1,000 applications move in dependency order",
-			Passes: "The order is kept and nothing is lost. A failed application blocks only its dependents. " +
-				"The test passes, but [misses its goal for speed](performance.md#goals-that-are-missed).",
-			Proofs: []Proof{sometimes("TestS22AThousandApplicationsInOrder")}},
+		{ID: "S22", Disaster: "1,000 applications move in dependency order, on request and after the loss of their center",
+			Passes: "The order is kept and nothing is lost. A failed application blocks only its dependents. No agent loses its Lease. " +
+				"[Performance](performance.md#scale-and-overhead) has the times.",
+			Proofs: []Proof{sometimes("TestS22AThousandApplicationsInOrder"), sometimes("TestS22AnAutomaticFailoverOfThreeReplicas")}},
 		{ID: "S23", Disaster: "A standby cluster lacks capacity, a storage class, an image or a CRD",
 			Passes: "`tripodctl preflight` names each problem in advance, and no pod is evicted.",
 			Proofs: []Proof{sometimes("TestS23TheTargetLacksSomething")}},

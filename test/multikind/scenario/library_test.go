@@ -79,6 +79,9 @@ func (f *Fleet) bookObjects(stock bookStock, i int) []client.Object {
 		set.Spec.Members = append(set.Spec.Members, v1alpha1.DatasetMember{Cluster: c, Address: f.bookAddress(c, i),
 			Parameters: map[string]string{"port": strconv.Itoa(firstBookPort + i)}})
 	}
+	if stock.lastIsAsynchronous {
+		set.Spec.Members[len(stock.centers)-1].Link = v1alpha1.LinkAsynchronous
+	}
 	if i == stock.broken {
 		set.Spec.Members[1].Parameters["refuses"] = "promote"
 	}
@@ -161,7 +164,7 @@ func (f *Fleet) booksProtected(t *testing.T, stock bookStock) {
 			ready, last := 0, ""
 			for i := range all.Items {
 				d := &all.Items[i]
-				if d.Status.Phase == v1alpha1.DatasetSteady && d.Status.Primary == stock.centers[0] && len(d.Status.SyncSet) == len(stock.centers) {
+				if d.Status.Phase == v1alpha1.DatasetSteady && d.Status.Primary == stock.centers[0] && len(d.Status.SyncSet) == stock.synchronous() {
 					ready++
 					continue
 				}
@@ -308,6 +311,15 @@ func (r *readers) audit(t *testing.T, old, now string) {
 
 // bookStock says how many books a library has, where their replicas are, and which one cannot be promoted.
 type bookStock struct {
-	count, broken int
-	centers       []string
+	count, broken      int
+	centers            []string
+	lastIsAsynchronous bool
+}
+
+// synchronous is the size of a protected book's sync set.
+func (s bookStock) synchronous() int {
+	if s.lastIsAsynchronous {
+		return len(s.centers) - 1
+	}
+	return len(s.centers)
 }

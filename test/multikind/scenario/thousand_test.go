@@ -9,6 +9,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/bench/report"
+	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/traffic"
 )
 
@@ -174,4 +175,56 @@ func outOfOrder(deeds []deed) []string {
 		}
 	}
 	return wrong
+}
+
+// S22: the hub starts the failover of a thousand applications with three replicas. Their driver has no guard, so two users
+// attest the loss of the center, and the measurement starts there. No agent may lose its own Lease under that load.
+func TestS22AnAutomaticFailoverOfThreeReplicas(t *testing.T) {
+	f, ctx := fleetForCells(t), t.Context()
+	source, target, run := "north-1", "north-2", library+".north-1.1"
+	deployLibrary(t, f, bookStock{count: books, centers: []string{source, target, remoteCenter}, lastIsAsynchronous: true, broken: -1}, nil)
+	must(t)(f.atHub(t, "patch", "recoveryplan", library, "--type=merge", "--patch", `{"spec": {"use": "Automatic"}}`))
+	people := f.people(t, "bob", "carol")
+	noError(t, f.LeadFrom(ctx, target))
+	r := f.startReaders(t)
+	f.booksWritten(t, r, source)
+	activeAgents := func() (holders string) {
+		for _, center := range []string{target, remoteCenter} {
+			holders += must(t)(f.agents(ctx, center, "get", "lease", "tripod-agent", "-o", "jsonpath={.spec.holderIdentity} since {.spec.acquireTime}; "))
+		}
+		return holders
+	}
+	before := activeAgents()
+
+	_, err := f.Inject(ctx, fault.Fault{Kind: fault.PowerOff, Center: source})
+	noError(t, err)
+	r.end()
+	noError(t, f.await(ctx, time.Minute, "the hub has started "+run, func(ctx context.Context) (string, error) {
+		_, err := f.recoveryRun(ctx, run)
+		return "", err
+	}))
+	var attested int64
+	for _, person := range people {
+		attested = traffic.Monotonic()
+		must(t)(f.Tripodctl(ctx, "attest", run, "--powered-off", source, "--kubeconfig", person, "--hub", f.address(target)))
+	}
+	f.booksMoved(t, run, books)
+	took := f.lastProven(t, target) - time.Duration(attested) - bookShelves*2*bookTakes // each book is promoted and proven
+	noError(t, report.Row{Bench: fmt.Sprintf("scenario/S22/automatic/%d-applications", books), Ours: took.Seconds(),
+		Unit: "s beyond the drivers", Better: report.Lower}.Print(os.Stdout))
+
+	if after := activeAgents(); after != before {
+		t.Errorf("the active agents were %s and are now %s", before, after)
+	}
+	for i, book := range r.books {
+		if book.try(ctx, target, -1); book.count(target) == 0 {
+			t.Errorf("%s accepts no write", bookName(i))
+		}
+	}
+	deeds, err := f.deeds(ctx, target)
+	noError(t, err)
+	for _, wrong := range outOfOrder(deeds) {
+		t.Error(wrong)
+	}
+	r.audit(t, source, target)
 }
