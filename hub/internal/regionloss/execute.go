@@ -85,6 +85,10 @@ func (s *Service) carryOut(ctx context.Context) error {
 	if err := s.createRun(ctx, d); err != nil {
 		return err
 	}
+	// A restarted member answers before it has replayed its log, and must then find either the file or the run.
+	if err := s.config.Store.Flush(); err != nil {
+		return err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if now := s.pendingLocked(); now != nil && len(now.Signatures) != len(d.Signatures) {

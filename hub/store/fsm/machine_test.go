@@ -3,6 +3,8 @@ package fsm
 import (
 	"errors"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -124,5 +126,23 @@ func TestReplayedEntriesHaveNoEffect(t *testing.T) {
 	}
 	if err := m.Close(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestFlushedEntriesAreInTheFileWithoutAReplay(t *testing.T) {
+	m := testMachine(t, t.TempDir())
+	defer m.Close()
+	m.Apply(entry(t, 5, put("a")))
+	if err := m.State().Flush(); err != nil {
+		t.Fatal(err)
+	}
+	crashed := t.TempDir()
+	if err := os.CopyFS(crashed, os.DirFS(filepath.Dir(m.Path))); err != nil {
+		t.Fatal(err)
+	}
+	restarted := testMachine(t, crashed)
+	defer restarted.Close()
+	if kvs, _, err := restarted.State().Range(t.Context(), "k"); len(kvs) != 1 {
+		t.Errorf("the file has the keys %v: %v", kvs, err)
 	}
 }

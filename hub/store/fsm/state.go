@@ -79,6 +79,17 @@ func prefixEnd(prefix string) []byte {
 	return []byte{}
 }
 
+// Flush commits the applied entries to the database file. After a restart, a reader then sees them even before a leader is
+// elected and the log is replayed.
+func (s *State) Flush() error {
+	if err := s.machine.Readers.Enter(); err != nil {
+		return err
+	}
+	defer s.machine.Readers.Leave()
+	s.machine.KV.Commit()
+	return nil
+}
+
 // AppliedIndex is the index of the last entry applied on this member.
 func (s *State) AppliedIndex() uint64 { return s.machine.Applied.Load() }
 
