@@ -18,11 +18,9 @@ import (
 
 const (
 	// tick is the unit of the intervals between rounds.
-	tick    = 500 * time.Millisecond
-	timeout = 2 * time.Second
-	// failureThreshold is the number of consecutive failures after which an address, or the application, has failed.
-	failureThreshold = 3
-	maxConcurrent    = 4096
+	tick          = 500 * time.Millisecond
+	timeout       = 2 * time.Second
+	maxConcurrent = 4096
 )
 
 // Prober is safe for concurrent use.

@@ -16,6 +16,7 @@ import (
 
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/netprobe"
 )
 
 func allowAll(string, netip.AddrPort) error { return nil }
@@ -68,7 +69,7 @@ func TestEachProtocolNamesItsFailure(t *testing.T) {
 	ca := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
 	want := func(spec v1alpha1.ApplicationProbe, failure string) {
 		t.Helper()
-		got, _ := probe(t, &Prober{Authorize: allowAll}, server, spec, failureThreshold)
+		got, _ := probe(t, &Prober{Authorize: allowAll}, server, spec, netprobe.FailureThreshold)
 		if (got.Succeeded == 1) != (failure == "") || !strings.Contains(strings.Join(got.Failures, ""), failure) {
 			t.Errorf("%s: got %+v, want the failure %q", spec.Protocol, got, failure)
 		}
@@ -96,7 +97,7 @@ func TestARedirectDoesNotVerifyAnApplication(t *testing.T) {
 	server := httptest.NewServer(http.RedirectHandler("/login", http.StatusFound))
 	defer server.Close()
 	spec := v1alpha1.ApplicationProbe{Protocol: v1alpha1.ProtocolHTTP, Verifies: v1alpha1.VerifiesApplication}
-	if got, _ := probe(t, &Prober{Authorize: allowAll}, server, spec, failureThreshold); got.Succeeded != 0 || got.Passing() {
+	if got, _ := probe(t, &Prober{Authorize: allowAll}, server, spec, netprobe.FailureThreshold); got.Succeeded != 0 || got.Passing() {
 		t.Errorf("the result is %+v", got)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/netprobe"
 )
 
 // state is the history of one application's probe. The Prober's lock guards it.
@@ -118,7 +119,7 @@ func (s *state) failed(r *round) {
 	if s.failures++; s.failures == 1 {
 		s.failingSince = r.began
 	}
-	if s.failures != failureThreshold {
+	if s.failures != netprobe.FailureThreshold {
 		return
 	}
 	s.times.PassingSince, s.times.Outage = time.Time{}, failover.ProbeOutage{Start: s.failingSince}
@@ -130,7 +131,7 @@ func (s *state) failed(r *round) {
 func (s *state) result() (result failover.ProbeResult, known bool) {
 	result.ProbeTimes = s.times
 	for _, a := range s.addresses {
-		if a.failures >= failureThreshold {
+		if a.failures >= netprobe.FailureThreshold {
 			result.Failures = append(result.Failures, a.address.String()+": "+a.lastError)
 		} else if a.succeeded {
 			result.Succeeded++

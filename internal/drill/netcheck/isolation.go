@@ -146,11 +146,13 @@ func Listen(ctx context.Context, allowed, denied string) error {
 }
 
 // retryFor returns the error of the last attempt. It does not interrupt an attempt at the timeout.
-func retryFor(ctx context.Context, timeout time.Duration, attempt func() error) (last error) {
+func retryFor(ctx context.Context, timeout time.Duration, attempt func() error) error {
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if retry.Until(limited, retryPause, func() error { last = attempt(); return last }) == nil || ctx.Err() == nil {
-		return last
+	switch err := retry.Until(limited, retryPause, attempt); {
+	case err == nil, ctx.Err() != nil:
+		return err
+	default:
+		return attempt() // The timeout has cut the last pause short.
 	}
-	return errors.Join(ctx.Err(), last)
 }

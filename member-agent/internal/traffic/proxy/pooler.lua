@@ -66,7 +66,8 @@ local function reconcile()
     if not paused then command("PAUSE") end
     local open = core.backends.primary:get_stats().scur
     paused_for = paused and open == 0 and requested or ""
-    obstacle = paused and "is closing its connections to the database: " .. open or "waits for open transactions: " .. open
+    -- PgBouncer closes its idle connections as soon as it has received PAUSE.
+    obstacle = paused and "waits for open transactions: " .. open or "has just asked PgBouncer to pause"
     return paused_for == ""
   end
   paused_for, obstacle = "", requested and "has ended the pause after its time limit" or ""
