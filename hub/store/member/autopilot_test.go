@@ -32,8 +32,9 @@ func pilots(t *testing.T, c *storetest.Cluster, change ...func(*member.Config)) 
 		for _, f := range change {
 			f(&config)
 		}
-		all[m] = member.NewAutopilot(config)
-		wg.Go(func() { _ = all[m].Run(ctx) })
+		autopilot := member.NewAutopilot(config)
+		all[m] = autopilot
+		wg.Go(func() { _ = autopilot.Run(ctx) })
 	}
 	t.Cleanup(func() { cancel(); wg.Wait() })
 	return all

@@ -84,6 +84,7 @@ func TestAPointIsSpooledOnlyIfAllCellsWerePausedAtOnce(t *testing.T) {
 				CheckMap: func(context.Context) error { return map[bool]error{true: errors.New("moved")}[moved] },
 			}.Record(t.Context(), point)
 			<-time.After(time.Second) // Late requests arrive.
+			synctest.Wait()
 			if err == nil {
 				recorded++
 			}
