@@ -32,7 +32,7 @@ func TestS49TheManualMovesTheLedger(t *testing.T) {
 	f := fleet(t)
 	f.goHome(t)
 	f.follows(t, "drills", "")
-	f.follows(t, "plans", "")
+	f.follows(t, "plans", "Try a plan in the lab")
 	f.follows(t, "quick-start", "Move the ledger")
 	f.follows(t, "quick-start", "Lose a center")
 }

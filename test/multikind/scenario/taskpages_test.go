@@ -53,7 +53,7 @@ func (f *Fleet) followInspectionPages(t *testing.T) {
 	says(t, f.follows(t, "verify", "Run a verification"), "Equal")
 	says(t, f.follows(t, "verify", "Schedule and load"), "patched")
 	says(t, f.follows(t, "verify", "Fail over to a replica that differs"), "annotated")
-	says(t, f.follows(t, "failures", ""), "patched")
+	says(t, f.follows(t, "failures", "The primary fails"), "patched")
 	says(t, f.follows(t, "databases", "Connect as the superuser", "-U postgres", "-U postgres -c 'SHOW is_superuser'"), "\n on\n")
 }
 
