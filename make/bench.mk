@@ -54,7 +54,7 @@ bench-engine: ## The failover engine in one process: the loss of a center with 1
 bench-gateway: ## Gateway and tunnel beside a bare proxy and TLS; ONLY='^tunnel/'
 bench-idle: ## CPU time of hub, agent and guard in a lab at rest; BENCH="--applications 500"
 bench-isolation: ## Isolation, inspection and capacity beside Kubernetes' probes, node controller and scheduler; DURATION=10m of noise
-bench-mass-failover: ## 1,000 applications move in the lab (S22)
+bench-mass-failover: ## 1,000 applications move in the lab, beside release 3a31c92 (S22)
 bench-mirror: ## The etcd mirror; ONLY='first-copy|lag|memory|faults|switchover' BENCH="-etcd.keys 10000"
 bench-mirror-lab: ## The etcd mirror's switchover in the lab (S24)
 bench-noise: ## False failovers and isolations during disturbances; DURATION=2h

@@ -89,11 +89,7 @@ func record(t *testing.T) {
 	case !*all && !named && !InSlice(t.Name()):
 		t.Skip("`make scenarios` runs it")
 	}
-	if leave, err := cgroup.JoinClients(); err != nil {
-		t.Logf("a busy lab may starve this test of CPU time: %v", err)
-	} else {
-		t.Cleanup(leave)
-	}
+	keepFromStarving(t)
 	start := time.Now()
 	played := &Outcome{Test: t.Name(), Round: shared.recorder.Round(t.Name())}
 	shared.played = played
@@ -206,5 +202,14 @@ func audit(t *testing.T, b *Business) {
 	t.Logf("audit: %+v", report)
 	if err := report.Err(); err != nil {
 		t.Error(err)
+	}
+}
+
+// keepFromStarving gives the test's process a CPU share like that of the lab, until the test ends.
+func keepFromStarving(t *testing.T) {
+	if leave, err := cgroup.JoinClients(); err != nil {
+		t.Logf("a busy lab may starve this test of CPU time: %v", err)
+	} else {
+		t.Cleanup(leave)
 	}
 }

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"testing"
@@ -29,16 +30,9 @@ func TestS22AThousandApplicationsInOrder(t *testing.T) {
 	r := f.startReaders(t)
 	f.booksWritten(t, r, source)
 
-	ordered := traffic.Monotonic()
-	run := f.order(t, "failover", "--from-center", source, "--to", target, "--plan", library)
-	held := booksHeldBy(brokenBook)
-	f.booksMoved(t, run, books-1-len(held))
-	took := f.lastProven(t, target) - time.Duration(ordered)
-	broken := f.judgeStates(t, run, held)
-	f.tell(fmt.Sprintf("%d applications have moved in %.1f s, %.1f s beyond the slowest drivers", books-1-len(held), seconds(took), seconds(took-slowestDrivers)))
-	shared.played.BeyondDrivers = new(seconds(took - slowestDrivers))
-	noError(t, report.Row{Bench: fmt.Sprintf("scenario/S22/%d-applications", books), Ours: (took - slowestDrivers).Seconds(),
-		Unit: "s beyond the drivers", Better: report.Lower, Goal: new(20.0)}.Print(os.Stdout))
+	run, beyondDrivers := f.requestLibraryFailover(t)
+	broken := f.judgeStates(t, run, booksHeldBy(brokenBook))
+	shared.played.BeyondDrivers = new(seconds(beyondDrivers))
 
 	must(t)(f.Kubectl(t.Context(), nil, "--context", "hub", "-n", library, "patch", "dataset", bookName(brokenBook), "--type=json",
 		"--patch", `[{"op": "remove", "path": "/spec/members/1/parameters/refuses"}]`))
@@ -56,6 +50,39 @@ func TestS22AThousandApplicationsInOrder(t *testing.T) {
 		t.Errorf("the evidence of %s: verified %t, %v", run, verified, err)
 	}
 	r.audit(t, source, target)
+}
+
+// requestLibraryFailover returns when every book has moved that does not depend on the broken one.
+func (f *Fleet) requestLibraryFailover(t *testing.T) (run string, beyondDrivers time.Duration) {
+	source, target, moving := shelfCenters[0], shelfCenters[1], books-1-len(booksHeldBy(brokenBook))
+	requested := time.Duration(traffic.Monotonic())
+	run = f.order(t, "failover", "--from-center", source, "--to", target, "--plan", library)
+	f.booksMoved(t, run, moving)
+	took := f.lastProven(t, target) - requested
+	f.tell(fmt.Sprintf("%d applications have moved in %.1f s, %.1f s beyond the slowest drivers", moving, seconds(took), seconds(took-slowestDrivers)))
+	return run, took - slowestDrivers
+}
+
+var peerRelease = flag.String("peer-release", "", "the released `commit` with which TestBenchMassFailover compares this one")
+
+// TestBenchMassFailover measures S22's requested failover with this commit and with a release, each in a new lab.
+func TestBenchMassFailover(t *testing.T) {
+	if *peerRelease == "" {
+		t.Skip("make bench-mass-failover runs it")
+	}
+	measure := func(name, programs string) (beyondDrivers time.Duration) {
+		t.Run(name, func(t *testing.T) {
+			f := bootEmpty(t, programs)
+			deployLibrary(t, f, bookStock{count: books, centers: shelfCenters, broken: brokenBook}, nil)
+			f.booksWritten(t, f.startReaders(t), shelfCenters[0])
+			_, beyondDrivers = f.requestLibraryFailover(t)
+		})
+		return beyondDrivers
+	}
+	keepFromStarving(t)
+	ours, theirs := measure("current", binDir(t)).Seconds(), measure(*peerRelease, installRelease(t, buildRelease(t, *peerRelease))).Seconds()
+	noError(t, report.Row{Bench: fmt.Sprintf("scenario/S22/%d-applications", books), Ours: ours, Unit: "s beyond the drivers", Better: report.Lower,
+		Peer: "Tripod " + *peerRelease, Theirs: theirs, Goal: new(0.2 * theirs), Incomplete: t.Failed()}.Print(os.Stdout))
 }
 
 // booksWritten waits until every book has acknowledged a line in a center.
@@ -180,7 +207,8 @@ func outOfOrder(deeds []deed) []string {
 // S22: the hub starts the failover of a thousand applications with three replicas. Their driver has no guard, so two users
 // attest the loss of the center, and the measurement starts there. No agent may lose its own Lease under that load.
 func TestS22AnAutomaticFailoverOfThreeReplicas(t *testing.T) {
-	f, ctx := fleetForCells(t), t.Context()
+	record(t)
+	f, ctx := bootEmpty(t, binDir(t)), t.Context()
 	source, target, run := "north-1", "north-2", library+".north-1.1"
 	deployLibrary(t, f, bookStock{count: books, centers: []string{source, target, remoteCenter}, lastIsAsynchronous: true, broken: -1}, nil)
 	must(t)(f.atHub(t, "patch", "recoveryplan", library, "--type=merge", "--patch", `{"spec": {"use": "Automatic"}}`))

@@ -104,25 +104,36 @@ func (u *upgrade) operatedBy(v version) {
 	}
 }
 
-func bootRelease(t *testing.T, commit string) *upgrade {
+// buildRelease returns the directory with the programs of a released commit.
+func buildRelease(t *testing.T, commit string) string {
 	if out, err := exec.CommandContext(t.Context(), folder+"/test/released/build.sh", commit).CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v: %s", commit, err, out)
 	}
+	return must(t)(filepath.Abs(folder + "/bin/released/" + commit))
+}
+
+// installRelease returns a temporary directory with a release's programs, and with the lab's current ones.
+func installRelease(t *testing.T, released string) string {
 	bin := must(t)(filepath.Abs(folder + "/bin"))
-	u := &upgrade{t: t, old: version{filepath.Join(bin, "released", commit), "--rejoin --image tripod.dev/agent:dev"},
-		next: version{bin, "--upgrade --reset-values --image tripod.dev/agent:next"}}
 	installed := must(t)(os.MkdirTemp(bin, "installed-"))
 	t.Cleanup(func() { os.RemoveAll(installed) })
-	for _, v := range []version{u.next, u.old} {
-		entries, err := os.ReadDir(v.programs)
+	for _, programs := range []string{bin, released} {
+		entries, err := os.ReadDir(programs)
 		noError(t, err)
 		for _, e := range entries {
 			if e.Type().IsRegular() {
-				v.install(t, e.Name(), installed)
+				version{programs: programs}.install(t, e.Name(), installed)
 			}
 		}
 	}
-	u.Fleet = bootOwn(t, installed, ledger.Params{AllowOneReplica: true}) // older releases lack the field
+	return installed
+}
+
+func bootRelease(t *testing.T, commit string) *upgrade {
+	bin := must(t)(filepath.Abs(folder + "/bin"))
+	u := &upgrade{t: t, old: version{buildRelease(t, commit), "--rejoin --image tripod.dev/agent:dev"},
+		next: version{bin, "--upgrade --reset-values --image tripod.dev/agent:next"}}
+	u.Fleet = bootOwn(t, installRelease(t, u.old.programs), ledger.Params{AllowOneReplica: true}) // older releases lack the field
 	u.released = true
 	for _, program := range []string{"agent", "guard"} {
 		noError(t, u.Lab.LoadImage(t.Context(), "tripod.dev/"+program+":next", filepath.Join(bin, "tripod-"+program)))
@@ -132,11 +143,17 @@ func bootRelease(t *testing.T, commit string) *upgrade {
 
 // bootOwn boots a fleet with the ledger for one scenario alone, in the shared lab's place.
 func bootOwn(t *testing.T, programs string, params ledger.Params) *Fleet {
+	f := bootEmpty(t, programs)
+	noError(t, f.deploy(t.Context(), params))
+	return f
+}
+
+// bootEmpty does the same without an application.
+func bootEmpty(t *testing.T, programs string) *Fleet {
 	discardLab(t)
 	t.Cleanup(func() { discardLab(t) })
 	f, err := Boot(t.Context(), lab.Config{Name: labName(), BinDir: programs, Nodes: lab.NodesReal, NoProbes: true}, func(line string) { t.Log(line) })
 	noError(t, err)
-	noError(t, f.deploy(t.Context(), params))
 	return f
 }
 
