@@ -2,6 +2,7 @@ package effector_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -197,4 +198,40 @@ func TestMariaDBCloneKeepsAWaitingCommitThatRotatedTheBinlog(t *testing.T) {
 		f.awaitWrites("north-1")
 		f.awaitValue("north-2", "SELECT count(*) FROM ledger.transfer WHERE id < 0", "2000")
 	})
+}
+
+// The guard starts the server twice in that case, and the second binlog must not look like a rotation.
+func TestMariaDBClonesItsStandbyAfterARecoveryThatLoggedASchemaChange(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t)
+	f.crashInsideASchemaChange()
+	must(t, errors.Join(os.RemoveAll(f.volume("north-2")), os.Mkdir(f.volume("north-2"), 0o755)))
+	f.comeBack("north-1")
+	f.waitState("north-1", "Running")
+	f.awaitValue("north-1", awaitingAck, "1")
+	started := f.value("north-1", "SELECT @@server_id")
+	f.comeBack("north-2")
+	f.awaitWrites("north-1")
+	f.awaitValue("north-2", lateIndexes, "1")
+	if f.value("north-1", "SELECT @@server_id") != started {
+		t.Error("the primary was restarted for the clone")
+	}
+}
+
+// The waiting commit is the guard's own, which keeps clients out until the standby has caught up.
+func TestMariaDBClonesItsStandbyAfterARotationWhileClientsAreRefused(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t)
+	f.emptyVolume("north-2")
+	f.powerOff("north-1")
+	f.comeBack("north-1")
+	f.waitState("north-1", "Running")
+	f.awaitValue("north-1", awaitingAck, "1")
+	before := f.value("north-1", "SELECT variable_value FROM information_schema.GLOBAL_STATUS WHERE variable_name = 'binlog_snapshot_file'")
+	root := f.root("north-1")
+	go func() { _ = root.Exec(t.Context(), "FLUSH LOCAL BINARY LOGS") }() // It may wait for the commit, until the server restarts.
+	f.awaitValue("north-1", "SELECT variable_value <> '"+before+"' FROM information_schema.GLOBAL_STATUS WHERE variable_name = 'binlog_snapshot_file'", "1")
+	f.comeBack("north-2")
+	f.awaitWrites("north-1")
+	f.agree("north-1", "north-2")
 }

@@ -85,6 +85,9 @@ func (p *binlogPosition) movedByRotation(ctx context.Context, db *server.Client)
 	return rotated && row.Int("checkpoint") == 1, err
 }
 
+// rotatedComment marks the statement with which a clone asks for a restart of its source.
+const rotatedComment = "/* the binlog was rotated while a commit waited */"
+
 // awaitExactPosition keeps a clone from skipping a waiting commit. If that commit waits for the very replica that is
 // being cloned, only a restart of the primary helps. Its guard restarts it when a statement of the clone has run for blockedFor.
 func awaitExactPosition(ctx context.Context, source *server.Client) error {
@@ -95,7 +98,7 @@ func awaitExactPosition(ctx context.Context, source *server.Client) error {
 		}
 		exact, err := commits.isExact(ctx, source)
 		if err == nil && !exact && commits.stalledFor() >= stallThreshold {
-			err = source.Exec(ctx, "DO SLEEP(?) /* the binlog was rotated while a commit waited */", (blockedFor + 5*time.Second).Seconds())
+			err = source.Exec(ctx, "DO SLEEP(?) "+rotatedComment, (blockedFor + 5*time.Second).Seconds())
 		}
 		return exact, err
 	})

@@ -21,10 +21,7 @@ func (p *place) endEndlessWaits(ctx context.Context, l *instance) {
 			clone = cloneWatch{}
 			return err
 		}
-		if l.AdmitsClients() { // behind the gate no client holds a lock
-			err = clone.restartIfBlocked(ctx, l.Daemon)
-		}
-		return errors.Join(err, p.acknowledgeReceived(ctx, l.Client))
+		return errors.Join(clone.restartIfBlocked(ctx, l), p.acknowledgeReceived(ctx, l.Client))
 	})
 }
 
@@ -45,19 +42,20 @@ type cloneWatch struct {
 // dump that runs is seen writing to the network, because its reader is slower. A session that opens
 // a view is listed under the view's definer, so the user alone does not identify the clone's sessions.
 // Another replica's crash check has the same user, and may be silent while it reads a large table.
-func (w *cloneWatch) restartIfBlocked(ctx context.Context, d *mysqlfamily.Daemon) error {
-	silent, err := d.Row(ctx, `SELECT cluster, query_id, info FROM information_schema.PROCESSLIST,
+// While the primary refuses clients, none of them holds a lock, but an administrator can still rotate the binlog.
+func (w *cloneWatch) restartIfBlocked(ctx context.Context, l *instance) error {
+	silent, err := l.Row(ctx, `SELECT cluster, query_id, info FROM information_schema.PROCESSLIST,
 		(SELECT cluster, IS_USED_LOCK(concat(?, md5(CONVERT(cluster USING utf8mb4)))) AS guard FROM tripod.awaited) AS cloning
 		WHERE guard AND (user = ? OR id = guard OR info LIKE 'SHOW %' OR LOCATE(?, info) = 1) AND command NOT IN ('Sleep', 'Binlog Dump')
-		AND NOT state <=> 'Writing to net' AND NOT LOCATE(?, info) <=> 1 ORDER BY query_id LIMIT 1`,
-		mysqlfamily.CloningLock, server.ReplicationUser, backupComment, crashCheckComment)
+		AND NOT state <=> 'Writing to net' AND NOT LOCATE(?, info) <=> 1 AND (? OR LOCATE(?, info)) ORDER BY query_id LIMIT 1`,
+		mysqlfamily.CloningLock, server.ReplicationUser, backupComment, crashCheckComment, l.AdmitsClients(), rotatedComment)
 	switch {
 	case silent == nil || silent["query_id"] != w.query:
 		w.query, w.since = silent["query_id"], time.Now()
 	case time.Since(w.since) >= blockedFor:
 		slog.Warn("restarting the primary to end a deadlock: a commit waits for the standby, and the standby's cloning waits for that commit",
 			"standby", silent["cluster"], "blocked", silent["info"])
-		d.Child.Signal(syscall.SIGKILL)
+		l.Child.Signal(syscall.SIGKILL)
 	}
 	return err
 }

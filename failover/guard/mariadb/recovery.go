@@ -81,7 +81,8 @@ func (p *place) launchAndRecover(ctx context.Context, args []string, primary boo
 	}
 	// The recovery does not flag its statement as DDL, so a parallel applier would commit the next
 	// transaction before it. But that applier waits for its workers wherever the primary has restarted.
-	return p.launch(ctx, args)
+	// Every start needs a server ID of its own, or its new binlog would look like a rotation. The last option wins.
+	return p.launch(ctx, append(slices.Clone(args), fmt.Sprint("--server-id=", freshID())))
 }
 
 // recoverAsReplica lets the stopped copy's recovery roll back what InnoDB had only prepared.
