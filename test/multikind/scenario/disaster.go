@@ -96,7 +96,8 @@ func (f *Fleet) describeRun(ctx context.Context, result *Result) error {
 			return "", err
 		}
 		runs.Items = slices.DeleteFunc(runs.Items, func(r v1alpha1.RecoveryRun) bool {
-			return r.Spec.From.Cluster != result.Lost || r.Spec.Action == v1alpha1.ActionMoveSlots
+			// An application of an earlier test gets a run too if it is still being deleted, and that run finds nothing to move.
+			return r.Spec.From.Cluster != result.Lost || r.Spec.Action == v1alpha1.ActionMoveSlots || r.Status.Reason == "NothingToDo"
 		})
 		if len(runs.Items) == 0 {
 			return "there is no run from " + result.Lost, nil
