@@ -32,7 +32,11 @@ func TestS49TheManualMovesTheLedger(t *testing.T) {
 	f := fleet(t)
 	f.goHome(t)
 	f.follows(t, "drills", "")
-	f.follows(t, "plans", "Try a plan in the lab")
+	steps := manual.Commands(t, "plans", "Try a plan in the lab")
+	f.runExample(t, steps[0])
+	must(t)(f.Kubectl(t.Context(), nil, "--context", "hub", "wait", "recoveryplan/yearly", "--for", "condition=Ready", "--timeout", "2m"))
+	says(t, f.follows(t, "plans", "Check a plan", "city", "yearly"), "Applications")
+	f.runExample(t, strings.Join(steps[1:], ""))
 	f.follows(t, "quick-start", "Move the ledger")
 	f.follows(t, "quick-start", "Lose a center")
 }

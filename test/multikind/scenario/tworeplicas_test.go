@@ -66,7 +66,7 @@ func TestS172WritesWaitForAStandbyUntilAnOperatorDecides(t *testing.T) {
 	}
 	d, err := f.Dataset(ctx)
 	noError(t, err)
-	must(t)(f.Tripodctl(ctx, "approve", d.WaiverSubject()))
+	f.follows(t, "failures", "Continue without a standby", "commit-alone.pay.ledger-db.2", d.WaiverSubject())
 	noError(t, b.awaitAfter(ctx, blocked, time.Minute))
 	noError(t, f.awaitDataset(ctx, "the primary commits alone", func(d *v1alpha1.Dataset) bool { return d.Status.CommitsAlone.Ongoing() }))
 
