@@ -43,5 +43,6 @@ func WhyTooLarge(apps []*v1alpha1.Application) string {
 	if size <= maxJournalBytes {
 		return ""
 	}
-	return fmt.Sprintf("one run cannot record %d applications, but only about %d of them. Divide them among several plans", len(apps), len(apps)*maxJournalBytes/size)
+	return fmt.Sprintf("one run cannot record %d applications, but only about %d of them. Divide them among several plans",
+		len(apps), len(apps)*maxJournalBytes/size)
 }
