@@ -29,10 +29,10 @@ func (f *Fleet) addArchiveStores(t *testing.T, namespace, north string) {
 	noError(t, f.Lab.LoadArchiver(t.Context()))
 	prefix := fmt.Sprint("archive-", time.Now().Unix())
 	for store, center := range map[string]string{storeNorth: north, storeSouth: remoteCenter} {
-		noError(t, f.addStore(t.Context(), center))
+		noError(t, f.addStore(t.Context(), center, archiveBucket))
 		must(t)(f.atHub(t, "-n", namespace, "delete", "secret", store, "--ignore-not-found"))
 		must(t)(f.atHub(t, "-n", namespace, "create", "secret", "generic", store, "--from-literal=center="+center,
-			"--from-literal=endpoint=http://"+net.JoinHostPort(f.address(center), storePort), "--from-literal=bucket="+storeBucket,
+			"--from-literal=endpoint=http://"+net.JoinHostPort(f.address(center), storePort), "--from-literal=bucket="+archiveBucket,
 			"--from-literal=prefix="+prefix, "--from-literal=accessKeyID="+storeAccess, "--from-literal=secretAccessKey="+storeSecret))
 	}
 }

@@ -76,7 +76,7 @@ func (p Papers) placesOf(ctx context.Context, b v1alpha1.Backup) (places []strin
 			places = append(places, "cluster "+c.Name)
 		}
 	}
-	status, _, err := p.askStore(ctx, b.Store, http.MethodGet, "/backups/"+b.Name+"/velero-backup.json", "")
+	status, _, err := p.askStore(ctx, b.Store, http.MethodGet, storeBucket+"/backups/"+b.Name+"/velero-backup.json", "")
 	if status == http.StatusOK {
 		places = append(places, "store "+b.Store)
 	}

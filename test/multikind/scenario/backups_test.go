@@ -116,13 +116,14 @@ func TestS58ABackupIsCutShort(t *testing.T) {
 func (f *Fleet) cannotDelete(t *testing.T, b v1alpha1.Backup) {
 	t.Helper()
 	key := fmt.Sprintf("backups/%s/%[1]s.tar.gz", b.Name)
-	_, list, err := f.askStore(t.Context(), b.Store, http.MethodGet, "?versions=&prefix="+key, "")
+	_, list, err := f.askStore(t.Context(), b.Store, http.MethodGet, storeBucket+"?versions=&prefix="+key, "")
 	noError(t, err)
 	version := regexp.MustCompile(`<VersionId>([^<]+)`).FindStringSubmatch(list)
 	if version == nil {
 		t.Fatalf("store %s has no %s: %s", b.Store, key, list)
 	}
-	status, answer, err := f.askStore(t.Context(), b.Store, http.MethodDelete, "/"+key+"?versionId="+version[1], "", "X-Amz-Bypass-Governance-Retention", "true")
+	status, answer, err := f.askStore(t.Context(), b.Store, http.MethodDelete, storeBucket+"/"+key+"?versionId="+version[1], "",
+		"X-Amz-Bypass-Governance-Retention", "true")
 	if noError(t, err); status < http.StatusBadRequest || !strings.Contains(strings.ToLower(answer), "lock") && !strings.Contains(answer, "WORM") {
 		t.Errorf("the deletion of %s is answered with %d %s, want a refusal for its lock", key, status, answer)
 	}

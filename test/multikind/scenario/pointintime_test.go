@@ -213,7 +213,7 @@ func (f *Fleet) awaitRestoreChecks(t *testing.T) {
 // destroyArchives overwrites and deletes every object below a prefix, as an attacker with the archiver's credentials can.
 func (f *Fleet) destroyArchives(t *testing.T, center, prefix string) {
 	for truncated := true; truncated; {
-		_, listing, err := f.askStore(t.Context(), center, http.MethodGet, "?list-type=2&prefix="+prefix, "")
+		_, listing, err := f.askStore(t.Context(), center, http.MethodGet, archiveBucket+"?list-type=2&prefix="+prefix, "")
 		noError(t, err)
 		keys := regexp.MustCompile(`<Key>([^<]+)</Key>`).FindAllStringSubmatch(listing, -1)
 		if truncated = strings.Contains(listing, "<IsTruncated>true"); len(keys) == 0 {
@@ -221,7 +221,7 @@ func (f *Fleet) destroyArchives(t *testing.T, center, prefix string) {
 		}
 		for _, key := range keys {
 			for _, request := range [][2]string{{http.MethodPut, "ransom"}, {http.MethodDelete, ""}} {
-				if status, answer, err := f.askStore(t.Context(), center, request[0], "/"+key[1], request[1]); err != nil || status >= 300 {
+				if status, answer, err := f.askStore(t.Context(), center, request[0], archiveBucket+"/"+key[1], request[1]); err != nil || status >= 300 {
 					t.Fatalf("%s %s: %d %s %v", request[0], key[1], status, answer, err)
 				}
 			}

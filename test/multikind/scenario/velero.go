@@ -31,9 +31,11 @@ const (
 	storeProcess = "s3"
 	storePort    = "9000"
 	storeBucket  = "backups"
-	storeFolder  = machine.HostDir + "/s3" // an object store is durable, but this server does not sync its files
-	storeAccess  = "lab"
-	storeSecret  = "keys-of-a-lab"
+	// archiveBucket is apart, because Velero refuses a bucket that has directories which it does not know.
+	archiveBucket = "archives"
+	storeFolder   = machine.HostDir + "/s3" // an object store is durable, but this server does not sync its files
+	storeAccess   = "lab"
+	storeSecret   = "keys-of-a-lab"
 	// smallStore keeps its data in a file system of its own, which a scenario can fill.
 	smallStore = "north-2"
 	// storeLock lets nobody delete what is written for a day.
@@ -72,7 +74,7 @@ func (f *Fleet) AddVelero(ctx context.Context) error {
 		return err
 	}
 	for _, c := range f.Lab.Centers() {
-		if err := f.addStore(ctx, c.Name); err != nil {
+		if err := f.addStore(ctx, c.Name, storeBucket); err != nil {
 			return err
 		}
 	}
@@ -88,14 +90,14 @@ func (f *Fleet) AddVelero(ctx context.Context) error {
 }
 
 // addStore gives a center an S3 server with a locked bucket.
-func (f *Fleet) addStore(ctx context.Context, center string) error {
+func (f *Fleet) addStore(ctx context.Context, center, bucket string) error {
 	if _, err := os.Stat(filepath.Join(f.config.BinDir, "versitygw")); err != nil {
 		return fmt.Errorf("%w: `make s3-server` builds it", err)
 	}
 	if err := f.startStore(ctx, center, storeSecret); err != nil {
 		return err
 	}
-	return f.makeBucket(ctx, center)
+	return f.makeBucket(ctx, center, bucket)
 }
 
 // startStore runs a center's S3 server, unless it runs.
@@ -110,11 +112,11 @@ func (f *Fleet) startStore(ctx context.Context, center, secret string) error {
 		Env: []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "ROOT_ACCESS_KEY=" + storeAccess, "ROOT_SECRET_KEY=" + secret, "AWS_EC2_METADATA_DISABLED=true"}})
 }
 
-func (f *Fleet) makeBucket(ctx context.Context, center string) error {
+func (f *Fleet) makeBucket(ctx context.Context, center, bucket string) error {
 	return f.await(ctx, time.Minute, "the store of "+center+" has a bucket with a lock", func(ctx context.Context) (string, error) {
-		status, text, err := f.askStore(ctx, center, http.MethodPut, "", "", "X-Amz-Bucket-Object-Lock-Enabled", "true")
+		status, text, err := f.askStore(ctx, center, http.MethodPut, bucket, "", "X-Amz-Bucket-Object-Lock-Enabled", "true")
 		if err == nil && (status == http.StatusOK || status == http.StatusConflict) {
-			status, text, err = f.askStore(ctx, center, http.MethodPut, "?object-lock=", storeLock)
+			status, text, err = f.askStore(ctx, center, http.MethodPut, bucket+"?object-lock=", storeLock)
 		}
 		if err == nil && status != http.StatusOK {
 			return fmt.Sprint(status, " ", text), nil
@@ -123,10 +125,10 @@ func (f *Fleet) makeBucket(ctx context.Context, center string) error {
 	})
 }
 
-// askStore sends one request to the bucket of a center, with the keys of the store's
-// administrator. header are pairs of a name and a value.
+// askStore sends one request to the store of a center, with the keys of its
+// administrator. path begins with the bucket. header are pairs of a name and a value.
 func (f *Fleet) askStore(ctx context.Context, center, method, path, body string, header ...string) (status int, answer string, _ error) {
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+net.JoinHostPort(f.address(center), storePort)+"/"+storeBucket+path, strings.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+net.JoinHostPort(f.address(center), storePort)+"/"+path, strings.NewReader(body))
 	if err != nil {
 		return 0, "", err
 	}
