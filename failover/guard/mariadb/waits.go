@@ -25,10 +25,12 @@ func (e *engine) waitFor(ctx context.Context, l *instance, standbys []string, gr
 		if err := l.SetSemisync(ctx, false); err != nil {
 			return err
 		}
-		if err := l.Exec(ctx, "DELETE FROM tripod.awaited"); err != nil {
-			return err
-		}
-		return dropStandbys(ctx, l.Client, "")
+		return l.Standbys.Do(ctx, func(ctx context.Context) error {
+			if err := l.Exec(ctx, "DELETE FROM tripod.awaited"); err != nil {
+				return err
+			}
+			return dropStandbys(ctx, l.Client, "")
+		})
 	case 1:
 		return e.waitForOne(ctx, l, standbys[0], grace)
 	}
@@ -36,8 +38,9 @@ func (e *engine) waitFor(ctx context.Context, l *instance, standbys []string, gr
 }
 
 func (e *engine) waitForOne(ctx context.Context, l *instance, standby string, grace time.Duration) error {
+	settled := !l.Standbys.Pending() // It is read first, because the pending change may end at any moment.
 	awaited, err := l.Row(ctx, "SELECT cluster FROM tripod.awaited WHERE @@rpl_semi_sync_master_enabled")
-	if err != nil || awaited["cluster"] == standby {
+	if err != nil || settled && awaited["cluster"] == standby {
 		return err
 	}
 	password, err := e.Secret("replication-password")
@@ -45,13 +48,7 @@ func (e *engine) waitForOne(ctx context.Context, l *instance, standby string, gr
 		return err
 	}
 	account := server.StandbyPrefix + standby
-	if err := dropStandbys(ctx, l.Client, account); err != nil {
-		return err
-	}
-	if err := l.Exec(ctx, "GRANT REPLICATION SLAVE, CONNECTION ADMIN ON *.* TO ? IDENTIFIED BY ?", account, password); err != nil {
-		return fmt.Errorf("cannot create the account %s: %w", account, err)
-	}
-	if err := l.Exec(ctx, "REPLACE INTO tripod.awaited VALUES (1, ?)", standby); err != nil {
+	if err := l.Standbys.Do(ctx, func(ctx context.Context) error { return replaceStandby(ctx, l.Client, standby, password) }); err != nil {
 		return err
 	}
 	waiting, cancel := context.WithTimeout(ctx, grace)
@@ -64,6 +61,18 @@ func (e *engine) waitForOne(ctx context.Context, l *instance, standby string, gr
 		return err
 	}
 	return l.SetSemisync(ctx, true)
+}
+
+// replaceStandby gives an account to only this standby, and then lists it in tripod.awaited.
+func replaceStandby(ctx context.Context, c *server.Client, standby, password string) error {
+	account := server.StandbyPrefix + standby
+	if err := dropStandbys(ctx, c, account); err != nil {
+		return err
+	}
+	if err := c.Exec(ctx, "GRANT REPLICATION SLAVE, CONNECTION ADMIN ON *.* TO ? IDENTIFIED BY ?", account, password); err != nil {
+		return fmt.Errorf("cannot create the account %s: %w", account, err)
+	}
+	return c.Exec(ctx, "REPLACE INTO tripod.awaited VALUES (1, ?)", standby)
 }
 
 // dropStandbys removes the standbys' accounts but one, and ends their sessions. A copy has those

@@ -111,6 +111,14 @@ func (e *engine) withCommitsHeld(ctx context.Context, work func() error) error {
 // A standby that stays is listed throughout, so it keeps its connection.
 func (in *instance) admitStandbys(ctx context.Context, standbys []string) error {
 	in.admitted = nil
+	err := in.Standbys.Do(ctx, func(ctx context.Context) error { return in.replaceStandbys(ctx, standbys) })
+	if err == nil {
+		in.admitted = standbys
+	}
+	return err
+}
+
+func (in *instance) replaceStandbys(ctx context.Context, standbys []string) error {
 	var accounts []string
 	for _, standby := range standbys {
 		accounts = append(accounts, standbyAccount(standby))
@@ -126,11 +134,7 @@ func (in *instance) admitStandbys(ctx context.Context, standbys []string) error 
 			return err
 		}
 	}
-	err := in.Exec(ctx, "DELETE FROM tripod.awaited WHERE id > ?", len(standbys))
-	if err == nil {
-		in.admitted = standbys
-	}
-	return err
+	return in.Exec(ctx, "DELETE FROM tripod.awaited WHERE id > ?", len(standbys))
 }
 
 func createStandby(ctx context.Context, db *server.Client, account string) error {

@@ -57,6 +57,8 @@ type Instance struct {
 
 	lifecycle *Lifecycle
 	writable  atomic.Bool
+	// Standbys runs every change of the synchronous standbys.
+	Standbys StandbyChange
 	// gate names the standbys of which clients wait for one. It is nil when clients are admitted.
 	gate     atomic.Pointer[[]string]
 	received highWaterMark
@@ -207,6 +209,7 @@ func (in *Instance) Promote(ctx context.Context, applyRelayLog, acceptWrites fun
 // StartPrimaryTasks follows the statement that has made the server writable.
 func (in *Instance) StartPrimaryTasks() {
 	l := in.lifecycle
+	in.Run(in.Standbys.run)
 	in.Run((&foreignReplicas{Instance: in}).run)
 	in.Run((&unreplicatedCommits{Instance: in}).run)
 	events := &EventKeeper{Place: l.place, DB: in.Client, Catalog: l.flavor.EventCatalog, Scheduler: l.Options.RunsEvents()}
