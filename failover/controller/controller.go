@@ -308,8 +308,8 @@ func (c *Controller) turn(ctx context.Context) (again bool, err error) {
 
 // A turn over a thousand applications takes tens of milliseconds of CPU, and in a large fleet something
 // wakes the engine constantly. So turns may use one part in turnShare of the time, and full turns a
-// smaller share. The other two constants limit the delay that this causes, but slow full turns never exceed turnShare,
-// or they would displace the brief ones. In a small fleet the pauses are below a millisecond.
+// smaller share. The other two constants limit the delay that this causes. In a small fleet the pauses are
+// below a millisecond.
 const (
 	turnShare, maxTurnDelay         = 4, 250 * time.Millisecond
 	fullTurnShare, maxFullTurnDelay = 16, time.Second
@@ -320,7 +320,7 @@ func (c *Controller) pace(brief bool, took time.Duration) {
 	started := c.uptime() - took
 	c.nextTurn = started + min(turnShare*took, maxTurnDelay)
 	if !brief {
-		c.nextFullTurn = started + min(fullTurnShare*took, max(maxFullTurnDelay, turnShare*took))
+		c.nextFullTurn = started + min(fullTurnShare*took, maxFullTurnDelay)
 	}
 }
 
