@@ -17,15 +17,15 @@ import (
 	"tripod.dev/tripod/internal/controller/kinds"
 )
 
-// judged fails the test when the engine writes what the schema of its kind refuses. In a
+// schemaValidated fails the test when the engine writes what the schema of its kind refuses. In a
 // hub nothing else would notice: the engine's statuses go below the API server's handlers
 // (docs/decisions/0019).
-type judged struct {
+type schemaValidated struct {
 	Statuses
 	t testing.TB
 }
 
-func (j judged) Update(ctx context.Context, obj client.Object) error {
+func (j schemaValidated) Update(ctx context.Context, obj client.Object) error {
 	for _, wrong := range refusals(j.t, obj) {
 		j.t.Errorf("the schema refuses a status of %T %s: %s", obj, obj.GetName(), wrong)
 	}

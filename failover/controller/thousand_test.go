@@ -41,7 +41,7 @@ func TestACenterWithManyApplicationsIsLost(t *testing.T) {
 	m := newMany(t, *applications)
 	took := m.recoverAll(t)
 	m.await(t, func() int { return m.told(t) })
-	// The goal is that of scenario S22, and applies only to its number of applications.
+	// The goal applies only to the benchmark's number of applications.
 	row := report.Row{Bench: fmt.Sprintf("failover/plan/%d-applications", *applications), Ours: m.beyondDrivers(took, 2),
 		Unit: "s beyond the drivers", Better: report.Lower, Counts: m.counts()}
 	if *applications == benchmarkApplications {
@@ -238,7 +238,7 @@ func (m *many) controller(t testing.TB) *Controller {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, statuses := t.Output(), Statuses(judged{throughClient{m.store}, t})
+	log, statuses := t.Output(), Statuses(schemaValidated{throughClient{m.store}, t})
 	if m.n >= benchmarkApplications { // Log lines would hide the result, and the schema's validation would dominate it.
 		log, statuses = io.Discard, throughClient{m.store}
 	}

@@ -91,8 +91,8 @@ func tooLargeInACenter(s *snapshot.Snapshot, apps []*v1alpha1.Application) strin
 	byCenter := map[string][]*v1alpha1.Application{}
 	for _, app := range apps {
 		if datasets := s.DatasetsOf(app); len(datasets) > 0 {
-			primary, _ := s.Fleet.Cluster(datasets[0].Status.Primary)
-			byCenter[primary.Center] = append(byCenter[primary.Center], app)
+			center := s.CenterOf(datasets[0].Status.Primary)
+			byCenter[center] = append(byCenter[center], app)
 		}
 	}
 	for _, center := range detection.SortedKeys(byCenter) {

@@ -149,10 +149,8 @@ func Listen(ctx context.Context, allowed, denied string) error {
 func retryFor(ctx context.Context, timeout time.Duration, attempt func() error) error {
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	switch err := retry.Until(limited, retryPause, attempt); {
-	case err == nil, ctx.Err() != nil:
+	if err := retry.Until(limited, retryPause, attempt); err == nil || ctx.Err() != nil {
 		return err
-	default:
-		return attempt() // The timeout has cut the last pause short.
 	}
+	return attempt() // The timeout has cut the last pause short.
 }
