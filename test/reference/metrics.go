@@ -16,13 +16,21 @@ type metric struct {
 
 func writeMetrics(p *page, code *source) error {
 	metrics := map[string]metric{}
+	named, byPackage := map[token.Pos]bool{}, map[string]map[string]function{}
 	for _, file := range code.files {
-		finder := metricFinder{code: code, file: file, functions: functionsOf(file.File), metrics: metrics, named: map[token.Pos]bool{}}
-		finder.search(file.File, nil)
-		for position, named := range finder.named {
-			if !named {
-				return fmt.Errorf("%s: cannot determine the metric's name: use constants, or a helper in the same file", code.positions.Position(position))
-			}
+		if byPackage[file.directory] == nil {
+			byPackage[file.directory] = map[string]function{}
+		}
+		maps.Copy(byPackage[file.directory], functionsOf(file.File))
+	}
+	for _, file := range code.files {
+		functions := maps.Clone(byPackage[file.directory])
+		maps.Copy(functions, functionsOf(file.File)) // Local functions of different files can have the same name.
+		metricFinder{code: code, file: file, functions: functions, metrics: metrics, named: named}.search(file.File, nil)
+	}
+	for position, found := range named {
+		if !found {
+			return fmt.Errorf("%s: cannot determine the metric's name: use constants, or a helper in the same package", code.positions.Position(position))
 		}
 	}
 	p.text("This page lists Tripod's own Prometheus metrics. The agent exports those that start with `tripod_agent_`, and hub members export the others.")
@@ -35,7 +43,7 @@ func writeMetrics(p *page, code *source) error {
 	return nil
 }
 
-// metricFinder finds the calls of Prometheus constructors in one file. It follows calls of helpers in the same file.
+// metricFinder finds the calls of Prometheus constructors in one file. It follows calls of helpers in the same package.
 type metricFinder struct {
 	code      *source
 	file      sourceFile

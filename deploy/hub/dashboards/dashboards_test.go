@@ -35,18 +35,22 @@ func TestTheCommittedDashboardsAreCurrent(t *testing.T) {
 	}
 }
 
+func queriesOf(b board) (queries []string) {
+	for _, n := range b.numbers {
+		queries = append(queries, n.query)
+	}
+	for _, p := range b.panels {
+		queries = append(queries, p.query)
+	}
+	return queries
+}
+
 // Scenario S69 asks a Prometheus that has scraped a hub.
 func TestPrometheusReadsEveryQuery(t *testing.T) {
 	var rules []map[string]string
-	add := func(query string) {
-		rules = append(rules, map[string]string{"record": "query", "expr": strings.ReplaceAll(query, "$__rate_interval", "1m")})
-	}
 	for _, b := range boards {
-		for _, n := range b.numbers {
-			add(n.query)
-		}
-		for _, p := range b.panels {
-			add(p.query)
+		for _, query := range queriesOf(b) {
+			rules = append(rules, map[string]string{"record": "query", "expr": strings.ReplaceAll(query, "$__rate_interval", "1m")})
 		}
 	}
 	text, err := yaml.Marshal(map[string]any{"groups": []any{map[string]any{"name": "dashboards", "rules": rules}}})
@@ -55,6 +59,29 @@ func TestPrometheusReadsEveryQuery(t *testing.T) {
 		t.Fatal("write the queries:", err)
 	}
 	promtool(t, "check", "rules", "--lint=none", path)
+}
+
+// The reference is generated from the source, so this finds a query that can never match.
+func TestQueriesSelectOnlyMetricsAndLabelsOfTheReference(t *testing.T) {
+	labelsOf := map[string]string{}
+	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\| \\w+ \\|(.*?)\\|").FindAllStringSubmatch(read(t, "../../../docs/reference/metrics.md"), -1) {
+		labelsOf[row[1]] = row[2]
+	}
+	queries := read(t, "../alerts.yaml")
+	for _, b := range boards {
+		queries += strings.Join(queriesOf(b), "\n") + "\n"
+	}
+	for _, selector := range regexp.MustCompile(`\b(tripod_\w+?)(?:_bucket)?\b({[^}]*})?`).FindAllStringSubmatch(queries, -1) {
+		labels, exists := labelsOf[selector[1]]
+		if !exists {
+			t.Errorf("%s is not in docs/reference/metrics.md", selector[1])
+		}
+		for _, label := range regexp.MustCompile(`(\w+)(?:=|!=|=~|!~)"`).FindAllStringSubmatch(selector[2], -1) {
+			if !strings.Contains(labels, "`"+label[1]+"`") {
+				t.Errorf("%s has no label %s", selector[1], label[1])
+			}
+		}
+	}
 }
 
 func TestEveryAlertFiresWhenItShouldAndIsInTheManual(t *testing.T) {

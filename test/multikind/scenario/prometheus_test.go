@@ -130,7 +130,7 @@ func (w *watcher) checkDashboards() {
 			query := panel.Targets[0]
 			found := w.ever(query.Expr)
 			if len(found) == 0 {
-				if !w.mayBeAbsent(query.Expr) {
+				if !absentSeries.MatchString(query.Expr) {
 					w.t.Errorf("%s, %q has no data: %s", filepath.Base(path), panel.Title, query.Expr)
 				}
 				continue
@@ -164,7 +164,7 @@ func (w *watcher) checkRules() {
 				w.t.Errorf("%s is %s: %s", rule.Name, rule.Health, rule.LastError)
 			}
 			for _, selected := range selector.FindAllString(rule.Query, -1) {
-				if len(w.ever(selected)) == 0 && !w.mayBeAbsent(selected) {
+				if len(w.ever(selected)) == 0 && !absentSeries.MatchString(selected) {
 					w.t.Errorf("%s reads %s, which the hub has never told", rule.Name, selected)
 				}
 			}
@@ -173,18 +173,9 @@ func (w *watcher) checkRules() {
 }
 
 // absentSeries matches the series of the features and states that S69 does not always exercise.
-var absentSeries = regexp.MustCompile(`tripod_(keyspace_|cell_|slot_move|service_route_state|run_break_glass|backup_retained)` +
+// TestQueriesSelectOnlyMetricsAndLabelsOfTheReference checks their names and labels.
+var absentSeries = regexp.MustCompile(`tripod_(keyspace_|cell_|slot_move|run_break_glass|backup_retained|archive_|restore_check|approvals_bypassed)` +
+	`|tripod_service_(route_state|proxy_ready_pods|shedding|traffic_ratio)|tripod_application_last_(move_serving|drill_application_result)` +
 	`|tripod_dataset_(fault|stand_in|commits_alone|replica_difference|verification)` +
-	`|tripod_(cluster_capacity_|placement_image|autoscaler_|fleet_quota|isolations|inspection_)` +
-	`|"(Maintenance|DrillOnSchedule|WALArchiving|Unavailable|Degraded\|Unknown)"`)
-
-// mayBeAbsent accepts a query for such series if all its metrics are in the reference, which is generated from the source.
-func (w *watcher) mayBeAbsent(query string) bool {
-	reference := readText(w.t, "../../../docs/reference/metrics.md")
-	for _, metric := range regexp.MustCompile(`tripod_\w+`).FindAllString(query, -1) {
-		if !strings.Contains(reference, "`"+strings.TrimSuffix(metric, "_bucket")+"`") {
-			return false
-		}
-	}
-	return absentSeries.MatchString(query)
-}
+	`|tripod_(cluster_capacity_|placement_image|placement_release|release_order|cronjob_|autoscaler_|fleet_quota|isolations|inspection_)` +
+	`|"(Maintenance|Evacuate|Maintenance\|Evacuate|DrillOnSchedule|WALArchiving|Unavailable|Degraded\|Unknown|Reduced|Stalled|SharedConfigInSync)"`)
