@@ -40,9 +40,6 @@ func (p *plan) steps() *procedure.Steps {
 	s.Note("Point clients at Service %s-primary, with target_session_attrs=read-write. Service %[1]s-rw does not follow a switchover.", p.Set.Name)
 	s.Note("The replica clusters have no backup settings. Give each one its own WAL archive.")
 	s.Note("Keep spec.smartShutdownTimeout short in every Cluster, because the operator restarts PostgreSQL after a promotion.")
-	if len(p.Addresses) < len(p.members()) {
-		s.Note("Without --address CLUSTER=IP, a cluster's database is reachable only through one of its nodes.")
-	}
 	return s
 }
 

@@ -155,15 +155,19 @@ func (t *plan) address(ctx context.Context, cluster string) string {
 				continue
 			}
 			if len(nodes.Items) > 1 {
-				t.note("The replica in cluster %s is reachable only through node %s. "+
-					"Set an address that survives the loss of that node with --address %[1]s=IP.",
-					cluster, node.Name)
+				t.miss("%v", SeveralNodesError(cluster, node.Name, a.Address))
 			}
 			return a.Address
 		}
 	}
 	t.miss("no address was found at which other clusters can reach the node ports of cluster %s. Pass --address %[1]s=IP", cluster)
 	return ""
+}
+
+// SeveralNodesError refuses to make a replica's address depend on a node on which the replica may not run.
+func SeveralNodesError(cluster, node, address string) error {
+	return fmt.Errorf("cluster %s has several nodes, and its replica would be unreachable after the loss of node %s. Pass --address %[1]s=IP with "+
+		"the address of a load balancer or a virtual IP, or accept the risk with --address %[1]s=%[3]s", cluster, node, address)
 }
 
 // guardImage lies beside the agent's.

@@ -60,6 +60,7 @@ func TestReplicasThatWouldAdmitNewClientsAreRefused(t *testing.T) {
 		"that with networks":            {cardsCase{inA: onlyInside, request: limited}, "", true},
 		"that with every host":          {cardsCase{inA: onlyInside, request: everyone}, "NetworkPolicy guarded", false},
 		"that with several nodes":       {cardsCase{inA: onlyInside, inB: documents(node("first", "v1"), node("second", "v1")), request: limited}, "--address b=", true},
+		"several nodes and a firewall":  {cardsCase{inB: documents(node("first", "v1"), node("second", "v1")), request: firewalled}, "several nodes", false},
 		"a standby without the policy":  {cardsCase{inA: onlyInside, inB: otherPod, request: Request{NodePortFirewalled: true, AllowAllPods: true}}, "guarded", false},
 		"an address rule":               {cardsCase{rules: rule, request: Request{Proxy: proxyNone}}, "10.1.0.0/16", false},
 		"that with an open port":        {cardsCase{rules: rule, request: Request{Proxy: proxyNone, AllowFrom: everyone.AllowFrom}}, "", true},
