@@ -200,6 +200,57 @@ func TestAnIntactOldPrimaryResumesWhenTheFailoverCouldOnlyLoseWrites(t *testing.
 	}
 }
 
+func TestAnIntactOldPrimaryResumesWhenTheTargetCannotBePromoted(t *testing.T) {
+	for name, tc := range map[string]struct {
+		outcome Outcome
+		// beforeFence and atFence change what the target reports.
+		beforeFence, atFence func(*Observed)
+		resumes              bool
+	}{
+		"the promotion fails":                 {Failed, func(*Observed) {}, func(*Observed) {}, true},
+		"the promotion is refused":            {Refused, func(*Observed) {}, func(*Observed) {}, true},
+		"the target has begun its promotion":  {Failed, func(o *Observed) { o.HeldEpoch = 2 }, func(*Observed) {}, false},
+		"the target opens before its fence":   {Failed, func(*Observed) {}, func(o *Observed) { o.HeldEpoch = 2 }, false},
+		"the target's volume has been erased": {Failed, func(*Observed) {}, func(o *Observed) { o.Copy = v1alpha1.CopyEmpty }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := quorumWorld(t, new(true))
+			w.s.Traits = map[string]traits.Set{w.db().Spec.Driver: likePostgreSQL}
+			usual := w.answer
+			w.answer = func(c Command) (Result, bool) {
+				if c.Cluster == "north-2" && c.Verb == VerbPromote {
+					return Result{Outcome: tc.outcome, Message: "planted"}, true
+				}
+				return usual(c)
+			}
+			w.lose("north-1")
+			w.beats(10, "north-1")
+			w.alter("north-2", tc.beforeFence)
+			w.alter("north-1", func(o *Observed) {
+				*o = Observed{Role: v1alpha1.RoleNone, State: v1alpha1.StateStopped, Epoch: 2, HeldEpoch: 1, Guarded: v1alpha1.Guarded}
+			})
+			for range 200 {
+				if w.beats(1); slices.ContainsFunc(w.sent, func(c Command) bool { return c.Cluster == "north-2" && c.Verb == VerbFence }) {
+					w.alter("north-2", func(o *Observed) {
+						o.Role, o.State, o.Epoch = v1alpha1.RoleNone, v1alpha1.StateFenced, 3
+						tc.atFence(o)
+					})
+				}
+			}
+			st, run := w.db().Status, w.run().Status
+			promoted := slices.ContainsFunc(w.sent, func(c Command) bool { return c.Verb == VerbPromote && c.Epoch == 3 })
+			if resumed := st.Primary == "north-1" && st.Epoch == 3 && st.Phase == v1alpha1.DatasetSteady; resumed != tc.resumes || promoted != tc.resumes {
+				t.Errorf("the primary is %s at epoch %d in phase %s, and the last run is %s (%s)", st.Primary, st.Epoch, st.Phase, run.Phase, run.Message)
+			}
+			for _, r := range w.s.Runs {
+				if _, possible := r.Status.PossibleLoss(); tc.resumes && possible {
+					t.Errorf("run %s reports a possible data loss: %+v", r.Name, r.Status.Loss)
+				}
+			}
+		})
+	}
+}
+
 func TestAStandbyWhoseAPIServerIsDownTakesOverIfItsGuardEndsThePledges(t *testing.T) {
 	for _, guardPledges := range []bool{true, false} {
 		w := quorumWorld(t, new(true))

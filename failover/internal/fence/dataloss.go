@@ -8,6 +8,7 @@ import (
 	"tripod.dev/tripod/failover/internal/approvals"
 	"tripod.dev/tripod/failover/internal/backups"
 	"tripod.dev/tripod/failover/internal/planning"
+	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/failover/internal/targets"
@@ -117,7 +118,7 @@ func dataLossOf(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision 
 	case isStated:
 	case st.Loss == nil && snapshot.InSyncSet(d, target) && d.Status.UnsettledAfter == 0 && !c.TraitsOf(d).FromBackup:
 		return dataLoss{}
-	case snapshot.Compared(d):
+	case snapshot.Compared(d), NeverOpened(c, d):
 		return dataLoss{found: &v1alpha1.LossEstimate{}}
 	}
 	if st.Loss == nil { // the journal was reconstructed from the dataset, so no accepted data loss is known
@@ -202,6 +203,17 @@ func recordDataLoss(j *runstate.Journal, d *v1alpha1.Dataset, t dataLoss) {
 		snapshot.FindStep(st, snapshot.StepLoss, d.Name).Message = t.grown.Message
 		st.Loss = covering(*t.grown, st.Loss)
 	}
+}
+
+// NeverOpened is true if the role returns to the primary of two epochs ago, and the replica that was granted the epoch in
+// between is fenced and has not held it. The returning primary then has every acknowledged write.
+func NeverOpened(c *runstate.Case, d *v1alpha1.Dataset) bool {
+	st := d.Status
+	between, _ := snapshot.FreshObservation(c.Snapshot, d, st.PreviousPrimary)
+	returning, fresh := snapshot.FreshObservation(c.Snapshot, d, st.Primary)
+	return st.Phase == v1alpha1.DatasetFencing && st.UnsettledAfter > 0 && c.TraitsOf(d).StreamsLog &&
+		between.Epoch == st.Epoch && between.State == v1alpha1.StateFenced && replicas.HasNotHeld(c.Snapshot, d, st.PreviousPrimary, st.Epoch-1) &&
+		fresh && returning.HeldEpoch > 0 && returning.HeldEpoch == st.Epoch-2 && replicas.WhyIncomplete(c.Snapshot, d, st.Primary) == ""
 }
 
 // finalLossAfterUnresolved bounds the same data loss once the last designated primary, cluster, is proven

@@ -18,7 +18,9 @@ type paused struct{ *runstate.Step }
 func (x paused) advance() {
 	why := whyPauseEnds(x.Case)
 	if why == "" {
-		x.resumeOnSource()
+		if x.Committed.Run.Status.Reason != snapshot.ReasonRefused || !abandonTarget(x.Step) {
+			x.resumeOnSource()
+		}
 		return
 	}
 	if x.Committed.Run.Status.Reason == snapshot.ReasonBreaker && !x.Detection.Automatic() {
@@ -64,6 +66,9 @@ func whyPauseEnds(c *runstate.Case) string {
 	case snapshot.ReasonLossGrown:
 		if fence.StorageResynchronized(c) {
 			return "the target's storage is synchronized again"
+		}
+		if len(c.Committed.Datasets) == 1 && fence.NeverOpened(c, c.Committed.Datasets[0]) {
+			return "the fenced replica has never accepted a write, so no data is lost"
 		}
 		if slices.ContainsFunc(c.Committed.Datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Run == c.Committed.Run.Name && comparable(c, d) }) {
 			return "all synchronous standbys are available again, so the run can find the standby that has the latest writes"

@@ -100,6 +100,9 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 			c.SyncSet = append(c.SyncSet, rd.PreviousPrimary)
 		}
 	}
+	if x.StepError(snapshot.StepPromote, d.Name) != "" && abandonTarget(x.Step) {
+		return
+	}
 	x.Send(snapshot.StepPromote, c)
 	x.attachCompared(d)
 	result, done := x.Result(snapshot.StepPromote, d.Name)

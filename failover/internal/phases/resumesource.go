@@ -1,6 +1,8 @@
 package phases
 
 import (
+	"time"
+
 	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/runstate"
@@ -32,6 +34,29 @@ func (x paused) resumeOnSource() {
 	replicas.AdvanceEpoch(next, rd.PreviousPrimary)
 	x.PermitPromotion(d, rd.Target, v1alpha1.FenceNotGranted)
 	next.Status.StandbyRequired = d.Status.StandbyRequired
+}
+
+// failedPromotionTimeout is how long a promotion is retried before an intact old primary is preferred.
+const failedPromotionTimeout = 10 * time.Second
+
+// abandonTarget gives the role back to an intact old primary if an automatic failover's target has not begun its promotion.
+// The target was granted its epoch, so the continuation run fences it, and then needs fence.NeverOpened or an approval.
+func abandonTarget(x *runstate.Step) bool {
+	st := x.Committed.Run.Status
+	if !x.IsAutomatic() || len(st.Datasets) != 1 {
+		return false
+	}
+	rd := &st.Datasets[0]
+	d, step := x.Committed.Dataset(rd.Name), snapshot.FindStep(&st, snapshot.StepPromote, rd.Name)
+	if d == nil || d.Status.Run != x.Committed.Run.Name || d.Status.Epoch != rd.Epoch || !snapshot.PromotionUnresolved(d) ||
+		step == nil || x.Now.Sub(step.StartedAt.Time) < failedPromotionTimeout ||
+		!sourceIsIntact(x.Case, d, rd) || !replicas.HasNotHeld(x.Snapshot, d, rd.Target, rd.Epoch) {
+		return false
+	}
+	next := x.Next.Dataset(d.Name)
+	replicas.AdvanceEpoch(next, rd.PreviousPrimary)
+	next.Status.Phase, next.Status.FenceProof = v1alpha1.DatasetFencing, v1alpha1.FenceNone
+	return true
 }
 
 // sourceIsIntact is true for an old primary that has not failed, and whose cluster is connected with the same volume.

@@ -163,3 +163,10 @@ func AckDoubt(d *v1alpha1.Dataset) string {
 	}
 	return c.Message
 }
+
+// HasNotHeld is true if a replica's volume shows that it has not been the primary of an epoch. A guard records the epoch
+// there before the database accepts a write. An emptied volume proves nothing.
+func HasNotHeld(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string, epoch int64) bool {
+	o, fresh := snapshot.FreshObservation(s, d, cluster)
+	return fresh && o.Guarded == v1alpha1.Guarded && !o.GuardSilent && o.Role != v1alpha1.RolePrimary && o.HeldEpoch < epoch && WhyIncomplete(s, d, cluster) == ""
+}
