@@ -62,13 +62,18 @@ func postgresqlDBADialect(d *dba) dbaDialect {
 	return dialect
 }
 
-// postgresqlCommand runs a binary of the primary's version as the user postgres.
-func (d *dba) postgresqlCommand(ctx context.Context, binary string, args ...string) *exec.Cmd {
+// postgresqlBinary returns the path of a binary of the version that the guards run.
+func postgresqlBinary(name string) string {
 	path, err := exec.LookPath("postgres")
 	if installed, _ := filepath.Glob("/usr/lib/postgresql/*/bin/postgres"); err != nil && len(installed) > 0 {
 		path = installed[0]
 	}
-	command := exec.CommandContext(ctx, filepath.Join(filepath.Dir(path), binary), args...)
+	return filepath.Join(filepath.Dir(path), name)
+}
+
+// postgresqlCommand runs such a binary as the user postgres.
+func (d *dba) postgresqlCommand(ctx context.Context, binary string, args ...string) *exec.Cmd {
+	command := exec.CommandContext(ctx, postgresqlBinary(binary), args...)
 	if account, err := user.Lookup("postgres"); err == nil { // the guards have needed this account already
 		uid, _ := strconv.Atoi(account.Uid)
 		gid, _ := strconv.Atoi(account.Gid)

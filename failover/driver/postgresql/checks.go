@@ -3,6 +3,7 @@ package postgresql
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -55,6 +56,16 @@ func commitModuleCheck(o *driver.Observation) []driver.Check {
 			o.Answers.Reason + "). Use PostgreSQL 15 to 18 with a tripod-guard image that has the module, and restart the database"
 	}
 	return []driver.Check{c}
+}
+
+// foreignStandbyCheck exists only while it fails.
+func foreignStandbyCheck(standbys []standby) []driver.Check {
+	i := slices.IndexFunc(standbys, standby.isForeign)
+	if i < 0 {
+		return nil
+	}
+	return []driver.Check{{Name: traits.DataSafetyCheck, Advisory: true, Problem: fmt.Sprintf("a replication client of role %q uses the application_name %q, "+
+		"so it can confirm commits that the standby in that cluster lacks. Give that client another application_name", standbys[i].foreignUser, standbys[i].name)}}
 }
 
 // roomCheck covers the data volume, and in low the file systems of pg_wal and of the tablespaces.

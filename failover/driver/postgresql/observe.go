@@ -184,6 +184,8 @@ func (s *session) observePrimary(ctx context.Context, status *agentv1.GuardStatu
 		return err
 	}
 	s.observeSends(o, standbys)
+	o.Checks = foreignStandbyCheck(standbys)
+	standbys = slices.DeleteFunc(standbys, standby.isForeign)
 	for _, standby := range standbys {
 		if standby.streaming && !strings.HasPrefix(standby.name, wal.CopyPrefix) {
 			o.Streaming = append(o.Streaming, standby.name)
@@ -217,8 +219,10 @@ type standby struct {
 	name      string
 	streaming bool
 	replays   bool
-	sent      wal.LSN
-	flushed   wal.LSN
+	// foreignUser is the role of a receiver that is not Tripod's, but whose name makes PostgreSQL accept its confirmations.
+	foreignUser string
+	sent        wal.LSN
+	flushed     wal.LSN
 }
 
 // holds is true when the standby surely has this primary's log up to marker, a
@@ -228,9 +232,12 @@ type standby struct {
 // timeline ended. Nothing past that end is ever sent on the older one.
 func (s standby) holds(marker wal.LSN) bool { return s.sent >= marker && s.flushed >= marker }
 
+func (s standby) isForeign() bool { return s.foreignUser != "" }
+
 func (s *session) standbys(ctx context.Context) ([]standby, error) {
 	rows, err := s.conn.Query(ctx,
-		`SELECT application_name, state = 'streaming', replay_lsn IS NOT NULL, coalesce(sent_lsn, '0/0')::text, coalesce(flush_lsn, '0/0')::text
+		`SELECT application_name, state = 'streaming', replay_lsn IS NOT NULL, coalesce(sent_lsn, '0/0')::text, coalesce(flush_lsn, '0/0')::text,
+			CASE WHEN sync_priority > 0 AND usename <> '`+replicationUser+`' THEN usename::text ELSE '' END
 		FROM pg_stat_replication WHERE application_name <> 'pg_basebackup' AND state <> 'backup' AND usename IS DISTINCT FROM 'tripod_move' ORDER BY 1`,
 		s.pollingMode())
 	if err != nil {
@@ -239,7 +246,7 @@ func (s *session) standbys(ctx context.Context) ([]standby, error) {
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (standby, error) {
 		var one standby
 		var sent, flushed string
-		if err := row.Scan(&one.name, &one.streaming, &one.replays, &sent, &flushed); err != nil {
+		if err := row.Scan(&one.name, &one.streaming, &one.replays, &sent, &flushed, &one.foreignUser); err != nil {
 			return one, err
 		}
 		var err, err2 error

@@ -73,7 +73,7 @@ func (fs *findings) explain(set driver.Dataset, status *agentv1.GuardStatus, o *
 				o.Message = "the database cannot start, because the volume holds no data of this dataset yet"
 			}
 		}
-		o.Checks = slices.Concat(guardChecks(set, status, r.size, r.inspection.LowVolumes), withUnarchivedWAL(r.checks, r.inspection.UnarchivedWAL),
+		o.Checks = slices.Concat(o.Checks, guardChecks(set, status, r.size, r.inspection.LowVolumes), withUnarchivedWAL(r.checks, r.inspection.UnarchivedWAL),
 			r.inspection.collationChecks(set), commitModuleCheck(o), guardclient.Checks(status))
 	})
 	if o.Message == "" {

@@ -195,7 +195,7 @@ DECLARE reached pg_lsn := pg_current_wal_flush_lsn();
 BEGIN
   FOR look IN 1..%d LOOP
     PERFORM pg_stat_clear_snapshot();
-    IF %d <= (SELECT count(DISTINCT application_name) FROM pg_stat_replication WHERE state = 'streaming'
+    IF %d <= (SELECT count(DISTINCT application_name) FROM pg_stat_replication WHERE state = 'streaming' AND usename = '`+ReplicationUser+`'
              AND sent_lsn >= reached AND flush_lsn >= reached AND application_name IN (%s)) THEN
       PERFORM set_config('guard.confirmed', 'yes', false);
       RETURN;
