@@ -214,7 +214,7 @@ func TestMySQLImportResumesAfterThePrimaryChanges(t *testing.T) {
 	must(t, r.start())
 
 	t.Log("a replica is cloned from the primary that has the channel")
-	must(t, errors.Join(os.RemoveAll(f.volume("north-2")), os.Mkdir(f.volume("north-2"), 0o755)))
+	f.eraseVolume("north-2")
 	f.comeBack("north-2")
 	f.waitState("north-2", "Streaming")
 	f.awaits("north-2")

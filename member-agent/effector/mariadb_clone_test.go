@@ -2,7 +2,6 @@ package effector_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -205,7 +204,7 @@ func TestMariaDBClonesItsStandbyAfterARecoveryThatLoggedASchemaChange(t *testing
 	beyondCI(t)
 	f := formedMariaDBs(t)
 	f.crashInsideASchemaChange()
-	must(t, errors.Join(os.RemoveAll(f.volume("north-2")), os.Mkdir(f.volume("north-2"), 0o755)))
+	f.eraseVolume("north-2")
 	f.comeBack("north-1")
 	f.waitState("north-1", "Running")
 	f.awaitValue("north-1", awaitingAck, "1")

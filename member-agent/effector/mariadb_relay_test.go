@@ -319,7 +319,7 @@ func TestMariaDBClonesItsStandbyFromARestartedPrimaryWithAMemoryTable(t *testing
 	f := formedMariaDBs(t)
 	must(t, f.client("north-1").All(t.Context(), "CREATE TABLE ledger.cache (id int PRIMARY KEY) ENGINE = MEMORY", "INSERT INTO ledger.cache VALUES (1)"))
 	f.powerOff("north-2")
-	must(t, errors.Join(os.RemoveAll(f.volume("north-2")), os.Mkdir(f.volume("north-2"), 0o755)))
+	f.eraseVolume("north-2")
 	f.powerOff("north-1")
 	f.comeBack("north-1")
 	f.waitState("north-1", "Running")

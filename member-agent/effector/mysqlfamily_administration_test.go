@@ -89,7 +89,9 @@ func testForeignReplica(t *testing.T, driver string) {
 	t.Log("a semi-synchronous one is locked out, on every server")
 	must(t, own.All(ctx, "STOP REPLICA", acknowledge+"ON", "START REPLICA"))
 	f.awaitCheck("north-1", "ForeignReplicas", "reports@")
-	f.until("north-1", "the zero-loss claim is withdrawn", func(o *agentv1.DatasetObservation) bool { return o.GetAnswers().GetEarly() > 0 })
+	f.until("north-1", "the zero-loss claim is withdrawn", func(o *agentv1.DatasetObservation) bool {
+		return o.GetAnswers().GetEarly() > 0 && !o.GetAnswers().GetEnforced()
+	})
 	f.awaitValue("north-2", "SELECT repl_slave_priv FROM mysql.user WHERE user = 'reports'", "N")
 	must(t, own.All(ctx, "STOP REPLICA", acknowledge+"OFF"))
 	must(t, root.Exec(ctx, "GRANT REPLICATION SLAVE ON *.* TO reports"))
@@ -292,8 +294,7 @@ func (f *mariadbs) replaceVolume(name string) {
 func (f *mariadbs) emptyVolume(name string) {
 	f.t.Helper()
 	f.cutPower(name)
-	must(f.t, os.RemoveAll(f.volume(name)))
-	must(f.t, os.Mkdir(f.volume(name), 0o755))
+	f.eraseVolume(name)
 }
 
 func TestMariaDBRepairsAHarmlessErrantTransaction(t *testing.T) {

@@ -190,8 +190,7 @@ func (f *mariadbs) changesOverAndFailsOver() {
 	f.powerOff("north-1")
 	f.failOver("north-2")
 	f.transfers("north-2", 10)
-	must(f.t, os.RemoveAll(f.volume("north-1")))
-	must(f.t, os.Mkdir(f.volume("north-1"), 0o755))
+	f.eraseVolume("north-1")
 	f.centers["north-1"].uid = arbitraryUID
 	f.comeBack("north-1")
 	f.waitState("north-1", "Streaming")

@@ -232,6 +232,13 @@ func newFleet(t *testing.T, names ...string) *fleet {
 	return f
 }
 
+// eraseVolume empties the volume of a center that is powered off.
+func (f *fleet) eraseVolume(name string) {
+	f.t.Helper()
+	must(f.t, os.RemoveAll(f.volume(name)))
+	must(f.t, os.Mkdir(f.volume(name), 0o755))
+}
+
 func (f *fleet) build(name string) *center {
 	f.t.Helper()
 	c := &center{name: name, uid: *allNonRoot, dir: filepath.Join(f.dir, name), address: freeport.Addresses(f.t, 1)[0]}

@@ -57,8 +57,7 @@ func testWALRestoresMatchTheJournal(t *testing.T, failovers, restores int) {
 		a.insert(primary, 3)
 		cloned := round%4 == 1
 		if cloned {
-			must(t, os.RemoveAll(a.volume(standby)))
-			must(t, os.Mkdir(a.volume(standby), 0o755))
+			a.eraseVolume(standby)
 		}
 		a.comeBack(standby)
 		a.waitState(standby, "Streaming")

@@ -2,7 +2,6 @@ package effector_test
 
 import (
 	"maps"
-	"os"
 	"slices"
 	"syscall"
 	"time"
@@ -118,8 +117,7 @@ func (r *workloadRig) startClone(name string) {
 }
 
 func (r *workloadRig) replaceWithEmptyVolume(name string) {
-	must(r.t, os.RemoveAll(r.volume(name)))
-	must(r.t, os.Mkdir(r.volume(name), 0o755))
+	r.eraseVolume(name)
 	r.comeBack(name)
 }
 

@@ -81,7 +81,8 @@ func answers(s *agentv1.GuardStatus) *driver.Answers {
 	if c.GetEpoch() == 0 || c.GetEpoch() != s.GetHeldEpoch() {
 		return nil
 	}
-	a := &driver.Answers{Enforced: c.GetEnforced(), Early: c.GetCancelledWaits(), Reason: c.GetReason()}
+	// An administrator or a foreign replica can bypass a wait that no client can end.
+	a := &driver.Answers{Enforced: c.GetEnforced() && c.GetCancelledWaits() == 0, Early: c.GetCancelledWaits(), Reason: c.GetReason()}
 	if at := c.GetLastCancelledUnix(); at > 0 {
 		a.Last = time.Unix(at, 0)
 	}
