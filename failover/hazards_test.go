@@ -9,6 +9,7 @@ import (
 
 	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 // wantHazard requires that Protected is False for a reason, or True if the reason is empty.
@@ -37,6 +38,35 @@ func TestAFailedSafetyCheckWithdrawsProtectedUntilItPasses(t *testing.T) {
 			w.reportCheck(cluster, CopyCheck{Name: traits.DataSafetyCheck})
 			w.wantHazard("")
 		}
+	}
+}
+
+func TestProtectedIsFalseWhileASynchronousStandbyCannotBePromoted(t *testing.T) {
+	for _, check := range []string{traits.MissingTransactionsCheck, traits.CrashRecoveryCheck} {
+		w := newWorld(t).steady()
+		w.reportCheck("south-1", CopyCheck{Name: check, Problem: "planted"})
+		w.wantHazard("")
+		w.reportCheck("north-2", CopyCheck{Name: check, Problem: "planted"})
+		w.wantHazard("SafetyCheckFailed")
+		w.reportCheck("north-2", CopyCheck{Name: check})
+		w.wantHazard("")
+	}
+	w := newWorld(t).steady()
+	w.db().Status.Verification = &v1alpha1.VerificationStatus{
+		Replicas: []v1alpha1.ReplicaVerification{{Cluster: "north-2", Result: v1alpha1.VerificationDifferent}}}
+	w.beats(1)
+	w.wantHazard("SafetyCheckFailed")
+}
+
+func TestProtectedIsFalseWhileACellHasMisplacedRows(t *testing.T) {
+	w := newWorld(t).steady()
+	app := w.s.Applications[0]
+	k := &v1alpha1.KeySpace{ObjectMeta: metav1.ObjectMeta{Namespace: app.Namespace, Name: "accounts"}}
+	for cell, reason := range map[string]string{"another": "", app.Name: "SafetyCheckFailed"} {
+		k.Status.Findings = []v1alpha1.SchemaFinding{{Cell: cell, Rule: string(cellcommand.RuleMisplacedRows)}}
+		w.s.KeySpaces = []*v1alpha1.KeySpace{k.DeepCopy()}
+		w.beats(1)
+		w.wantHazard(reason)
 	}
 }
 
@@ -79,6 +109,10 @@ func TestProtectedIsFalseUntilAnAttestedPrimaryIsFenced(t *testing.T) {
 	if st := w.db().Status; st.Primary != "north-2" || st.FenceProof != v1alpha1.FenceAttested {
 		t.Fatalf("the dataset is %+v, and the run is %+v", st, w.run().Status)
 	}
+	w.wantHazard("FormerPrimaryNotFenced")
+	st := &w.db().Status // A later move replaces the record of the attestation.
+	st.PreviousPrimary, st.FenceProof = "south-1", v1alpha1.FenceAcknowledged
+	w.goOn("north-1")
 	w.wantHazard("FormerPrimaryNotFenced")
 	w.alter("north-1", func(o *Observed) { o.Age = 0 }) // The cluster returns with its primary running.
 	w.beats(1)

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/failover/driver/traits"
+	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -146,6 +147,25 @@ func TestAProtectedPrimaryNeverCommitsAloneAgain(t *testing.T) {
 		if got := w.without(false, "north-1", "south-1"); got != "north-2 south-1" {
 			t.Errorf("after the stand-in has failed, the sync set is %s", got)
 		}
+	}
+}
+
+func TestTheNextMoveRecordsEveryPeriodWithoutAStandby(t *testing.T) {
+	w := databaseWorld(t, likePostgreSQL)
+	for range 2 {
+		w.without(false, "north-2", "south-1")
+		w.approveWaiver()
+		w.without(false, "north-2", "south-1")
+		w.without(false)
+	}
+	note := replicas.DescribeCommitsAlone(w.db(), w.s.Now)
+	if alone := w.db().Status.CommitsAlone; alone.Ongoing() || alone.EarlierSeconds == 0 || note == "" {
+		t.Fatalf("after two periods, the status is %+v", alone)
+	}
+	w.plan("north-2", 10)
+	w.at(v1alpha1.DatasetSteady, 2)
+	if !slices.ContainsFunc(w.notes, func(n Note) bool { return n.Text == note }) {
+		t.Errorf("the evidence lacks %q", note)
 	}
 }
 

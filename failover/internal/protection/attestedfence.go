@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"k8s.io/apimachinery/pkg/api/meta"
-
 	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/snapshot"
@@ -19,24 +17,13 @@ const (
 	fenceRefreshInterval = time.Minute
 )
 
-// attestedCluster returns the previous primary while only an attestation says that its pods have stopped, or "". Its nodes would
+// attestedCluster returns a former primary while only an attestation says that its pods have stopped, or "". Its nodes would
 // restart those pods on the shared volumes when the power returns.
 func (p synchronousStorage) attestedCluster() string {
-	st := &p.next.Status
-	cluster := st.PreviousPrimary
-	if st.Phase != v1alpha1.DatasetSteady || st.FenceProof != v1alpha1.FenceAttested || cluster == st.Primary || p.next.StoragePeer(cluster) == "" ||
-		p.Results[snapshot.CommandID(p.next, stepStop, cluster)].Outcome == snapshot.Done {
-		return ""
-	}
-	ms := snapshot.MemberStatus(p.next, cluster)
-	if ms == nil || ms.Epoch != st.Epoch {
-		return cluster
-	}
-	// An agent enters the epoch before its nodes have unmounted the volumes. The committed condition distinguishes that
-	// from a cluster that has finished its stop and was lost later.
-	protected := meta.FindStatusCondition(p.committed.Status.Conditions, v1alpha1.ConditionProtected)
-	if protected != nil && protected.Reason == reasonStorageFenceMissing && ms.State != v1alpha1.StateFenced && !ms.State.Runs() {
-		return cluster
+	for _, ms := range p.next.Status.Members {
+		if p.next.Status.Phase == v1alpha1.DatasetSteady && ms.FenceAttested && p.next.StoragePeer(ms.Cluster) != "" {
+			return ms.Cluster
+		}
 	}
 	return ""
 }

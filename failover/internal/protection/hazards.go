@@ -1,13 +1,16 @@
 package protection
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip" //nolint:depguard // This package only parses and compares addresses.
 	"slices"
 
 	"tripod.dev/tripod/failover/driver/traits"
+	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cells/slots/cellcommand"
 )
 
 const (
@@ -34,7 +37,7 @@ func (p hazards) first() (reason, message string) {
 			"writing after a failover. Add that address to its spec.cidrs. If the nodes reach the storage from other addresses, annotate it with "+
 			"tripod.dev/storage-network=separate", p.next.StoragePeer(cluster), address, cluster)
 	}
-	if message := p.failedCheck(); message != "" {
+	if message := cmp.Or(p.unusableStandby(), p.misplacedRows(), p.failedCheck()); message != "" {
 		return snapshot.ReasonSafetyCheckFailed, message
 	}
 	return "", ""
@@ -54,16 +57,57 @@ func (p hazards) secondPrimary() string {
 	return ""
 }
 
-// unfencedFormerPrimary returns the previous primary while only an attestation says that it has stopped, or "". A guard
+// trackAttestations remembers each former primary that only an attestation says has stopped, through later role changes.
+func (p hazards) trackAttestations() {
+	st := &p.next.Status
+	for i := range st.Members {
+		switch ms := &st.Members[i]; {
+		case ms.Cluster == st.Primary, ms.Epoch >= st.Epoch && (ms.State == v1alpha1.StateFenced || ms.State.Runs()),
+			p.Results[snapshot.CommandID(p.next, stepStop, ms.Cluster)].Outcome == snapshot.Done:
+			ms.FenceAttested = false
+		case st.FenceProof == v1alpha1.FenceAttested && ms.Cluster == st.PreviousPrimary && ms.Epoch < st.Epoch:
+			ms.FenceAttested = true
+		}
+	}
+}
+
+// unfencedFormerPrimary returns a former primary that only an attestation says has stopped, or "". A guard
 // starts no primary without a lease, and synchronousStorage covers fenced storage.
 func (p hazards) unfencedFormerPrimary() string {
-	st := &p.next.Status
-	ms := snapshot.MemberStatus(p.next, st.PreviousPrimary)
-	if st.FenceProof != v1alpha1.FenceAttested || ms == nil || ms.Cluster == st.Primary || ms.Epoch >= st.Epoch || ms.Guarded == v1alpha1.Guarded ||
-		p.next.StoragePeer(ms.Cluster) != "" {
-		return ""
+	for _, ms := range p.next.Status.Members {
+		if ms.FenceAttested && ms.Epoch < p.next.Status.Epoch && ms.Guarded != v1alpha1.Guarded && p.next.StoragePeer(ms.Cluster) == "" {
+			return ms.Cluster
+		}
 	}
-	return ms.Cluster
+	return ""
+}
+
+// unusableStandby describes a standby that confirms commits but that no failover would promote, or is empty.
+func (p hazards) unusableStandby() string {
+	for _, cluster := range p.next.Status.Synchronous() {
+		if cluster == p.next.Status.Primary {
+			continue
+		}
+		if why, allowed := replicas.WhyContentsDiffer(p.next, cluster); why != "" && !allowed {
+			return why
+		}
+		if why := replicas.WhyGuardRefuses(p.Snapshot, p.next, cluster); why != "" {
+			return why
+		}
+	}
+	return ""
+}
+
+// misplacedRows describes a cell's rows of slots that another cell owns, or is empty. Both cells may have accepted writes for them.
+func (p hazards) misplacedRows() string {
+	for _, k := range p.KeySpaces {
+		for _, f := range k.Status.Findings {
+			if p.app != nil && k.Namespace == p.app.Namespace && f.Cell == p.app.Name && f.Rule == string(cellcommand.RuleMisplacedRows) {
+				return fmt.Sprintf("%s. See tripodctl cells %s", f.Message, snapshot.Key(k))
+			}
+		}
+	}
+	return ""
 }
 
 // unfenceableNode returns a node address of the primary's cluster that its storage peer's fence would not block. The address is "" if there is none.

@@ -79,7 +79,11 @@ func (p *reconciler) trackCommitsAlone() {
 			st.CommitsAlone.Until = new(metav1.NewTime(p.Now))
 		}
 	case expected && len(st.SyncTarget) == 0 && (st.Epoch > 1 || st.StandbyWaiver.InEffect()):
+		last := st.CommitsAlone
 		st.CommitsAlone = &v1alpha1.CommitsAlone{Epoch: st.Epoch, Since: metav1.NewTime(p.Now)}
+		if last != nil && last.Epoch == st.Epoch {
+			st.CommitsAlone.EarlierSeconds = last.EarlierSeconds + snapshot.CeilSeconds(last.Until.Sub(last.Since.Time))
+		}
 	}
 }
 

@@ -36,6 +36,9 @@ func DescribeCommitsAlone(d *v1alpha1.Dataset, now time.Time) string {
 	if !alone.Ongoing() {
 		until, end = alone.Until.Time, "then a standby had caught up"
 	}
+	if alone.EarlierSeconds > 0 {
+		end += fmt.Sprintf(". Earlier in this epoch it did so for %v", time.Duration(alone.EarlierSeconds)*time.Second)
+	}
 	return fmt.Sprintf("the primary committed without a standby for %v from %s, and %s",
 		until.Sub(alone.Since.Time).Round(time.Second), alone.Since.UTC().Format(time.RFC3339), end)
 }

@@ -199,8 +199,9 @@ spec:
                     type: string
                 type: object
               verification:
-                description: Verification schedules and throttles the comparison of
-                  table contents between the primary and its replicas.
+                description: |-
+                  Verification schedules and throttles the comparison of table contents between the primary and its replicas.
+                  A new Dataset without this field is verified at 03:00 UTC every Sunday. Set it to {} for no schedule.
                 properties:
                   dutyPercent:
                     description: |-
@@ -339,6 +340,11 @@ spec:
                   CommitsAlone is the latest period in which a ZeroLoss primary waited for no standby, because of a waiver or
                   because a failover found none.
                 properties:
+                  earlierSeconds:
+                    description: EarlierSeconds is the total length of the earlier
+                      periods in the same epoch.
+                    format: int64
+                    type: integer
                   epoch:
                     description: Epoch is the epoch in which the period began.
                     format: int64
@@ -631,6 +637,11 @@ spec:
                         agent knows.
                       maxLength: 63
                       type: string
+                    fenceAttested:
+                      description: |-
+                        FenceAttested is true for a former primary that only an attestation says has stopped. It is cleared when the
+                        replica reports that it is fenced or replicating.
+                      type: boolean
                     guarded:
                       description: 'Guarded says whether tripod-guard supervises every
                         process that can write: Guarded, Unguarded or Unknown.'

@@ -111,6 +111,7 @@ type DatasetSpec struct {
 	// Stateless declares that the replicas are a singleton service without data, so a failover loses nothing. It is immutable.
 	Stateless bool `json:"stateless,omitempty"`
 	// Verification schedules and throttles the comparison of table contents between the primary and its replicas.
+	// A new Dataset without this field is verified at 03:00 UTC every Sunday. Set it to {} for no schedule.
 	Verification *VerificationPolicy `json:"verification,omitempty"`
 	// TLS configures the replicas' server certificates. A new Dataset verifies them without this field. Set it to make
 	// a Dataset from an earlier release verify them.
@@ -400,6 +401,9 @@ type DatasetMemberStatus struct {
 	// lost. It is cleared once the cluster has stayed connected for the Application's holdSeconds. Until then the
 	// replica is not a target of automatic failovers or of failbacks.
 	HeldSince *metav1.MicroTime `json:"heldSince,omitempty"`
+	// FenceAttested is true for a former primary that only an attestation says has stopped. It is cleared when the
+	// replica reports that it is fenced or replicating.
+	FenceAttested bool `json:"fenceAttested,omitempty"`
 	// LagHistory samples LagSeconds over the last day.
 	LagHistory *LagHistory `json:"lagHistory,omitempty"`
 	// Certificate describes the replica's server certificate. Agents and guards of earlier releases do not report it.

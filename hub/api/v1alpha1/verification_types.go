@@ -21,6 +21,9 @@ const (
 	ConditionReplicasEqual = "ReplicasEqual"
 )
 
+// DefaultVerificationSchedule is 03:00 UTC every Sunday.
+const DefaultVerificationSchedule = "0 3 * * 0"
+
 // VerificationPolicy configures the comparison of table contents between the primary and its replicas.
 type VerificationPolicy struct {
 	// Schedule is a five-field cron expression, or @hourly, @daily, @weekly or @monthly. Times are in UTC. Without a

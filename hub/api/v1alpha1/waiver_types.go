@@ -43,6 +43,8 @@ type CommitsAlone struct {
 	Since metav1.Time `json:"since"`
 	// Until is when a standby had received all of those writes.
 	Until *metav1.Time `json:"until,omitempty"`
+	// EarlierSeconds is the total length of the earlier periods in the same epoch.
+	EarlierSeconds int64 `json:"earlierSeconds,omitempty"`
 }
 
 // Ongoing is false for a period that is nil or has ended.

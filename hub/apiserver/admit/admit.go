@@ -69,6 +69,7 @@ func Install(o *genericoptions.AdmissionOptions, c Config) {
 		add(admissionRights, newRightsCheck()),
 		add("TripodAccess", strangersOnly{c.Rules}),
 		add("TripodDataset", newDatasetCheck(c.Drivers, c.CheckDataset)),
+		add("TripodVerification", newVerificationDefaults()),
 		add("TripodService", newServiceCheck(c.Services)),
 		add("TripodStandby", newStandbyDefaults()),
 		add("TripodPlan", newPlanCheck()),

@@ -20,7 +20,8 @@ var minVersion = version.MustParseGeneric("3.5.13")
 
 // errKeyVersions applies to every replica, because etcd's API cannot set the version or the create revision of a key.
 var errKeyVersions = errors.New("etcd cannot mirror key versions or the order of lock waiters. After a promotion, a transaction that compares an old " +
-	"version can overwrite a newer value. Make clients compare mod_revision, and acquire their locks again")
+	"version can overwrite a newer value. Make clients compare mod_revision, and acquire their locks again. " +
+	"A lease that also has keys outside the prefix is not revoked, so its holder does not notice a switchover")
 
 // serverStatus does not wait for a connection, so its error names the cause, such as an untrusted certificate.
 func serverStatus(ctx context.Context, client *clientv3.Client) (*pb.StatusResponse, error) {

@@ -29,13 +29,10 @@ func (r Request) named(name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: r.Set.Namespace, Name: name}
 }
 
-// verificationSchedule compares the replicas with the primary at 03:00 UTC every Sunday.
-const verificationSchedule = "0 3 * * 0"
-
 // datasetSpec requires two replicas for every write if a failover leaves that many.
 func (r Request) datasetSpec(driver string, members []v1alpha1.DatasetMember) v1alpha1.DatasetSpec {
 	spec := v1alpha1.DatasetSpec{Driver: driver, Protection: r.Protection, Members: members,
-		Verification: &v1alpha1.VerificationPolicy{Schedule: verificationSchedule}}
+		Verification: &v1alpha1.VerificationPolicy{Schedule: v1alpha1.DefaultVerificationSchedule}}
 	if r.Protection == v1alpha1.ZeroLoss && len(members) > 2 {
 		spec.MinimumReplicas = 2
 	}
