@@ -194,6 +194,9 @@ func TestMySQLPlannedOperations(t *testing.T) {
 	must(t, client.All(t.Context(), "CREATE TABLE ledger.runs (event varchar(9), server bigint)",
 		"CREATE EVENT ledger.active ON SCHEDULE EVERY 1 SECOND DO INSERT INTO ledger.runs VALUES ('on', @@GLOBAL.server_id)",
 		"CREATE EVENT ledger.retired ON SCHEDULE EVERY 1 SECOND DISABLE DO INSERT INTO ledger.runs VALUES ('off', @@GLOBAL.server_id)"))
+	must(t, client.Exec(t.Context(), "CREATE EVENT ledger.unknown ON SCHEDULE EVERY 1 DAY DISABLE ON SLAVE DO DO 1"))
+	f.awaitValue("north-1", "SELECT count(*) FROM tripod.events", "3")
+	must(t, client.Exec(t.Context(), "DROP EVENT ledger.unknown"))
 	t.Log("a rollout validates parameters and restarts the standby")
 	f.setParameters(map[string]string{"collation_server": "utf8mb4_nope", "max_connections": "50"})
 	f.awaitCheck("north-2", "Settings", "Unknown collation")

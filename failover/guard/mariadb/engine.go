@@ -63,6 +63,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 		defer func() { err = d.RememberCrash(ctx, e.Place, err) }()
 	}
 	l := e.Begin(d.Daemon, exited)
+	defer l.Run(l.EndBlockingSessions)() // Commits may be waiting for this start.
 	if err := e.reconcileXA(ctx, l.Client); err != nil {
 		return fmt.Errorf("cannot recover the XA transactions after a crash: %w", err)
 	}

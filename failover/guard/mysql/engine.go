@@ -79,6 +79,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 		mysqlfamily.KeepUp(ctx, time.Second, "record gtid_purged", func() error { return e.recordPurgedGTIDs(ctx, in.Client) })
 	})
 	e.current.Store(in)
+	defer in.Run(in.EndBlockingSessions)() // Commits may be waiting for this start.
 	if err = (replica{in.Client}).drain(ctx, own.all); errors.Is(err, errApplierStopped) {
 		return e.RememberApplyFailure(err)
 	}
@@ -166,7 +167,7 @@ func (e *engine) Configure(ctx context.Context, s *agentv1.DatabaseSettings) err
 	}
 	defer in.Run(in.interruptConnecting)()
 	// Only a failover detaches a replica, and another standby may have to fetch what this one applies.
-	in.Follow(func(ctx context.Context) { in.UnblockApplier(ctx) })
+	in.Follow(func(ctx context.Context) { in.EndBlockingSessions(ctx) })
 	defer e.Replay.Preempt()()
 	return errors.Join(replica{in.Client}.stopReceiver(ctx), e.newRelayLog().Flush())
 }

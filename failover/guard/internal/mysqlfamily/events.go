@@ -35,8 +35,10 @@ const (
 	eventsToRestore = `SELECT e.db, e.name, e.definer, r.status FROM %s e JOIN tripod.events r ON ` + sameEvent + `
 		WHERE UNIX_TIMESTAMP(e.modified) <= r.modified AND e.status <> 'DISABLED'
 		AND r.status IN ('ENABLED', 'DISABLED') AND BINARY r.status <> BINARY e.status`
-	eventsToRecord = `SELECT e.db, e.name, e.status, UNIX_TIMESTAMP(e.modified) AS modified FROM %s e LEFT JOIN tripod.events r ON ` + sameEvent + `
-		WHERE r.name IS NULL OR BINARY r.status <> BINARY e.status OR UNIX_TIMESTAMP(e.modified) > r.modified`
+	// REPLICA_SIDE_DISABLED, as MySQL 8.4 calls that status, is longer than the column.
+	eventsToRecord = `SELECT e.db, e.name, LEFT(e.status, 20) AS status, UNIX_TIMESTAMP(e.modified) AS modified
+		FROM %s e LEFT JOIN tripod.events r ON ` + sameEvent + `
+		WHERE r.name IS NULL OR BINARY r.status <> BINARY LEFT(e.status, 20) OR UNIX_TIMESTAMP(e.modified) > r.modified`
 	droppedEvents = `SELECT r.db, r.name FROM tripod.events r WHERE NOT EXISTS (SELECT 1 FROM %s e WHERE ` + sameEvent + `)`
 )
 

@@ -62,10 +62,10 @@ func (in *Instance) EndClientSessionsAfter(grace time.Duration) (stop func()) {
 	})
 }
 
-// UnblockApplier ends the sessions of clients whenever the applier waits for a metadata lock, until ctx ends.
-func (in *Instance) UnblockApplier(ctx context.Context) {
-	in.endClientSessions(ctx, clientSessions+
-		" AND EXISTS (SELECT 1 FROM information_schema.PROCESSLIST WHERE user = 'system user' AND state LIKE 'Waiting for % lock')")
+// EndBlockingSessions ends the sessions of clients whenever the applier or the guard waits for a lock, until ctx ends.
+func (in *Instance) EndBlockingSessions(ctx context.Context) {
+	in.endClientSessions(ctx, clientSessions+` AND EXISTS (SELECT 1 FROM information_schema.PROCESSLIST WHERE state LIKE 'Waiting for % lock'
+		AND (user = 'system user' OR IS_USED_LOCK(concat('`+server.GuardSessionLock+`', id)) IS NOT NULL))`)
 }
 
 // endClientSessions ends a session when it sees it for the second time, because a new session of the guard has no lock yet.
@@ -78,7 +78,7 @@ func (in *Instance) endClientSessions(ctx context.Context, query string) {
 		for _, session := range sessions {
 			id := session.Int("id")
 			if seen[id] = true; before[id] {
-				slog.Info("ending a client session, because it may block a role change", "session", id, "user", session["name"], "host", session["host"])
+				slog.Info("ending a client session, because it may block a start or a role change", "session", id, "user", session["name"], "host", session["host"])
 				err = errors.Join(err, kill(ctx, in.Client, "CONNECTION", id))
 			}
 		}
