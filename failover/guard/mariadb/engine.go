@@ -38,11 +38,14 @@ func newEngine(p *place) *engine {
 
 // Start runs the copy as mode and returns when it accepts connections.
 func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv1.DatabaseSettings, exited func(error)) (err error) {
+	primary := mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY
 	upgrade, err := e.needsUpgrade(ctx)
+	if err == nil && !primary {
+		err = e.unblockRelayLog(ctx)
+	}
 	if err := errors.Join(err, e.checkTrusted()); err != nil {
 		return err
 	}
-	primary := mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY
 	own, err := e.checkLastStop(ctx, !primary && s.GetPrimaryAddress() == "")
 	if err != nil {
 		return err
@@ -150,12 +153,16 @@ func (e *engine) startPrimary(ctx context.Context, l *instance, standbys []strin
 // Promote applies all that the replica has received, and then makes it writable.
 func (e *engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	l := e.Current()
-	return l.Promote(ctx, func() error { return errors.Join(detach(ctx, l.Client), e.checkTrusted(), e.checkPromotable()) }, func() error {
+	err := l.Promote(ctx, func() error { return errors.Join(detach(ctx, l.Client), e.checkTrusted(), e.checkPromotable()) }, func() error {
 		if err := e.waitFor(ctx, l, s.GetWaitFor(), 0); err != nil {
 			return err
 		}
 		return e.acceptWrites(ctx, l)
 	})
+	if errors.Is(err, errApplierStopped) { // The guard would kill the server, and only a clean one can be repaired at its next start.
+		err = errors.Join(err, e.Stop(ctx))
+	}
+	return err
 }
 
 // acceptWrites makes the copy writable, and starts the work that only a primary has.

@@ -2,9 +2,7 @@ package mariadb
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
@@ -68,13 +66,12 @@ func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found
 	files, found.Bytes, err = c.after(ctx, fork, &errant)
 	found.Commits, found.Bytes = own.history.Count()-fork.Count(), found.Bytes+unapplied
 	errant.Describe(found)
-	// The repair deletes the binlog, which the recovery from a crash needs.
-	found.Harmless = found.Harmless && theirs.Contains(fork) && !own.unclean && !mysqlfamily.Exists(c.Data(crashedFile))
+	found.Harmless = found.Harmless && theirs.Contains(fork) && !c.needsBinlog(own)
 	return found, files, err
 }
 
 // after lists the binary logs from the fork on, and counts the bytes of its transactions there.
-func (c copies) after(ctx context.Context, fork gtid.History, errant *mysqlfamily.Errant) (files []string, bytes int64, err error) {
+func (p *place) after(ctx context.Context, fork gtid.History, errant *mysqlfamily.Errant) (files []string, bytes int64, err error) {
 	log := binlog.Log{Whole: func(id gtid.ID, events []byte) error {
 		if !fork.Holds(id) {
 			bytes += int64(len(events))
@@ -82,7 +79,7 @@ func (c copies) after(ctx context.Context, fork gtid.History, errant *mysqlfamil
 		}
 		return nil
 	}}
-	all, err := c.Series(binaryLogs)
+	all, err := p.Series(binaryLogs)
 	for _, file := range slices.Backward(all) {
 		files = append(files, file)
 		if err = log.Read(ctx, file); err != nil || log.Begun && fork.Contains(log.Before) {
@@ -99,7 +96,8 @@ func (c copies) after(ctx context.Context, fork gtid.History, errant *mysqlfamil
 func (c copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch int64) (torn bool, err error) {
 	found, files, err := c.measure(ctx, source)
 	if err == nil && found.GetHarmless() {
-		return c.forgetErrantTransactions(ctx, source)
+		theirs, _ := gtid.Parse(string(source.GetFacts())) // measure has parsed it
+		return c.forgetErrantTransactions(ctx, theirs)
 	}
 	for _, file := range files {
 		if err == nil {
@@ -117,28 +115,4 @@ func (c copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch i
 		err = fmt.Errorf("%d transactions after GTID %s were already committed on the replica", left.GetCommits(), left.GetForkPosition())
 	}
 	return false, err
-}
-
-// forgetErrantTransactions replaces the binlog by an empty one that begins at the fork. The relay log stays.
-func (c copies) forgetErrantTransactions(ctx context.Context, source *agentv1.SourceFacts) (torn bool, err error) {
-	theirs, parseErr := gtid.Parse(string(source.GetFacts()))
-	own, readErr := c.readLog(ctx)
-	_, versionErr := c.needsUpgrade(ctx)
-	args, err := c.arguments(c.Data(), own.history.MainDomain(), nil)
-	if err := errors.Join(parseErr, readErr, versionErr, err); err != nil {
-		return false, err
-	}
-	fork := own.history.Common(theirs)
-	err = c.apart(ctx, args, func(d *daemon) error {
-		torn = true
-		return d.All(ctx, "RESET MASTER", fmt.Sprintf("SET GLOBAL gtid_binlog_state = '%s'", fork), "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos")
-	})
-	if err != nil {
-		return torn, err
-	}
-	// The applier has stopped at the errant GTID. A file that names GTIDs has another cause.
-	if recovered, _ := nofollow.ReadFile(c.Data(untrusted)); len(recovered) > 0 {
-		return false, nil
-	}
-	return false, errors.Join(os.RemoveAll(c.Data(untrusted)), os.RemoveAll(c.Data(mysqlfamily.ApplyFailureFile)))
 }

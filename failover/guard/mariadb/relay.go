@@ -36,6 +36,8 @@ type relayLog struct {
 	history gtid.History
 	// defect says why the relay log cannot be applied, or is nil.
 	defect error
+	// conflict is the first transaction whose sequence number a local transaction has taken, or zero.
+	conflict gtid.ID
 }
 
 // readUnapplied shows each transaction of the relay log that continues applied, in order.
@@ -44,16 +46,16 @@ func (p *place) readUnapplied(ctx context.Context, applied gtid.History, show fu
 	if mysqlfamily.Exists(p.Data(salvaged)) {
 		files = slices.Insert(files, 0, p.Data(salvaged))
 	}
-	found, forked := relayLog{history: applied}, false
+	found := relayLog{history: applied}
 	var log binlog.Log
 	log.Whole = func(id gtid.ID, events []byte) error {
 		end := found.history.In(id.Domain).End()
 		switch {
-		case forked || found.history.Holds(id):
+		case found.conflict != gtid.ID{} || found.history.Holds(id):
 			return nil
 		case id.Sequence <= end.Sequence:
 			// The history keeps its own end, so that a measurement finds the divergence.
-			found.defect, forked = fmt.Errorf("the replica has diverged and has a local transaction in place of the primary's GTID %s", id), true
+			found.defect, found.conflict = fmt.Errorf("the replica has diverged and has a local transaction in place of the primary's GTID %s", id), id
 			return nil
 		case id.Sequence > end.Sequence+1 && found.defect == nil:
 			found.defect = fmt.Errorf("the relay log is damaged and lacks the transactions between GTID %s and GTID %s", end, id)

@@ -1,0 +1,72 @@
+package mariadb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+
+	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/nofollow"
+	"tripod.dev/tripod/internal/mysql/gtid"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// A statement such as FLUSH STATUS on a replica takes the sequence number of the primary's next transaction,
+// at which the applier then stops. The replica may still have acknowledged that transaction and later ones.
+
+// needsBinlog is true until the recovery from a crash is complete. A repair would delete the binlog.
+func (p *place) needsBinlog(own ownLog) bool {
+	return own.unclean || mysqlfamily.Exists(p.Data(crashedFile))
+}
+
+// unblockRelayLog removes the harmless errant transactions that keep a stopped replica from applying its relay log.
+// It needs no primary, because a failover depends on that relay log.
+func (p *place) unblockRelayLog(ctx context.Context) error {
+	own, err := p.readLog(ctx)
+	if err != nil || p.needsBinlog(own) {
+		return err
+	}
+	relay, err := p.readUnapplied(ctx, own.history, func(_, _ []byte) error { return nil })
+	if err != nil || relay.conflict == (gtid.ID{}) {
+		return err
+	}
+	// Each start has a server ID of its own, so no entry of the history covers both local and replicated transactions.
+	fork := slices.DeleteFunc(slices.Clone(own.history), func(id gtid.ID) bool {
+		return id.Domain == relay.conflict.Domain && id.Sequence >= relay.conflict.Sequence
+	})
+	var errant mysqlfamily.Errant
+	_, _, err = p.after(ctx, fork, &errant)
+	found := &agentv1.Divergence{Commits: own.history.Count() - fork.Count()}
+	if errant.Describe(found); err != nil || !found.GetHarmless() || fork.In(relay.conflict.Domain).End().Sequence+1 != relay.conflict.Sequence {
+		return err
+	}
+	slog.Info("removing errant transactions that changed no data, so that the relay log can be applied", "statements", found.GetStatements())
+	_, err = p.forgetErrantTransactions(ctx, fork)
+	return err
+}
+
+// forgetErrantTransactions replaces the binlog by an empty one that begins at the fork from theirs. The relay log stays.
+func (p *place) forgetErrantTransactions(ctx context.Context, theirs gtid.History) (torn bool, err error) {
+	own, readErr := p.readLog(ctx)
+	_, versionErr := p.needsUpgrade(ctx)
+	args, err := p.arguments(p.Data(), own.history.MainDomain(), nil)
+	if err := errors.Join(readErr, versionErr, err); err != nil {
+		return false, err
+	}
+	fork := own.history.Common(theirs)
+	err = p.apart(ctx, args, func(d *daemon) error {
+		torn = true
+		return d.All(ctx, "RESET MASTER", fmt.Sprintf("SET GLOBAL gtid_binlog_state = '%s'", fork), "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos")
+	})
+	if err != nil {
+		return torn, err
+	}
+	// The applier has stopped at the errant GTID. A file that names GTIDs has another cause.
+	if recovered, _ := nofollow.ReadFile(p.Data(untrusted)); len(recovered) > 0 {
+		return false, nil
+	}
+	return false, errors.Join(os.RemoveAll(p.Data(untrusted)), os.RemoveAll(p.Data(mysqlfamily.ApplyFailureFile)))
+}
