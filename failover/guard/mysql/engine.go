@@ -90,6 +90,9 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 		return err
 	}
 	if mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY {
+		if len(s.GetWaitFor()) > 0 { // An administrator's account statement would wait for the standby, and block that standby's login.
+			in.awaitStandbyLogin(ctx, standbyGrace)
+		}
 		return in.StartPrimary(ctx, acknowledgers(s), func() error { return e.acceptWrites(ctx, in, s) })
 	}
 	e.keepPasswords(in, true)
@@ -139,6 +142,7 @@ func (e *engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error
 // acceptWrites sets the standby before clients can write, and starts the tasks of a primary.
 func (e *engine) acceptWrites(ctx context.Context, in *instance, s *agentv1.DatabaseSettings) error {
 	in.primary = true
+	in.Run(func(ctx context.Context) { e.resolveDeadlocks(ctx, in.Child) })
 	// Administrators can write as soon as the guard can, so commits wait from that moment.
 	if err := in.All(ctx, fmt.Sprint("SET GLOBAL rpl_semi_sync_source_enabled = ", len(s.GetWaitFor()) > 0), "SET GLOBAL super_read_only = OFF"); err != nil {
 		return err
@@ -146,7 +150,6 @@ func (e *engine) acceptWrites(ctx context.Context, in *instance, s *agentv1.Data
 	if err := e.waitFor(ctx, in, s, 0); err != nil {
 		return err
 	}
-	in.Run(func(ctx context.Context) { e.resolveDeadlocks(ctx, in.Child) })
 	in.Run(func(ctx context.Context) { e.acknowledgeSkipped(ctx, in.Client) })
 	if err := in.Exec(ctx, "SET GLOBAL read_only = OFF"); err != nil || e.Apart {
 		return err

@@ -74,16 +74,21 @@ func (e *engine) waitForAny(ctx context.Context, in *instance, standbys []string
 	if err := in.admitStandbys(ctx, standbys); err != nil {
 		return err
 	}
-	waiting, cancel := context.WithTimeout(ctx, grace)
-	defer cancel()
-	_ = retry.Poll(waiting, statePoll, func() (bool, error) { // commits also wait for a standby that connects later
-		row, err := in.Row(ctx, "SELECT 1 FROM performance_schema.processlist WHERE LOCATE(?, user) = 1 AND command LIKE 'Binlog Dump%'", server.StandbyPrefix)
-		return row != nil, err
-	})
+	in.awaitStandbyLogin(ctx, grace)
 	if err := e.Early.Resume(ctx, in.Client); err != nil {
 		return err
 	}
 	return in.SetSemisync(ctx, true)
+}
+
+// awaitStandbyLogin returns after the grace period at the latest. Commits also wait for a standby that connects later.
+func (in *instance) awaitStandbyLogin(ctx context.Context, grace time.Duration) {
+	waiting, cancel := context.WithTimeout(ctx, grace)
+	defer cancel()
+	_ = retry.Poll(waiting, statePoll, func() (bool, error) {
+		row, err := in.Row(ctx, "SELECT 1 FROM performance_schema.processlist WHERE LOCATE(?, user) = 1 AND command LIKE 'Binlog Dump%'", server.StandbyPrefix)
+		return row != nil, err
+	})
 }
 
 // withCommitsHeld runs work while each commit stops between its binlog write and its InnoDB commit,
@@ -194,9 +199,9 @@ func (p place) resolveDeadlocks(ctx context.Context, primary *process.Process) {
 	var stuckAt string
 	var since time.Time
 	mysqlfamily.KeepUp(ctx, mysqlfamily.PollInterval, "detect commits that block their standby", func() error {
-		stuck, err := db.Row(ctx, `SELECT cluster, @@GLOBAL.gtid_executed AS executed FROM tripod.awaited
+		stuck, err := db.Row(ctx, `SELECT (SELECT min(cluster) FROM tripod.awaited) AS cluster, @@GLOBAL.gtid_executed AS executed
 			WHERE `+commitWaits+`
-			AND (IS_USED_LOCK(concat(?, md5(CONVERT(cluster USING utf8mb4))))
+			AND (EXISTS (SELECT 1 FROM tripod.awaited WHERE IS_USED_LOCK(concat(?, md5(CONVERT(cluster USING utf8mb4)))))
 				OR `+ackReceiverBusy+`
 				OR EXISTS (SELECT 1 FROM performance_schema.processlist WHERE state = 'Waiting for acl cache lock'))`, mysqlfamily.CloningLock)
 		if stuck == nil || stuck["executed"] != stuckAt {

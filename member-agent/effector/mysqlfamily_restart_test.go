@@ -1,11 +1,14 @@
 package effector_test
 
 import (
+	"context"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"tripod.dev/tripod/internal/mysql/server"
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -26,11 +29,38 @@ func testLockedStart(t *testing.T, driver string) {
 		must(t, client.Exec(ctx, "INSERT INTO ledger.backlog SELECT id + (SELECT max(id) FROM ledger.backlog) FROM ledger.backlog"))
 	}
 
-	crashed := f.process("north-2", driver+"d")
-	must(t, syscall.Kill(crashed, syscall.SIGKILL))
-	wait(t, time.Minute, "the server has exited", func() bool { return f.process("north-2", driver+"d") != crashed })
+	f.crashServer("north-2")
 	lock()
 	f.awaitValue("north-2", "SELECT count(*) FROM ledger.backlog", "131072")
 	f.until("north-2", "it replicates again", func(o *agentv1.DatasetObservation) bool { return o.GetState() == "Streaming" })
 	f.transfers("north-1", 1)
+}
+
+// An account statement that waits for the standby blocks every login, also that of the standby.
+func TestMySQLRestartsAPrimaryWhileAnAdministratorCreatesAccounts(t *testing.T) {
+	f := newAdministeredPair(t, "mysql")
+	ctx, stop := context.WithCancel(t.Context())
+	var administrator sync.WaitGroup
+	defer func() { stop(); administrator.Wait() }()
+	root := f.root("north-1")
+	administrator.Go(func() {
+		_ = retry.Poll(ctx, 5*time.Millisecond, func() (bool, error) {
+			_ = root.Exec(ctx, "CREATE USER IF NOT EXISTS reports") // It fails while the server restarts.
+			return false, nil
+		})
+	})
+	f.crashServer("north-1")
+	client := f.client("north-1")
+	wait(t, time.Minute, "a client commits", func() bool {
+		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+		defer cancel()
+		return f.transfer(ctx, client, "") == nil
+	})
+}
+
+// crashServer returns when the database's process has exited. The guard then restarts it.
+func (f *mariadbs) crashServer(name string) {
+	crashed := f.process(name, f.driver+"d")
+	must(f.t, syscall.Kill(crashed, syscall.SIGKILL))
+	wait(f.t, time.Minute, "the server has exited", func() bool { return f.process(name, f.driver+"d") != crashed })
 }
