@@ -2,6 +2,8 @@ package effector_test
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"sync"
 	"syscall"
 	"testing"
@@ -50,9 +52,14 @@ func TestMySQLRestartsAPrimaryWhileAnAdministratorCreatesAccounts(t *testing.T) 
 		})
 	})
 	f.crashServer("north-1")
-	client := f.client("north-1")
-	wait(t, time.Minute, "a client commits", func() bool {
-		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	f.awaitCommit("north-1")
+}
+
+func (f *mariadbs) awaitCommit(name string) {
+	f.t.Helper()
+	client := f.client(name)
+	wait(f.t, time.Minute, "a client commits", func() bool {
+		ctx, cancel := context.WithTimeout(f.t.Context(), 5*time.Second)
 		defer cancel()
 		return f.transfer(ctx, client, "") == nil
 	})
@@ -63,4 +70,24 @@ func (f *mariadbs) crashServer(name string) {
 	crashed := f.process(name, f.driver+"d")
 	must(f.t, syscall.Kill(crashed, syscall.SIGKILL))
 	wait(f.t, time.Minute, "the server has exited", func() bool { return f.process(name, f.driver+"d") != crashed })
+}
+
+func TestMariaDBReplicasReadPastAnEventThatACrashHasTorn(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t, "south-1")
+	f.powerOff("south-1")
+	f.transfers("north-1", 2)
+	f.cutPower("north-1")
+	binlogs, _ := filepath.Glob(f.volume("north-1", "data", "binlog.0?????"))
+	content, err := os.ReadFile(binlogs[len(binlogs)-1])
+	must(t, err)
+	const magic, partOfFirstEvent = 4, 40
+	must(t, os.WriteFile(binlogs[len(binlogs)-1], append(content, content[magic:magic+partOfFirstEvent]...), 0))
+	f.comeBack("north-1")
+	f.comeBack("south-1")
+	f.awaitCommit("north-1")
+	f.agree("north-1", "south-1")
+	if clones := f.clones("south-1"); clones != 1 {
+		t.Errorf("south-1 was cloned %d times, want only its first clone", clones)
+	}
 }

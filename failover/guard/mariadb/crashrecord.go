@@ -75,6 +75,11 @@ func (p *place) checkLastStop(ctx context.Context, promoting bool) (own ownLog, 
 	if own, err = p.readLog(ctx); err != nil || !own.unclean {
 		return own, err
 	}
+	if own.tornFile != "" { // MariaDB's recovery ignores a torn event, but sends error 1236 to every replica that reads up to it.
+		if err := nofollow.Truncate(own.tornFile, own.tornAt); err != nil {
+			return own, err
+		}
+	}
 	marker, err := p.readCrashMarker() // an earlier crash may not have been checked yet
 	if err == nil && marker.XABinlog == "" {
 		marker.XABinlog, err = p.firstSuspectBinlog()

@@ -21,6 +21,9 @@ type ownLog struct {
 	unclean bool
 	// lastDDL has, for each domain, the last DDL statement that may have been running when the server stopped.
 	lastDDL gtid.History
+	// tornFile ends inside the event at the offset tornAt. It is empty unless a crash has interrupted a write.
+	tornFile string
+	tornAt   int64
 }
 
 // readLog reads the last file that has a beginning.
@@ -43,6 +46,9 @@ func (p *place) readLog(ctx context.Context) (own ownLog, err error) {
 			return own, err
 		}
 		own.history, own.unclean = log.Before.Union(written.With(last)), own.unclean || log.InUse
+		if log.InUse && log.Begun && log.TornAt > 0 {
+			own.tornFile, own.tornAt = file, log.TornAt
+		}
 		if own.lastDDL = log.DDL.Position(); last == (gtid.ID{}) {
 			own.lastDDL = own.history.Position() // a statement rotates the binlog before it commits
 		}

@@ -47,6 +47,8 @@ type Log struct {
 	Begun bool
 	// InUse is true when the last file was not closed in order.
 	InUse bool
+	// TornAt is the offset of an event inside which the last file ends, or 0.
+	TornAt int64
 	// Format is the event that describes the first file.
 	Format []byte
 	// LastDDL is the last complete transaction that is more than row changes. Statements on accounts count as DDL, and XA statements do not.
@@ -71,15 +73,18 @@ func (l *Log) Read(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	l.Before, l.Begun, l.InUse = nil, false, true
+	l.Before, l.Begun, l.InUse, l.TornAt = nil, false, true, 0
 	in := bufio.NewReaderSize(file, 1<<16)
 	if magic, _ := in.Peek(len(Magic)); string(magic) != Magic {
 		return nil
 	}
 	_, _ = in.Discard(len(Magic))
 	var event bytes.Buffer
-	for ctx.Err() == nil {
-		switch err := next(in, &event, info.Size()); {
+	for offset := int64(len(Magic)); ctx.Err() == nil; offset += int64(event.Len()) {
+		switch err := next(in, &event, info.Size()-offset); {
+		case errors.Is(err, io.ErrUnexpectedEOF):
+			l.TornAt = offset
+			return nil
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
@@ -92,14 +97,20 @@ func (l *Log) Read(ctx context.Context, path string) error {
 	return ctx.Err()
 }
 
-// next returns io.EOF where the whole events end.
-func next(in *bufio.Reader, event *bytes.Buffer, limit int64) error {
+// next returns io.ErrUnexpectedEOF if the remaining bytes end inside an event, and io.EOF at any other end of the valid events.
+func next(in *bufio.Reader, event *bytes.Buffer, remaining int64) error {
+	if remaining > 0 && remaining < headerSize {
+		return io.ErrUnexpectedEOF
+	}
 	header, err := in.Peek(headerSize)
 	if err != nil {
 		return err
 	}
 	size := int64(binary.LittleEndian.Uint32(header[9:]))
-	if size < headerSize+checksumSize || size > limit {
+	if size > remaining {
+		return io.ErrUnexpectedEOF
+	}
+	if size < headerSize+checksumSize {
 		return io.EOF
 	}
 	event.Reset()
