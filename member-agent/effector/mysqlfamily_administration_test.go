@@ -303,19 +303,27 @@ func TestMariaDBRepairsAHarmlessErrantTransaction(t *testing.T) {
 func TestMySQLRepairsAHarmlessErrantTransaction(t *testing.T) { testErrantTransactions(t, "mysql") }
 
 func TestMariaDBPromotesAStandbyWhoseErrantTransactionBlocksItsRelayLog(t *testing.T) {
-	f := newAdministeredPair(t, server.Name)
-	f.transfers("north-1", 1)
-	f.agree("north-1", "north-2")
-	must(t, f.root("north-2").Exec(t.Context(), "STOP SLAVE SQL_THREAD"))
-	f.transfers("north-1", 3)
-	f.powerOff("north-1")
-	must(t, f.root("north-2").Exec(t.Context(), "FLUSH STATUS"))
-	f.commit(func() { f.primary, f.epoch, f.syncSet = "north-2", 2, []string{"north-2"} })
-	f.must("north-2", agentv1.Verb_VERB_PROMOTE, nil)
-	f.awaitValue("north-2", "SELECT count(*) FROM ledger.transfer", "4")
-	f.comeBack("north-1")
-	f.transfers("north-2", 1)
-	f.agree("north-2", "north-1")
+	for _, crashed := range []bool{false, true} {
+		t.Run(fmt.Sprint("crashed=", crashed), func(t *testing.T) {
+			f := newAdministeredPair(t, server.Name)
+			f.transfers("north-1", 1)
+			f.agree("north-1", "north-2")
+			must(t, f.root("north-2").Exec(t.Context(), "STOP SLAVE SQL_THREAD"))
+			f.transfers("north-1", 3)
+			f.powerOff("north-1")
+			must(t, f.root("north-2").Exec(t.Context(), "FLUSH STATUS"))
+			if crashed {
+				f.cutPower("north-2")
+				f.comeBack("north-2")
+			}
+			f.commit(func() { f.primary, f.epoch, f.syncSet = "north-2", 2, []string{"north-2"} })
+			f.must("north-2", agentv1.Verb_VERB_PROMOTE, nil)
+			f.awaitValue("north-2", "SELECT count(*) FROM ledger.transfer", "4")
+			f.comeBack("north-1")
+			f.transfers("north-2", 1)
+			f.agree("north-2", "north-1")
+		})
+	}
 }
 
 func testErrantTransactions(t *testing.T, driver string) {

@@ -183,9 +183,14 @@ func (r *workloadRig) awaitReplication() {
 	for _, name := range []string{r.standby, asynchronousReplica} {
 		r.eventually(name+" streams from "+r.primary, func() bool {
 			o := r.observed(name)
+			obstacle := o.GetWaits()
 			if o.GetState() == "Diverged" && r.mayDiverge {
 				r.t.Logf("approving the re-clone of %s: %s", name, o.GetMessage())
-				r.direct(name, agentv1.Verb_VERB_DISCARD, *workloadTimeout, nil)
+				obstacle = r.direct(name, agentv1.Verb_VERB_DISCARD, *workloadTimeout, nil).GetMessage()
+			}
+			if r.dba != nil && strings.Contains(obstacle, "Run XA COMMIT or XA ROLLBACK") {
+				r.t.Logf("completing the prepared transactions, as %s asks: %s", name, obstacle)
+				r.dba.renewPreparedTransactions()
 			}
 			return o.GetState() == "Streaming" && o.GetEpoch() == r.epoch && slices.Contains(r.observed(r.primary).GetStreaming(), name) &&
 				crashRecoveryCheck(o).GetProblem() == ""

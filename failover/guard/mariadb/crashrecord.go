@@ -104,8 +104,8 @@ func (p *place) writeCrashMarker(marker crashMarker) error {
 }
 
 // recordCrash adds a marked crash to tripod.crashes. It must run before the started server applies or
-// accepts any write, and may be repeated.
-func (p *place) recordCrash(ctx context.Context, db *server.Client, primary bool) error {
+// accepts any write, and may be repeated. replicated is the part of the binlog that the applier has written.
+func (p *place) recordCrash(ctx context.Context, db *server.Client, primary bool, replicated gtid.History) error {
 	defer p.publishCrashCheck(nil)
 	marker, err := p.readCrashMarker()
 	if err == nil && marker.ID != "" {
@@ -125,7 +125,8 @@ func (p *place) recordCrash(ctx context.Context, db *server.Client, primary bool
 	}
 	marker.OtherDDL[logged.MainDomain()] = max(marker.LastDDL, marker.OtherDDL[logged.MainDomain()])
 	for _, end := range logged {
-		marker.LastDDL = min(marker.OtherDDL[end.Domain], end.Sequence) // a rewind may have shortened the binlog
+		// A rewind may have shortened the binlog.
+		marker.LastDDL = min(marker.OtherDDL[end.Domain], end.Sequence, replicated.In(end.Domain).End().Sequence)
 		if reason := whyPromotionIsUnsafe(marker, mysqlfamily.Exists(p.Data(writableFile)), completed.In(end.Domain).End()); reason != "" {
 			if err := p.blockPromotion(reason); err != nil {
 				return err

@@ -73,7 +73,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err := e.prepareSystemTables(ctx, d, upgrade); err != nil {
 		return err
 	}
-	if err := e.recordCrash(ctx, l.Client, primary); err != nil {
+	if err := e.recordCrash(ctx, l.Client, primary, applied); err != nil {
 		return fmt.Errorf("cannot record the state of the database after its crash: %w", err)
 	}
 	if !e.Apart {
@@ -159,7 +159,7 @@ func (e *engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error
 		}
 		return e.acceptWrites(ctx, l)
 	})
-	if errors.Is(err, errApplierStopped) { // The guard would kill the server, and only a clean one can be repaired at its next start.
+	if errors.Is(err, errApplierStopped) { // The guard would kill the server, and a crash can block the next promotion.
 		err = errors.Join(err, e.Stop(ctx))
 	}
 	return err

@@ -17,16 +17,11 @@ import (
 // A statement such as FLUSH STATUS on a replica takes the sequence number of the primary's next transaction,
 // at which the applier then stops. The replica may still have acknowledged that transaction and later ones.
 
-// needsBinlog is true until the recovery from a crash is complete. A repair would delete the binlog.
-func (p *place) needsBinlog(own ownLog) bool {
-	return own.unclean || mysqlfamily.Exists(p.Data(crashedFile))
-}
-
 // unblockRelayLog removes the harmless errant transactions that keep a stopped replica from applying its relay log.
 // It needs no primary, because a failover depends on that relay log.
 func (p *place) unblockRelayLog(ctx context.Context) error {
 	own, err := p.readLog(ctx)
-	if err != nil || p.needsBinlog(own) {
+	if err != nil {
 		return err
 	}
 	relay, err := p.readUnapplied(ctx, own.history, func(_, _ []byte) error { return nil })
@@ -44,8 +39,40 @@ func (p *place) unblockRelayLog(ctx context.Context) error {
 		return err
 	}
 	slog.Info("removing errant transactions that changed no data, so that the relay log can be applied", "statements", found.GetStatements())
-	_, err = p.forgetErrantTransactions(ctx, fork)
+	if p.needsBinlog(own) {
+		err = p.completeRecovery(ctx, fork)
+	}
+	if err == nil {
+		_, err = p.forgetErrantTransactions(ctx, fork)
+	}
 	return err
+}
+
+// needsBinlog is true if the recovery from a crash may be incomplete. A repair would delete the binlog.
+func (p *place) needsBinlog(own ownLog) bool {
+	return own.unclean || mysqlfamily.Exists(p.Data(crashedFile))
+}
+
+// completeRecovery runs the steps of a crashed replica's start that read its binlog, and stops it cleanly.
+// fork is its history without the errant transactions.
+func (p *place) completeRecovery(ctx context.Context, fork gtid.History) error {
+	own, err := p.checkLastStop(ctx, false)
+	if err != nil {
+		return err
+	}
+	args, err := p.arguments(p.Data(), own.history.MainDomain(), nil)
+	if err != nil {
+		return err
+	}
+	d, err := p.launchAndRecover(ctx, append(args, "--skip-networking"), false)
+	if err != nil {
+		return err
+	}
+	defer d.Kill()
+	if err := p.reconcileXA(ctx, d.Client); err != nil {
+		return err
+	}
+	return errors.Join(p.recordCrash(ctx, d.Client, false, fork), d.shutDown(ctx))
 }
 
 // forgetErrantTransactions replaces the binlog by an empty one that begins at the fork from theirs. The relay log stays.
