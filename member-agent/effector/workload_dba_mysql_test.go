@@ -65,7 +65,12 @@ func (d *dba) attachSemisyncReplica() (stop func()) {
 	rig := takeoverRig{&mariadbs{fleet: newFleet(d.t, name), programs: d.family.programs}, imageLayout{"official", "data", myCnf}}
 	rig.commit(func() { rig.driver = d.driver })
 	replica, ctx, acknowledges := rig.startOriginal(name), d.t.Context(), d.random.IntN(2) == 0
-	d.execute(d.primary, "CREATE USER IF NOT EXISTS reports IDENTIFIED BY 'reports'", "GRANT REPLICATION SLAVE ON *.* TO reports")
+	admin := d.family.admin(d.primary)
+	defer admin.Close()
+	d.poll("the replica's account exists", func() error { // The DBA gives up on a statement while commits wait for a standby's clone.
+		d.execute(d.primary, "CREATE USER IF NOT EXISTS reports IDENTIFIED BY 'reports'", "GRANT REPLICATION SLAVE ON *.* TO reports")
+		return admin.QueryRowContext(ctx, "SELECT 1 FROM mysql.user WHERE user = 'reports' AND repl_slave_priv = 'Y'").Scan(new(int))
+	})
 	binlogs, _ := filepath.Glob(d.volume(d.primary, "data", "binlog.0*"))
 	host, port, _ := net.SplitHostPort(d.centers[d.primary].address)
 	source := fmt.Sprintf(`CHANGE MASTER TO MASTER_HOST = '%s', MASTER_PORT = %s, MASTER_USER = 'reports', MASTER_PASSWORD = 'reports', MASTER_SSL = 1,

@@ -15,6 +15,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	_ "github.com/jackc/pgx/v5/stdlib"
 
+	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	"tripod.dev/tripod/test/workload"
 )
@@ -271,6 +272,7 @@ func (r *workloadRig) poll(what string, try func() error) {
 			for name := range r.centers {
 				o := r.observed(name)
 				r.t.Logf("%s is %s at %s, and streams to %v: %s %s", name, o.GetState(), o.GetPosition(), o.GetStreaming(), o.GetMessage(), o.GetWaits())
+				r.logSessions(name)
 				for _, check := range o.GetChecks() {
 					if check.GetProblem() != "" {
 						r.t.Logf("%s fails the check %s: %s", name, check.GetName(), check.GetProblem())
@@ -280,6 +282,21 @@ func (r *workloadRig) poll(what string, try func() error) {
 			r.t.Fatalf("not within %v: %s: %v", *workloadTimeout, what, err)
 		}
 		<-every.C
+	}
+}
+
+// logSessions shows what a MariaDB or MySQL is waiting for.
+func (r *workloadRig) logSessions(name string) {
+	if r.family.dialect == workload.PostgreSQL {
+		return
+	}
+	root := server.Open(server.Login{Address: r.volume(name, "run", r.driver+".sock"), Local: true, User: "root"})
+	defer root.Close()
+	ctx, cancel := context.WithTimeout(r.t.Context(), 5*time.Second)
+	defer cancel()
+	for _, query := range []string{"SHOW PROCESSLIST", "SHOW REPLICA STATUS"} {
+		rows, err := root.Rows(ctx, query)
+		r.t.Logf("%s in %s: %v %v", query, name, rows, err)
 	}
 }
 

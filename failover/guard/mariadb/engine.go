@@ -192,7 +192,7 @@ func (e *engine) Configure(ctx context.Context, s *agentv1.DatabaseSettings) err
 func (e *engine) Stop(ctx context.Context) error {
 	if l := e.Current(); l != nil && !l.Ended() {
 		l.StopFollowing()
-		l.StopEvents()
+		l.StopLogging()
 		e.stopBackups()
 		d := &daemon{l.Daemon}
 		if writable, _ := e.Writable(); writable {

@@ -179,7 +179,7 @@ func (e *engine) Configure(ctx context.Context, s *agentv1.DatabaseSettings) err
 func (e *engine) Stop(ctx context.Context) error {
 	if in := e.current.Load(); in != nil && !in.Ended() {
 		in.StopFollowing()
-		in.StopEvents()
+		in.StopLogging()
 		if err := in.finishCommits(ctx); err != nil {
 			return fmt.Errorf("cannot finish the commits in progress: %w", err)
 		}

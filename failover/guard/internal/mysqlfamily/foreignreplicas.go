@@ -85,6 +85,10 @@ func (f *foreignReplicas) run(ctx context.Context) {
 		})
 		return errors.Join(err, f.replicateRevokes(ctx))
 	})
+	// A switchover also hands over a REVOKE of a moment ago.
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	_ = f.replicateRevokes(last) // the database may have ended
 }
 
 func (f *foreignReplicas) step(ctx context.Context) error {

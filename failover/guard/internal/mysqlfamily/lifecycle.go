@@ -65,13 +65,13 @@ type Instance struct {
 	// filtered is true once checkFilters has found a replication filter.
 	filtered bool
 	// These functions stop a background task and wait for it.
-	following                []func()
-	stopEvents, stopTracking func()
+	following                 []func()
+	stopLogging, stopTracking func()
 }
 
 // Begin makes a server that was just launched the current one. exited is called when it has ended.
 func (l *Lifecycle) Begin(d *Daemon, exited func(error)) *Instance {
-	in := &Instance{Daemon: d, lifecycle: l, stopEvents: func() {}, stopTracking: func() {},
+	in := &Instance{Daemon: d, lifecycle: l, stopLogging: func() {}, stopTracking: func() {},
 		Settings: &ManagedSettings{db: d.Client, fixed: l.flavor.Managed, dynamic: map[string]Setting{}}}
 	l.current.Store(in)
 	l.Early.Reset()
@@ -139,8 +139,8 @@ func (in *Instance) StopFollowing() {
 	in.following = nil
 }
 
-// StopEvents returns when the guard no longer records the primary's scheduled events.
-func (in *Instance) StopEvents() { in.stopEvents() }
+// StopLogging returns when the guard's background tasks have made their last writes to the primary's binlog.
+func (in *Instance) StopLogging() { in.stopLogging() }
 
 // StartReplica admits clients to a replica that has applied the relay log of its last run.
 func (in *Instance) StartReplica(ctx context.Context) error {
@@ -210,13 +210,14 @@ func (in *Instance) Promote(ctx context.Context, applyRelayLog, acceptWrites fun
 func (in *Instance) StartPrimaryTasks() {
 	l := in.lifecycle
 	in.Run(in.Standbys.run)
-	in.Run((&foreignReplicas{Instance: in}).run)
+	stopForeignReplicas := in.Run((&foreignReplicas{Instance: in}).run)
 	in.Run((&unreplicatedCommits{Instance: in}).run)
 	events := &EventKeeper{Place: l.place, DB: in.Client, Catalog: l.flavor.EventCatalog, Scheduler: l.Options.RunsEvents()}
-	in.stopEvents = in.Run(func(ctx context.Context) {
+	stopEvents := in.Run(func(ctx context.Context) {
 		// Events are clients, too.
 		if retry.Poll(ctx, PollInterval, func() (bool, error) { return in.AdmitsClients(), nil }) == nil {
 			events.Run(ctx)
 		}
 	})
+	in.stopLogging = func() { stopForeignReplicas(); stopEvents() }
 }
