@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"testing"
@@ -90,4 +91,33 @@ func TestMariaDBReplicasReadPastAnEventThatACrashHasTorn(t *testing.T) {
 	if clones := f.clones("south-1"); clones != 1 {
 		t.Errorf("south-1 was cloned %d times, want only its first clone", clones)
 	}
+}
+
+func TestMySQLAppliesATransactionThatSpansRelayLogFilesAfterACrash(t *testing.T) {
+	f := newAdministeredPair(t, "mysql")
+	client, standby := f.client("north-1"), f.root("north-2")
+	must(t, client.Exec(t.Context(), "CREATE TABLE ledger.large (filler text)"))
+	must(t, standby.Exec(t.Context(), "STOP REPLICA SQL_THREAD"))
+	ctx, stop := context.WithCancel(t.Context())
+	var rotations sync.WaitGroup
+	rotations.Go(func() {
+		for ctx.Err() == nil {
+			_ = standby.Exec(ctx, "FLUSH LOCAL RELAY LOGS") // The last one is cancelled.
+		}
+	})
+	err := client.Exec(t.Context(), "INSERT INTO ledger.large WITH RECURSIVE s (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s WHERE i < 900) "+
+		"SELECT repeat('x', 30000) FROM s")
+	stop()
+	rotations.Wait()
+	must(t, err)
+	f.cutPower("north-2")
+	f.powerOff("north-1")
+	relay, _ := filepath.Glob(f.volume("north-2", "data", "relay.0*"))
+	if parts := slices.DeleteFunc(relay, func(path string) bool { info, _ := os.Stat(path); return info.Size() < 30000 }); len(parts) < 2 {
+		t.Fatalf("the transaction is in the files %v, want several", parts)
+	}
+	f.comeBack("north-2")
+	f.commit(func() { f.primary, f.epoch, f.syncSet = "north-2", 2, []string{"north-2"} })
+	f.must("north-2", agentv1.Verb_VERB_PROMOTE, nil)
+	f.awaitValue("north-2", "SELECT count(*) FROM ledger.large", "900")
 }

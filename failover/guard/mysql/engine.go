@@ -80,7 +80,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	})
 	e.current.Store(in)
 	defer in.Run(in.EndBlockingSessions)() // Commits may be waiting for this start.
-	if err = (replica{in.Client}).drain(ctx, own.all); errors.Is(err, errApplierStopped) {
+	if err = (replica{in.Client}).drainAfterStart(ctx, own); errors.Is(err, errApplierStopped) {
 		return e.RememberApplyFailure(err)
 	}
 	if err == nil {

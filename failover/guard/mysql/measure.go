@@ -32,6 +32,8 @@ type contents struct {
 	// lastRelayLog is empty if there is none. Its complete events end at relayBytes.
 	lastRelayLog string
 	relayBytes   int64
+	// splitTransaction is true if a transaction spans several files of the relay log.
+	splitTransaction bool
 }
 
 // readBinlog reads the files from the newest backwards, until enough is true for the transactions before a file.
@@ -49,9 +51,8 @@ func (p place) readBinlog(ctx context.Context, visit func(binlog.Transaction), e
 }
 
 // readRelayLog returns the path and the description of the last file.
-func (p place) readRelayLog(ctx context.Context, visit func(binlog.Transaction)) (path string, file binlog.File, err error) {
+func (p place) readRelayLog(ctx context.Context, reader *binlog.Reader) (path string, file binlog.File, err error) {
 	paths, err := p.Series(relayLogs)
-	reader := binlog.Reader{Visit: visit}
 	for _, path = range paths {
 		if file, err = reader.Read(ctx, path); err != nil {
 			break
@@ -70,8 +71,9 @@ func (p place) readContents(ctx context.Context) (contents, error) {
 	if err != nil {
 		return contents{}, err
 	}
-	path, relay, err := p.readRelayLog(ctx, collect)
-	return contents{all: found.Union(last.Previous), unclean: last.InUse, lastRelayLog: path, relayBytes: relay.ValidBytes}, err
+	reader := &binlog.Reader{Visit: collect}
+	path, relay, err := p.readRelayLog(ctx, reader)
+	return contents{all: found.Union(last.Previous), unclean: last.InUse, lastRelayLog: path, relayBytes: relay.ValidBytes, splitTransaction: reader.Split}, err
 }
 
 // Position covers the binlog and the relay log of the stopped server.
@@ -121,8 +123,8 @@ func (c copier) describeErrant(ctx context.Context, known gtidset.Set, found *ag
 	_, _ = c.readBinlog(ctx, count, known.Contains)
 	errant.Describe(found)
 	// A rewind keeps the relay log, so that must not have an errant transaction.
-	_, _, _ = c.readRelayLog(ctx, func(t binlog.Transaction) {
+	_, _, _ = c.readRelayLog(ctx, &binlog.Reader{Visit: func(t binlog.Transaction) {
 		found.Harmless = found.Harmless && known.Has(t.Source, t.Number)
 		count(t)
-	})
+	}})
 }

@@ -67,6 +67,26 @@ func (r replica) detach(ctx context.Context) error {
 	return r.drain(ctx, state.Retrieved)
 }
 
+// drainAfterStart applies the relay log of the last run. Every start has a new server ID, so the applier takes that log's
+// own rotate events for the source's. Inside a transaction, a parallel applier would wait at such an event forever.
+func (r replica) drainAfterStart(ctx context.Context, own contents) error {
+	if !own.splitTransaction {
+		return r.drain(ctx, own.all)
+	}
+	const setWorkers = "SET GLOBAL replica_parallel_workers = ?"
+	before, err := r.db.Row(ctx, "SELECT @@replica_parallel_workers AS workers")
+	if err == nil {
+		err = r.db.Exec(ctx, setWorkers, 0)
+	}
+	if err == nil {
+		err = r.drain(ctx, own.all)
+	}
+	if err != nil {
+		return err
+	}
+	return r.db.Exec(ctx, setWorkers, before.Int("workers"))
+}
+
 // drain applies the received transactions, and then deletes the relay log and the source's settings.
 func (r replica) drain(ctx context.Context, received gtidset.Set) error {
 	state, err := mysqlserver.ReadReplica(ctx, r.db)

@@ -66,6 +66,8 @@ type File struct {
 type Reader struct {
 	// Visit is called for each complete transaction.
 	Visit func(Transaction)
+	// Split is true once a transaction has continued in another file.
+	Split bool
 
 	current Transaction
 	// missing counts the bytes of current that are still to come.
@@ -148,6 +150,7 @@ func (r *Reader) interpret(file *File) error {
 	body := &decoder{rest: r.event[headerSize : len(r.event)-checksumSize]}
 	switch r.event[typeOffset] {
 	case stopEvent, rotateEvent, formatEvent:
+		r.Split = r.Split || r.missing > 0
 		return nil
 	case anonymousEvent:
 		return errAnonymous
