@@ -161,24 +161,51 @@ func (r *workloadRig) losePrimary() {
 }
 
 // promoteStandby fails over from a primary that is powered off, and brings that one back as the standby.
+// If a crash has made the standby unusable, the old primary resumes when it returns, as it does with a hub.
 func (r *workloadRig) promoteStandby() {
+	result := r.grantAndPromote(func() {})
+	if result.GetOutcome() == agentv1.Outcome_OUTCOME_DONE {
+		r.comeBack(r.standby)
+		return
+	}
+	r.t.Logf("the old primary resumes: %s", result.GetMessage())
+	r.comeBack(r.standby)
+	result = r.grantAndPromote(func() {
+		if fenced := r.order(r.standby, agentv1.Verb_VERB_FENCE, nil).GetObservation(); fenced.GetHeldEpoch() >= r.epoch-1 {
+			r.t.Fatalf("%s cannot be promoted, but has held epoch %d", r.standby, fenced.GetHeldEpoch())
+		}
+	})
+	if result.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
+		r.t.Fatalf("the old primary cannot resume: %s", result.GetMessage())
+	}
+}
+
+// grantAndPromote makes the standby the primary of the next epoch.
+func (r *workloadRig) grantAndPromote(fence func()) *agentv1.DirectiveResult {
 	r.primary, r.standby = r.standby, r.primary
 	r.commit(func() { r.fleet.primary, r.epoch, r.fencing = r.primary, r.epoch+1, true })
+	fence()
 	r.commit(func() { r.fencing = false })
-	r.order(r.primary, agentv1.Verb_VERB_PROMOTE, func(d *agentv1.Directive) { d.Role.SyncSet = []string{r.primary} })
+	result := r.order(r.primary, agentv1.Verb_VERB_PROMOTE, func(d *agentv1.Directive) { d.Role.SyncSet = []string{r.primary} })
 	r.commit(func() { r.syncSet = []string{r.primary} })
-	r.comeBack(r.standby)
+	return result
 }
 
 func (r *workloadRig) switchOver() {
-	closed := r.order(r.primary, agentv1.Verb_VERB_CLOSE, r.decide(func() {})).GetObservation()
+	var closed *agentv1.DatasetObservation
 	finalPosition := func(d *agentv1.Directive) { d.PositionBytes = closed.GetPositionBytes() }
 	if r.dba != nil && r.dba.mayAbortSwitchover() {
-		if result := r.direct(r.standby, agentv1.Verb_VERB_CATCH_UP, 20*time.Second, finalPosition); result.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
+		result := r.direct(r.primary, agentv1.Verb_VERB_CLOSE, 20*time.Second, r.decide(func() {}))
+		if closed = result.GetObservation(); result.GetOutcome() == agentv1.Outcome_OUTCOME_DONE {
+			result = r.direct(r.standby, agentv1.Verb_VERB_CATCH_UP, 20*time.Second, finalPosition)
+		}
+		if result.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
 			r.t.Logf("rolling the switchover back, as the hub does: %s", result.GetMessage())
 			r.order(r.primary, agentv1.Verb_VERB_PROMOTE, r.decide(func() {}))
 			return
 		}
+	} else {
+		closed = r.order(r.primary, agentv1.Verb_VERB_CLOSE, r.decide(func() {})).GetObservation()
 	}
 	r.order(r.standby, agentv1.Verb_VERB_CATCH_UP, finalPosition)
 	r.takeOver(r.primary, r.standby)

@@ -237,11 +237,14 @@ func (r *workloadRig) read(name string) (*workload.Contents, error) {
 	return workload.Read(ctx, r.family.dialect, db)
 }
 
-// order repeats a directive until it is done, as the hub does.
+// order repeats a directive until it is done, as the hub does. With a DBA, it gives up the promotion of a replica that needs a clone.
 func (r *workloadRig) order(name string, verb agentv1.Verb, change func(*agentv1.Directive)) (result *agentv1.DirectiveResult) {
 	r.poll(verb.String()+" in "+name, func() error {
 		if result = r.direct(name, verb, 30*time.Second, change); result.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
 			if r.dba != nil && verb == agentv1.Verb_VERB_PROMOTE {
+				if strings.Contains(result.GetMessage(), "the replica must be cloned again") {
+					return nil
+				}
 				r.dba.approveLossIfAsked(name, result.GetMessage())
 			}
 			return fmt.Errorf("%v: %s", result.GetOutcome(), result.GetMessage())

@@ -39,18 +39,8 @@ func (p *place) unblockRelayLog(ctx context.Context) error {
 		return err
 	}
 	slog.Info("removing errant transactions that changed no data, so that the relay log can be applied", "statements", found.GetStatements())
-	if p.needsBinlog(own) {
-		err = p.completeRecovery(ctx, fork)
-	}
-	if err == nil {
-		_, err = p.forgetErrantTransactions(ctx, fork)
-	}
+	_, err = p.forgetErrantTransactions(ctx, fork)
 	return err
-}
-
-// needsBinlog is true if the recovery from a crash may be incomplete. A repair would delete the binlog.
-func (p *place) needsBinlog(own ownLog) bool {
-	return own.unclean || mysqlfamily.Exists(p.Data(crashedFile))
 }
 
 // completeRecovery runs the steps of a crashed replica's start that read its binlog, and stops it cleanly.
@@ -84,6 +74,11 @@ func (p *place) forgetErrantTransactions(ctx context.Context, theirs gtid.Histor
 		return false, err
 	}
 	fork := own.history.Common(theirs)
+	if own.unclean || mysqlfamily.Exists(p.Data(crashedFile)) {
+		if err := p.completeRecovery(ctx, fork); err != nil {
+			return false, err
+		}
+	}
 	err = p.apart(ctx, args, func(d *daemon) error {
 		torn = true
 		return d.All(ctx, "RESET MASTER", fmt.Sprintf("SET GLOBAL gtid_binlog_state = '%s'", fork), "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos")

@@ -66,7 +66,7 @@ func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found
 	files, found.Bytes, err = c.after(ctx, fork, &errant)
 	found.Commits, found.Bytes = own.history.Count()-fork.Count(), found.Bytes+unapplied
 	errant.Describe(found)
-	found.Harmless = found.Harmless && theirs.Contains(fork) && !c.needsBinlog(own)
+	found.Harmless = found.Harmless && theirs.Contains(fork)
 	return found, files, err
 }
 
