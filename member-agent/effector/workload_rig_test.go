@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -242,7 +243,8 @@ func (r *workloadRig) order(name string, verb agentv1.Verb, change func(*agentv1
 	r.poll(verb.String()+" in "+name, func() error {
 		if result = r.direct(name, verb, 30*time.Second, change); result.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
 			if r.dba != nil && verb == agentv1.Verb_VERB_PROMOTE {
-				if strings.Contains(result.GetMessage(), "the replica must be cloned again") {
+				// The file names what a crash recovery has logged. It is empty for an errant transaction, which the guard repairs.
+				if recovered, _ := os.ReadFile(r.volume(name, "data", "tripod.untrusted")); len(recovered) > 0 {
 					return nil
 				}
 				r.dba.approveLossIfAsked(name, result.GetMessage())

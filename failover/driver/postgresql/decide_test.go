@@ -163,7 +163,7 @@ func TestDecide(t *testing.T) {
 }
 
 func TestBehind(t *testing.T) {
-	standbys := []standby{{"a", true, true, 100, 100}, {"b", true, true, 100, 90}, {"c", false, true, 0, 0}, {"old", true, true, 60, 150}}
+	standbys := []standby{{"a", true, true, "", 100, 100}, {"b", true, true, "", 100, 90}, {"c", false, true, "", 0, 0}, {"old", true, true, "", 60, 150}}
 	tests := map[string]struct {
 		union, added []string
 		want         string

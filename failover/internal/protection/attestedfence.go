@@ -17,6 +17,20 @@ const (
 	fenceRefreshInterval = time.Minute
 )
 
+// trackAttestations remembers each former primary that only an attestation says has stopped, through later role changes.
+func trackAttestations(s *snapshot.Snapshot, d *v1alpha1.Dataset) {
+	st := &d.Status
+	for i := range st.Members {
+		switch ms := &st.Members[i]; {
+		case ms.Cluster == st.Primary, ms.Epoch >= st.Epoch && (ms.State == v1alpha1.StateFenced || ms.State.Runs()),
+			s.Results[snapshot.CommandID(d, stepStop, ms.Cluster)].Outcome == snapshot.Done:
+			ms.FenceAttested = false
+		case st.FenceProof == v1alpha1.FenceAttested && ms.Cluster == st.PreviousPrimary && ms.Epoch < st.Epoch:
+			ms.FenceAttested = true
+		}
+	}
+}
+
 // attestedCluster returns a former primary while only an attestation says that its pods have stopped, or "". Its nodes would
 // restart those pods on the shared volumes when the power returns.
 func (p synchronousStorage) attestedCluster() string {

@@ -37,7 +37,7 @@ func (p hazards) first() (reason, message string) {
 			"writing after a failover. Add that address to its spec.cidrs. If the nodes reach the storage from other addresses, annotate it with "+
 			"tripod.dev/storage-network=separate", p.next.StoragePeer(cluster), address, cluster)
 	}
-	if message := cmp.Or(p.unusableStandby(), p.misplacedRows(), p.failedCheck()); message != "" {
+	if message := cmp.Or(unusableStandby(p.Snapshot, p.next), misplacedRows(p.KeySpaces, p.app), p.failedCheck()); message != "" {
 		return snapshot.ReasonSafetyCheckFailed, message
 	}
 	return "", ""
@@ -57,20 +57,6 @@ func (p hazards) secondPrimary() string {
 	return ""
 }
 
-// trackAttestations remembers each former primary that only an attestation says has stopped, through later role changes.
-func (p hazards) trackAttestations() {
-	st := &p.next.Status
-	for i := range st.Members {
-		switch ms := &st.Members[i]; {
-		case ms.Cluster == st.Primary, ms.Epoch >= st.Epoch && (ms.State == v1alpha1.StateFenced || ms.State.Runs()),
-			p.Results[snapshot.CommandID(p.next, stepStop, ms.Cluster)].Outcome == snapshot.Done:
-			ms.FenceAttested = false
-		case st.FenceProof == v1alpha1.FenceAttested && ms.Cluster == st.PreviousPrimary && ms.Epoch < st.Epoch:
-			ms.FenceAttested = true
-		}
-	}
-}
-
 // unfencedFormerPrimary returns a former primary that only an attestation says has stopped, or "". A guard
 // starts no primary without a lease, and synchronousStorage covers fenced storage.
 func (p hazards) unfencedFormerPrimary() string {
@@ -83,15 +69,15 @@ func (p hazards) unfencedFormerPrimary() string {
 }
 
 // unusableStandby describes a standby that confirms commits but that no failover would promote, or is empty.
-func (p hazards) unusableStandby() string {
-	for _, cluster := range p.next.Status.Synchronous() {
-		if cluster == p.next.Status.Primary {
+func unusableStandby(s *snapshot.Snapshot, d *v1alpha1.Dataset) string {
+	for _, cluster := range d.Status.Synchronous() {
+		if cluster == d.Status.Primary {
 			continue
 		}
-		if why, allowed := replicas.WhyContentsDiffer(p.next, cluster); why != "" && !allowed {
+		if why, allowed := replicas.WhyContentsDiffer(d, cluster); why != "" && !allowed {
 			return why
 		}
-		if why := replicas.WhyGuardRefuses(p.Snapshot, p.next, cluster); why != "" {
+		if why := replicas.WhyGuardRefuses(s, d, cluster); why != "" {
 			return why
 		}
 	}
@@ -99,10 +85,10 @@ func (p hazards) unusableStandby() string {
 }
 
 // misplacedRows describes a cell's rows of slots that another cell owns, or is empty. Both cells may have accepted writes for them.
-func (p hazards) misplacedRows() string {
-	for _, k := range p.KeySpaces {
+func misplacedRows(keySpaces []*v1alpha1.KeySpace, cell *v1alpha1.Application) string {
+	for _, k := range keySpaces {
 		for _, f := range k.Status.Findings {
-			if p.app != nil && k.Namespace == p.app.Namespace && f.Cell == p.app.Name && f.Rule == string(cellcommand.RuleMisplacedRows) {
+			if cell != nil && k.Namespace == cell.Namespace && f.Cell == cell.Name && f.Rule == string(cellcommand.RuleMisplacedRows) {
 				return fmt.Sprintf("%s. See tripodctl cells %s", f.Message, snapshot.Key(k))
 			}
 		}

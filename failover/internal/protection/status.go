@@ -108,7 +108,7 @@ func (p *reconciler) conditions() {
 		p.condition(v1alpha1.ConditionAvailable, available, reason, message)
 	}
 	p.reportWritesWait()
-	hazards{p}.trackAttestations()
+	trackAttestations(p.Snapshot, p.next)
 	protected, reason, message := p.protected()
 	if hazard, description := (hazards{p}).first(); protected && hazard != "" {
 		protected, reason, message = false, hazard, description
