@@ -39,6 +39,15 @@ func testLockedStart(t *testing.T, driver string) {
 	f.transfers("north-1", 1)
 }
 
+func TestMySQLStopsAStandbyThatABackupLocks(t *testing.T) {
+	f := newAdministeredPair(t, "mysql")
+	must(t, f.root("north-2").Exec(t.Context(), "FLUSH TABLES WITH READ LOCK"))
+	must(t, f.root("north-1").Exec(t.Context(), "CREATE USER reports"))
+	f.awaitValue("north-2", "SELECT count(*) FROM performance_schema.processlist WHERE state = 'Waiting for global read lock'", "1")
+	f.must("north-2", agentv1.Verb_VERB_RESTART, nil)
+	f.awaitCommit("north-1")
+}
+
 // An account statement that waits for the standby blocks every login, also that of the standby.
 func TestMySQLRestartsAPrimaryWhileAnAdministratorCreatesAccounts(t *testing.T) {
 	f := newAdministeredPair(t, "mysql")

@@ -206,6 +206,7 @@ func (in *instance) finishCommits(ctx context.Context) error {
 		return err
 	}
 	if !writable {
+		defer in.Run(in.EndBlockingSessions)() // The applier ends only after the statements that it has begun.
 		return replica{in.Client}.killApplier(ctx)
 	}
 	if err := in.All(ctx, "SET GLOBAL event_scheduler = OFF", "SET GLOBAL offline_mode = ON"); err != nil {
