@@ -60,7 +60,6 @@ func TestReplicasThatWouldAdmitNewClientsAreRefused(t *testing.T) {
 		"that with networks":            {cardsCase{inA: onlyInside, request: limited}, "", true},
 		"that with every host":          {cardsCase{inA: onlyInside, request: everyone}, "NetworkPolicy guarded", false},
 		"that with several nodes":       {cardsCase{inA: onlyInside, inB: documents(node("first", "v1"), node("second", "v1")), request: limited}, "--address b=", true},
-		"several nodes and a firewall":  {cardsCase{inB: documents(node("first", "v1"), node("second", "v1")), request: firewalled}, "several nodes", false},
 		"a standby without the policy":  {cardsCase{inA: onlyInside, inB: otherPod, request: Request{NodePortFirewalled: true, AllowAllPods: true}}, "guarded", false},
 		"an address rule":               {cardsCase{rules: rule, request: Request{Proxy: proxyNone}}, "10.1.0.0/16", false},
 		"that with an open port":        {cardsCase{rules: rule, request: Request{Proxy: proxyNone, AllowFrom: everyone.AllowFrom}}, "", true},
@@ -142,4 +141,16 @@ func TestTheManifestsGetTheAddressesOfLoadBalancers(t *testing.T) {
 	taken.AllowFrom = []string{"192.0.2.0/25"}
 	taken.checkEarlierLoadBalancers(t.Context())
 	wantRefusal(t, "other flags", taken, "--rollback")
+}
+
+func TestANodesAddressIsChosenOnlyInAClusterOfOneNode(t *testing.T) {
+	const addressed = "{apiVersion: v1, kind: Node, metadata: {name: first}, status: {addresses: [{type: InternalIP, address: 192.0.2.1}]}}"
+	for nodes, refusal := range map[string]string{addressed: "", documents(addressed, node("second", "v1")): "--address b=192.0.2.1"} {
+		taken, _ := cardsCase{inB: nodes}.plan(t)
+		taken.Addresses, taken.missing = nil, nil
+		if address := taken.address(t.Context(), "b"); address != "192.0.2.1" {
+			t.Errorf("the address is %q", address)
+		}
+		wantRefusal(t, nodes, taken, refusal)
+	}
 }
