@@ -64,10 +64,10 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 	if ready && exposed != "" {
 		ready, reason, message = false, "NoTargetReady", exposed
 	}
-	st.Preflight = slices.Concat(st.Preflight, advisory, otherImages, noted, targetchecks.Proxies(services), targetchecks.Consistency(datasets), backupChecks(s, app))
+	st.Preflight = slices.Concat(st.Preflight, advisory, otherImages, noted, targetchecks.Proxies(services), backupChecks(s, app))
 	st.Preflight = append(st.Preflight, targetchecks.Revisions(targetchecks.PlacementsOf(s, app), datasets, st.Active)...)
 	st.Preflight = append(st.Preflight, targetchecks.Packing(s, st.Preflight, app)...)
-	st.Preflight = slices.Concat(st.Preflight, targetchecks.Inspection(app, datasets, s.Now), dependencyChecks(s, app))
+	st.Preflight = slices.Concat(st.Preflight, targetchecks.Inspection(app, datasets, s.Now), dependencyChecks(s, app), targetchecks.Consistency(datasets))
 	assessHubOutage(s, det, app, datasets)
 	assessUpToDate(s, app, datasets)
 	assessReplicasEqual(s, app, datasets)
