@@ -32,14 +32,10 @@ func TestS49TheManualMovesTheLedger(t *testing.T) {
 	f := fleet(t)
 	f.goHome(t)
 	f.follows(t, "drills", "")
+	f.people(t, "ann") // A plan is not Ready while nobody can approve its runs.
 	steps := manual.Commands(t, "plans", "Try a plan in the lab")
 	f.runExample(t, steps[0])
-	noError(t, f.awaitEvery(t.Context(), time.Second, 2*time.Minute, "the plan is ready", func(ctx context.Context) (string, error) {
-		if checks, err := f.prepare(ctx, "tripodctl", "preflight", "--plan", "yearly").CombinedOutput(); err != nil {
-			return string(checks), nil //nolint:nilerr // The output names the failed check.
-		}
-		return "", nil
-	}))
+	must(t)(f.Kubectl(t.Context(), nil, "--context", "hub", "wait", "recoveryplan/yearly", "--for", "condition=Ready", "--timeout", "2m"))
 	says(t, f.follows(t, "plans", "Check a plan", "city", "yearly"), "Applications")
 	f.runExample(t, strings.Join(steps[1:], ""))
 	f.follows(t, "quick-start", "Move the ledger")
