@@ -157,8 +157,9 @@ func Overtaken(c *Case, d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) *Blocker {
 		return nil
 	}
 	if d != nil && d.Status.Run == c.Committed.Run.Name && d.Status.Epoch == rd.Epoch+1 && d.Status.Primary == rd.PreviousPrimary && !c.IsPlanned() {
-		return &Blocker{Abort, snapshot.ReasonOvertaken, fmt.Sprintf("the failover was cancelled, because its target cannot take over safely, and the old primary in "+
-			"cluster %s is intact. Another run restarts that primary: tripodctl run %s", rd.PreviousPrimary, snapshot.FitName(d.Status.Run+snapshot.ContinuationSuffix))}
+		return &Blocker{Abort, snapshot.ReasonOvertaken, fmt.Sprintf("the failover was cancelled, because its target cannot take over safely, and the old primary "+
+			"in cluster %s is intact. Another run restarts that primary: tripodctl run %s",
+			rd.PreviousPrimary, snapshot.FitName(d.Status.Run+snapshot.ContinuationSuffix))}
 	}
 	return &Blocker{Abort, snapshot.ReasonOvertaken, fmt.Sprintf("this run has stopped, because another failover or switchover has taken over dataset %s. "+
 		"To find that run: tripodctl runs",
