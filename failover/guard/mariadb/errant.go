@@ -46,11 +46,7 @@ func (p *place) unblockRelayLog(ctx context.Context) error {
 // completeRecovery runs the steps of a crashed replica's start that read its binlog, and stops it cleanly.
 // fork is its history without the errant transactions.
 func (p *place) completeRecovery(ctx context.Context, fork gtid.History) error {
-	own, err := p.checkLastStop(ctx, false)
-	if err != nil {
-		return err
-	}
-	args, err := p.arguments(p.Data(), own.history.MainDomain(), nil)
+	args, err := p.prepareRecovery(ctx)
 	if err != nil {
 		return err
 	}

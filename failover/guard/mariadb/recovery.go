@@ -85,16 +85,21 @@ func (p *place) launchAndRecover(ctx context.Context, args []string, primary boo
 	return p.launch(ctx, append(slices.Clone(args), fmt.Sprint("--server-id=", freshID())))
 }
 
+// prepareRecovery marks a crash of the stopped replica, and returns the arguments of a server that only recovers it.
+func (p *place) prepareRecovery(ctx context.Context) ([]string, error) {
+	own, err := p.checkLastStop(ctx, false)
+	if err != nil {
+		return nil, err
+	}
+	return p.arguments(p.Data(), own.history.MainDomain(), nil)
+}
+
 // recoverAsReplica lets the stopped copy's recovery roll back what InnoDB had only prepared.
 func (p *place) recoverAsReplica(ctx context.Context) error {
 	if _, err := p.needsUpgrade(ctx); err != nil {
 		return err
 	}
-	own, err := p.checkLastStop(ctx, false)
-	if err != nil {
-		return err
-	}
-	args, err := p.arguments(p.Data(), own.history.MainDomain(), nil)
+	args, err := p.prepareRecovery(ctx)
 	if err != nil {
 		return err
 	}

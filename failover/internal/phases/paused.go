@@ -18,8 +18,11 @@ type paused struct{ *runstate.Step }
 func (x paused) advance() {
 	why := whyPauseEnds(x.Case)
 	if why == "" {
-		if x.Committed.Run.Status.Reason != snapshot.ReasonRefused || !abandonTarget(x.Step) {
+		switch x.Committed.Run.Status.Reason {
+		case snapshot.ReasonLossGrown:
 			x.resumeOnSource()
+		case snapshot.ReasonRefused:
+			abandonTarget(x.Step)
 		}
 		return
 	}

@@ -19,7 +19,7 @@ import (
 // resumeOnSource gives the role back to the old primary if that is safe and wanted.
 func (x paused) resumeOnSource() {
 	st := x.Committed.Run.Status
-	if st.Reason != snapshot.ReasonLossGrown || len(st.Datasets) != 1 {
+	if len(st.Datasets) != 1 {
 		return
 	}
 	rd := &st.Datasets[0]
