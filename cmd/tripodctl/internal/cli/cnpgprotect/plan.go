@@ -126,27 +126,11 @@ func (p *plan) readDependencies(ctx context.Context) error {
 }
 
 // findHost prefers --address, then the address that an earlier attempt chose, and then that of the only node.
-func (p *plan) findHost(ctx context.Context, cluster string) error {
-	if p.hosts[cluster] = cmp.Or(p.Addresses[cluster], p.source.External(cluster).Text("connectionParameters", "host")); p.hosts[cluster] != "" {
-		return nil
+func (p *plan) findHost(ctx context.Context, cluster string) (err error) {
+	if p.hosts[cluster] = cmp.Or(p.Addresses[cluster], p.source.External(cluster).Text("connectionParameters", "host")); p.hosts[cluster] == "" {
+		p.hosts[cluster], err = takeover.OnlyNodeAddress(ctx, p.clusters[cluster], cluster)
 	}
-	var nodes corev1.NodeList
-	if err := p.clusters[cluster].List(ctx, &nodes, client.Limit(2)); err != nil {
-		return err
-	}
-	for _, node := range nodes.Items {
-		for _, a := range node.Status.Addresses {
-			if a.Type != corev1.NodeInternalIP {
-				continue
-			}
-			if len(nodes.Items) > 1 {
-				return takeover.SeveralNodesError(cluster, node.Name, a.Address)
-			}
-			p.hosts[cluster] = a.Address
-			return nil
-		}
-	}
-	return fmt.Errorf("no node has an IP address; set --address %s=IP", cluster)
+	return err
 }
 
 func (p *plan) checkTarget(ctx context.Context, cluster string) error {

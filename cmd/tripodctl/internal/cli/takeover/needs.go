@@ -147,27 +147,33 @@ func (t *plan) address(ctx context.Context, cluster string) string {
 		address, _ := t.loadBalancerAddress(ctx, cluster) // createLoadBalancers waits for a missing address.
 		return address
 	}
-	var nodes corev1.NodeList
-	_ = t.clusters[cluster].List(ctx, &nodes, client.Limit(2)) // the flag is asked for below
-	for _, node := range nodes.Items {
-		for _, a := range node.Status.Addresses {
-			if a.Type != corev1.NodeInternalIP {
-				continue
-			}
-			if len(nodes.Items) > 1 {
-				t.miss("%v", SeveralNodesError(cluster, node.Name, a.Address))
-			}
-			return a.Address
-		}
+	address, err := OnlyNodeAddress(ctx, t.clusters[cluster], cluster)
+	if err != nil {
+		t.miss("%v", err)
 	}
-	t.miss("no address was found at which other clusters can reach the node ports of cluster %s. Pass --address %[1]s=IP", cluster)
-	return ""
+	return address
 }
 
-// SeveralNodesError refuses to make a replica's address depend on a node on which the replica may not run.
-func SeveralNodesError(cluster, node, address string) error {
-	return fmt.Errorf("cluster %s has several nodes, and its replica would be unreachable after the loss of node %s. Pass --address %[1]s=IP with "+
-		"the address of a load balancer or a virtual IP, or accept the risk with --address %[1]s=%[3]s", cluster, node, address)
+// OnlyNodeAddress returns the address of a cluster's only node. It refuses a cluster of several nodes, because the
+// replica's address would depend on a node on which the replica may not run.
+func OnlyNodeAddress(ctx context.Context, api client.Reader, cluster string) (string, error) {
+	var nodes corev1.NodeList
+	if err := api.List(ctx, &nodes, client.Limit(2)); err != nil {
+		return "", fmt.Errorf("cannot list the nodes of cluster %s: %w. Pass --address %[1]s=IP", cluster, err)
+	}
+	for _, node := range nodes.Items {
+		for _, a := range node.Status.Addresses {
+			switch {
+			case a.Type != corev1.NodeInternalIP:
+			case len(nodes.Items) == 1:
+				return a.Address, nil
+			default:
+				return "", fmt.Errorf("cluster %s has several nodes, and its replica would be unreachable after the loss of node %s. Pass --address %[1]s=IP with "+
+					"the address of a load balancer or a virtual IP, or accept the risk with --address %[1]s=%[3]s", cluster, node.Name, a.Address)
+			}
+		}
+	}
+	return "", fmt.Errorf("no address was found at which other clusters can reach the node ports of cluster %s. Pass --address %[1]s=IP", cluster)
 }
 
 // guardImage lies beside the agent's.
