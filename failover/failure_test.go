@@ -36,7 +36,7 @@ func TestAPrimaryFailsOverAtTheThresholdOfItsFault(t *testing.T) {
 	for reason, seconds := range map[v1alpha1.FaultReason][2]time.Duration{
 		v1alpha1.FaultCannotStart: {2, 41}, v1alpha1.FaultDiskFull: {2, 41}, v1alpha1.FaultStorageError: {2, 41},
 		v1alpha1.FaultUnresponsive: {5, 42}, v1alpha1.FaultUnreachable: {5, 43}, v1alpha1.FaultPodMissing: {20, 44},
-		v1alpha1.FaultStorageTimeout: {30, 45},
+		v1alpha1.FaultStorageTimeout: {30, 45}, v1alpha1.FaultCommitsHang: {30, 45},
 	} {
 		for i, policy := range []v1alpha1.PrimaryFailurePolicy{{}, custom} {
 			w, threshold := newWorld(t).steady(), seconds[i]*time.Second

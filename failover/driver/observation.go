@@ -83,6 +83,9 @@ type Observation struct {
 	GuardPledges bool
 	// WriteLatency is set by the agent if the guard's test writes are slow.
 	WriteLatency time.Duration
+	// CommitsHang is true if a primary's commits wait for a lock inside the database, and its log has not grown since the
+	// previous observation. A separate process cannot report it.
+	CommitsHang bool
 	// Guarded is true if tripod-guard would kill every writing process when the lease expires. GuardKnown is false while
 	// no guard responds.
 	Guarded    bool

@@ -30,6 +30,8 @@ type symptoms struct {
 	established bool
 	// queriesFail is true when the driver's queries fail or do not return.
 	queriesFail bool
+	// commitsHang is the driver's finding. A guard can report the same in its status.
+	commitsHang bool
 	// previous is the reason of the last examination.
 	previous v1alpha1.FaultReason
 }
@@ -61,6 +63,8 @@ func diagnose(s symptoms, answers func() bool) (reason v1alpha1.FaultReason, mes
 		return v1alpha1.FaultStorageTimeout, "writes to the volume are hanging or very slow"
 	case (health.GetSuspended() || health.GetIdle() && s.queriesFail) && !answers():
 		return v1alpha1.FaultUnresponsive, "the database is running, but makes no progress and does not respond to connections"
+	case s.commitsHang || health.GetCommitsHang():
+		return v1alpha1.FaultCommitsHang, "commits wait for a lock inside the database, and its log is not being written; look for a stopped or hanging process"
 	case s.established && health.GetStartingMillis() >= quickStart.Milliseconds():
 		return v1alpha1.FaultRecovering, "the database has restarted, and is still in crash recovery"
 	}
@@ -103,9 +107,9 @@ func (e examiner) examineSince(ctx context.Context, s *replica, role *agentv1.Ro
 	}
 	now, overdue := time.Now(), e.overdue()
 	status, age, address := host{e.guards, s.key}.lastReport()
-	observation, observedAt := s.lastObserved()
+	observation, observedAt, commitsHang := s.lastObserved()
 	found := symptoms{
-		status: status, silent: status != nil && age > overdue, previous: s.faults.reason,
+		status: status, silent: status != nil && age > overdue, previous: s.faults.reason, commitsHang: commitsHang,
 		established: role.GetRole() == agentv1.Role_ROLE_PRIMARY && len(role.GetSyncSet()) > 0,
 		queriesFail: e.manages(role) && (observation.GetState() == string(driver.StateUnknown) || now.Sub(observedAt) > e.cfg.Tick*3/2),
 	}
@@ -145,10 +149,10 @@ func (s *replica) ageFault(now time.Time, tick time.Duration) {
 	}
 }
 
-func (s *replica) lastObserved() (*agentv1.DatasetObservation, time.Time) {
+func (s *replica) lastObserved() (latest *agentv1.DatasetObservation, at time.Time, commitsHang bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.latest, s.at
+	return s.latest, s.at, s.commitsHang
 }
 
 // sslRequest is the message that PostgreSQL answers with one byte before it checks credentials

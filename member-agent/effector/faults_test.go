@@ -37,6 +37,8 @@ func TestDiagnose(t *testing.T) {
 		"a full volume":                           {symptoms{status: &agentv1.GuardStatus{VolumeBytes: 1 << 40, FreeBytes: 1 << 20}}, true, v1alpha1.FaultDiskFull},
 		"a failing volume":                        {symptoms{status: with(&agentv1.DatabaseHealth{StorageError: "EIO"})}, true, v1alpha1.FaultStorageError},
 		"a volume that hangs":                     {symptoms{status: with(&agentv1.DatabaseHealth{StorageStalled: true})}, true, v1alpha1.FaultStorageTimeout},
+		"commits that hang, as the driver sees":   {symptoms{status: idle, commitsHang: true}, true, v1alpha1.FaultCommitsHang},
+		"commits that hang, as the guard sees":    {symptoms{status: with(&agentv1.DatabaseHealth{CommitsHang: true})}, true, v1alpha1.FaultCommitsHang},
 		"a frozen guard whose database answers":   {symptoms{status: idle, silent: true}, true, ""},
 		"a dead node":                             {symptoms{status: idle, silent: true}, false, v1alpha1.FaultUnreachable},
 		"a dead node whose session has timed out": {symptoms{previous: v1alpha1.FaultUnreachable}, false, v1alpha1.FaultUnreachable},

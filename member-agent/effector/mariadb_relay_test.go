@@ -312,6 +312,31 @@ func TestMariaDBClonesAFormerPrimaryWhoseRecoveryCompletesASchemaChange(t *testi
 	f.awaitValue("north-1", lateIndexes, "0")
 }
 
+// The standby has acknowledged transfers that follow the schema change in its relay log, and the primary never returns.
+func TestMariaDBPromotesAStandbyWhoseRecoveryCompletesASchemaChange(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t)
+	const change = "ALTER TABLE ledger.altered ADD INDEX late (n)"
+	must(t, f.client("north-1").Exec(t.Context(), "CREATE TABLE ledger.altered (id int PRIMARY KEY, n int)"))
+	f.transfers("north-1", 1)
+	f.agree("north-1", "north-2")
+	f.blockBinlog("north-2")
+	must(t, f.client("north-1").Exec(t.Context(), change))
+	f.transfers("north-1", 3)
+	f.awaitValue("north-2", "SELECT count(*) FROM information_schema.PROCESSLIST WHERE info = '"+change+"' AND time_ms > 3000", "1")
+	f.powerOff("north-2")
+	f.powerOff("north-1")
+	must(t, os.Remove(f.volume("north-2", "data", "binlog.~rec~")))
+	f.comeBack("north-2")
+	f.failOver("north-2")
+	if !strings.Contains(f.guardLog("north-2"), `"gtid"`) {
+		t.Error("the standby's recovery has not logged the schema change, so the test proves nothing")
+	}
+	f.awaitValue("north-2", lateIndexes, "1")
+	f.transfers("north-2", 1)
+	f.agree("north-2")
+}
+
 // After a start, MariaDB logs a TRUNCATE for the first session that opens a MEMORY table. If that
 // session were the dump's, it would wait for the standby that it is cloning.
 func TestMariaDBClonesItsStandbyFromARestartedPrimaryWithAMemoryTable(t *testing.T) {

@@ -39,6 +39,7 @@ type replica struct {
 	at              time.Time
 	messageAt       time.Time                   // when the progress message in latest was set
 	reported        *agentv1.DatasetObservation // latest with its pledgers and its fault
+	commitsHang     bool                        // as observed at the same time as latest
 	fault           *agentv1.CopyFault
 	faultExamined   time.Time
 	faultLasted     time.Duration // at faultExamined
@@ -251,7 +252,7 @@ func (s *replica) keep(o driver.Observation, guard *agentv1.GuardStatus, at time
 	} else {
 		s.messageAt = at
 	}
-	if s.at = at; !proto.Equal(s.latest, seen) {
+	if s.at, s.commitsHang = at, o.CommitsHang; !proto.Equal(s.latest, seen) {
 		s.latest, s.reported = seen, nil
 	}
 	return seen

@@ -74,6 +74,17 @@ func (f *fleet) exec(name, statement string) {
 // one of them has ended meanwhile.
 func (f *fleet) hold(name, words string) (release func()) {
 	f.t.Helper()
+	resume := f.suspend(name, words)
+	return func() {
+		f.t.Helper()
+		<-time.After(*standstill)
+		resume()
+	}
+}
+
+// suspend is hold without a minimum duration.
+func (f *fleet) suspend(name, words string) (resume func()) {
+	f.t.Helper()
 	pids := slices.DeleteFunc(below(f.centers[name].guard.Process.Pid), func(pid int) bool {
 		title, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 		return !strings.Contains(string(title), words)
@@ -91,7 +102,6 @@ func (f *fleet) hold(name, words string) (release func()) {
 	}
 	return func() {
 		f.t.Helper()
-		<-time.After(*standstill)
 		for _, pid := range pids {
 			if err := syscall.Kill(pid, syscall.SIGCONT); err != nil {
 				f.t.Fatalf("%q in %s was killed: %v", words, name, err)

@@ -172,6 +172,9 @@ func (s *session) observePrimary(ctx context.Context, status *agentv1.GuardStatu
 	if err := setPosition(o, position, timeline); err != nil {
 		return err
 	}
+	if o.CommitsHang, err = s.commitsHang(ctx, position); err != nil {
+		return err
+	}
 	s.noteAnswers(ctx, o.HeldEpoch, o.Answers)
 	effective := parseStandbys(names)
 	for _, standby := range status.GetWaitsFor() {
@@ -196,6 +199,18 @@ func (s *session) observePrimary(ctx context.Context, status *agentv1.GuardStatu
 	}
 	s.observeQuorum(o, status, names, standbys, time.Now())
 	return nil
+}
+
+// commitsHang reports whether sessions wait for a lock on the WAL while nothing has been flushed since the previous call.
+// A wait for a standby or for a table is another kind of wait event.
+func (s *session) commitsHang(ctx context.Context, flushed string) (hang bool, err error) {
+	if s.flushed != flushed {
+		s.flushed = flushed
+		return false, nil
+	}
+	err = s.conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_stat_get_activity(NULL)
+		WHERE wait_event_type = 'LWLock' AND wait_event IN ('WALWrite', 'WALInsert', 'WALBufMapping'))`, s.pollingMode()).Scan(&hang)
+	return hang, err
 }
 
 // observeSends estimates what an orderly stop would wait for: every receiver of the log.

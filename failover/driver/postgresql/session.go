@@ -41,6 +41,7 @@ type session struct {
 	address string
 	conn    *pgx.Conn
 	noted   string // see noteAnswers
+	flushed string // see commitsHang
 	replay  eta.Estimator
 	sends   map[string]*eta.Estimator // by receiver
 	stalls  map[string]stall          // by standby

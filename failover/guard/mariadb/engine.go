@@ -14,7 +14,7 @@ import (
 )
 
 var flavor = mysqlfamily.Flavor{
-	SourcePrefix: "rpl_semi_sync_master_", ProcessList: "information_schema.PROCESSLIST", EventCatalog: "mysql.event",
+	SourcePrefix: "rpl_semi_sync_master_", ProcessList: "information_schema.PROCESSLIST", EventCatalog: "mysql.event", CommitState: "Commit",
 	ReloadTLS:    func(ctx context.Context, db *server.Client) error { return db.Exec(ctx, "FLUSH LOCAL SSL") },
 	AdmitClients: "SET GLOBAL init_connect = ''", Managed: managed, CountReceived: countReceived, CountLogged: countLogged,
 	CanCommit: func(context.Context, *server.Client) bool { return true }, // a waiting commit does not block a dump
@@ -37,7 +37,15 @@ func newEngine(p *place) *engine {
 }
 
 // Start runs the copy as mode and returns when it accepts connections.
-func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv1.DatabaseSettings, exited func(error)) (err error) {
+func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv1.DatabaseSettings, exited func(error)) error {
+	err := e.start(ctx, mode, s, exited)
+	if errors.Is(err, errRecoveryWrote) { // the second start finds out whether that write was the primary's
+		return e.start(ctx, mode, s, exited)
+	}
+	return err
+}
+
+func (e *engine) start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv1.DatabaseSettings, exited func(error)) (err error) {
 	primary := mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY
 	upgrade, err := e.needsUpgrade(ctx)
 	if err == nil && !primary {

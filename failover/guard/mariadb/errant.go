@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"slices"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
@@ -17,8 +16,8 @@ import (
 // A statement such as FLUSH STATUS on a replica takes the sequence number of the primary's next transaction,
 // at which the applier then stops. The replica may still have acknowledged that transaction and later ones.
 
-// unblockRelayLog removes the harmless errant transactions that keep a stopped replica from applying its relay log.
-// It needs no primary, because a failover depends on that relay log.
+// unblockRelayLog removes the local transactions that keep a stopped replica from applying its relay log, if they have
+// changed no data or have made the primary's own change. It needs no primary, because a failover depends on that relay log.
 func (p *place) unblockRelayLog(ctx context.Context) error {
 	own, err := p.readLog(ctx)
 	if err != nil {
@@ -32,8 +31,11 @@ func (p *place) unblockRelayLog(ctx context.Context) error {
 	fork := slices.DeleteFunc(slices.Clone(own.history), func(id gtid.ID) bool {
 		return id.Domain == relay.conflict.Domain && id.Sequence >= relay.conflict.Sequence
 	})
+	if p.withoutRecoveryWrites(own.history).Count() < own.history.Count() {
+		return p.adoptRecoveryWrite(ctx, own.history, fork, relay)
+	}
 	var errant mysqlfamily.Errant
-	_, _, err = p.after(ctx, fork, &errant)
+	_, _, err = p.after(ctx, fork, errant.Add)
 	found := &agentv1.Divergence{Commits: own.history.Count() - fork.Count()}
 	if errant.Describe(found); err != nil || !found.GetHarmless() || fork.In(relay.conflict.Domain).End().Sequence+1 != relay.conflict.Sequence {
 		return err
@@ -63,28 +65,38 @@ func (p *place) completeRecovery(ctx context.Context, fork gtid.History) error {
 
 // forgetErrantTransactions replaces the binlog by an empty one that begins at the fork from theirs. The relay log stays.
 func (p *place) forgetErrantTransactions(ctx context.Context, theirs gtid.History) (torn bool, err error) {
-	own, readErr := p.readLog(ctx)
-	_, versionErr := p.needsUpgrade(ctx)
-	args, err := p.arguments(p.Data(), own.history.MainDomain(), nil)
-	if err := errors.Join(readErr, versionErr, err); err != nil {
+	own, err := p.readLog(ctx)
+	if err != nil {
 		return false, err
 	}
 	fork := own.history.Common(theirs)
-	if own.unclean || mysqlfamily.Exists(p.Data(crashedFile)) {
-		if err := p.completeRecovery(ctx, fork); err != nil {
-			return false, err
-		}
-	}
-	err = p.apart(ctx, args, func(d *daemon) error {
-		torn = true
-		return d.All(ctx, "RESET MASTER", fmt.Sprintf("SET GLOBAL gtid_binlog_state = '%s'", fork), "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos")
-	})
-	if err != nil {
+	if torn, err := p.resetBinlog(ctx, fork, fork); err != nil {
 		return torn, err
 	}
 	// The applier has stopped at the errant GTID. A file that names GTIDs has another cause.
 	if recovered, _ := nofollow.ReadFile(p.Data(untrusted)); len(recovered) > 0 {
 		return false, nil
 	}
-	return false, errors.Join(os.RemoveAll(p.Data(untrusted)), os.RemoveAll(p.Data(mysqlfamily.ApplyFailureFile)))
+	return false, p.trust()
+}
+
+// resetBinlog replaces the stopped replica's binlog by an empty one that begins after history.
+// replicated is the part of the old binlog that the applier has written.
+func (p *place) resetBinlog(ctx context.Context, replicated, history gtid.History) (torn bool, err error) {
+	own, readErr := p.readLog(ctx)
+	_, versionErr := p.needsUpgrade(ctx)
+	args, err := p.arguments(p.Data(), own.history.MainDomain(), nil)
+	if err := errors.Join(readErr, versionErr, err); err != nil {
+		return false, err
+	}
+	if own.unclean || mysqlfamily.Exists(p.Data(crashedFile)) {
+		if err := p.completeRecovery(ctx, replicated); err != nil {
+			return false, err
+		}
+	}
+	err = p.apart(ctx, args, func(d *daemon) error {
+		torn = true
+		return d.All(ctx, "RESET MASTER", fmt.Sprintf("SET GLOBAL gtid_binlog_state = '%s'", history), "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos")
+	})
+	return torn && err != nil, err
 }

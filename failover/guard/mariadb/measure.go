@@ -63,19 +63,19 @@ func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found
 		found.Facts = []byte(server.Unclean)
 	}
 	var errant mysqlfamily.Errant
-	files, found.Bytes, err = c.after(ctx, fork, &errant)
+	files, found.Bytes, err = c.after(ctx, fork, errant.Add)
 	found.Commits, found.Bytes = own.history.Count()-fork.Count(), found.Bytes+unapplied
 	errant.Describe(found)
 	found.Harmless = found.Harmless && theirs.Contains(fork)
 	return found, files, err
 }
 
-// after lists the binary logs from the fork on, and counts the bytes of its transactions there.
-func (p *place) after(ctx context.Context, fork gtid.History, errant *mysqlfamily.Errant) (files []string, bytes int64, err error) {
+// after lists the binary logs from the fork on, shows the transactions after the fork, and counts their bytes.
+func (p *place) after(ctx context.Context, fork gtid.History, show func(statements []string)) (files []string, bytes int64, err error) {
 	log := binlog.Log{Whole: func(id gtid.ID, events []byte) error {
 		if !fork.Holds(id) {
 			bytes += int64(len(events))
-			errant.Add(binlog.Statements(events))
+			show(binlog.Statements(events))
 		}
 		return nil
 	}}

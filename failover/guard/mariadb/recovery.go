@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"os"
 	"slices"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
@@ -30,6 +32,11 @@ func (p *place) distrust(reason error, recovered gtid.History) error {
 	return errors.Join(p.RememberApplyFailure(reason), durable.WriteFile(p.Data(untrusted), []byte(recovered.String()), 0o600))
 }
 
+// trust undoes distrust.
+func (p *place) trust() error {
+	return errors.Join(os.RemoveAll(p.Data(untrusted)), os.RemoveAll(p.Data(mysqlfamily.ApplyFailureFile)))
+}
+
 func (p *place) checkTrusted() error {
 	if !mysqlfamily.Exists(p.Data(untrusted)) {
 		return nil
@@ -44,6 +51,24 @@ func (p *place) withoutRecoveryWrites(h gtid.History) gtid.History {
 	text, _ := nofollow.ReadFile(p.Data(untrusted))
 	recovered, _ := gtid.Parse(string(text))
 	return slices.DeleteFunc(slices.Clone(h), func(id gtid.ID) bool { return slices.Contains(recovered, id) })
+}
+
+// adoptRecoveryWrite gives the primary's GTID to the statement that a replica's recovery has logged, if the applier was
+// executing that very statement. The rest of the relay log can then be applied. fork is own without the statement.
+func (p *place) adoptRecoveryWrite(ctx context.Context, own, fork gtid.History, relay relayLog) error {
+	var logged []string
+	if _, _, err := p.after(ctx, fork, func(statements []string) { logged = append(logged, statements...) }); err != nil {
+		return err
+	}
+	isNext := fork.In(relay.conflict.Domain).End().Sequence+1 == relay.conflict.Sequence
+	if !isNext || own.Count() != fork.Count()+1 || len(logged) != 1 || !slices.Equal(logged, relay.conflictStatements) {
+		return nil
+	}
+	slog.Info("the crash recovery has completed a replicated schema change, which gets the primary's GTID", "gtid", relay.conflict)
+	if _, err := p.resetBinlog(ctx, fork, fork.With(relay.conflict)); err != nil {
+		return err
+	}
+	return p.trust()
 }
 
 // recoveryWrites is the last transaction that a server which has just started has logged, if any.

@@ -38,6 +38,8 @@ type relayLog struct {
 	defect error
 	// conflict is the first transaction whose sequence number a local transaction has taken, or zero.
 	conflict gtid.ID
+	// conflictStatements are the statements of that transaction.
+	conflictStatements []string
 }
 
 // readUnapplied shows each transaction of the relay log that continues applied, in order.
@@ -56,6 +58,7 @@ func (p *place) readUnapplied(ctx context.Context, applied gtid.History, show fu
 		case id.Sequence <= end.Sequence:
 			// The history keeps its own end, so that a measurement finds the divergence.
 			found.defect, found.conflict = fmt.Errorf("the replica has diverged and has a local transaction in place of the primary's GTID %s", id), id
+			found.conflictStatements = binlog.Statements(events)
 			return nil
 		case id.Sequence > end.Sequence+1 && found.defect == nil:
 			found.defect = fmt.Errorf("the relay log is damaged and lacks the transactions between GTID %s and GTID %s", end, id)

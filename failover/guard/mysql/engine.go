@@ -26,6 +26,7 @@ const (
 
 var flavor = mysqlfamily.Flavor{
 	SourcePrefix: "rpl_semi_sync_source_", ProcessList: "performance_schema.processlist", EventCatalog: eventCatalog,
+	CommitState:  "waiting for handler commit",
 	ReloadTLS:    reloadTLS,
 	AdmitClients: admitClients, Managed: managed, CanCommit: canCommit, CountReceived: countReceived, CountLogged: countLogged,
 }

@@ -64,7 +64,7 @@ func Failure(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) (snapsho
 		return f, true
 	case v1alpha1.FaultCannotStart, v1alpha1.FaultDiskFull, v1alpha1.FaultStorageError:
 		return f, threshold(policy.ErrorSeconds, defaultErrorTimeout)
-	case v1alpha1.FaultStorageTimeout:
+	case v1alpha1.FaultStorageTimeout, v1alpha1.FaultCommitsHang: // a stalled volume also causes the second
 		return f, threshold(policy.StorageTimeoutSeconds, defaultStorageTimeout)
 	case v1alpha1.FaultUnresponsive:
 		return f, threshold(policy.UnresponsiveSeconds, defaultUnresponsiveTimeout)

@@ -290,7 +290,7 @@ spec:
                       storageTimeoutSeconds:
                         description: |-
                           StorageTimeoutSeconds is how long small writes to the primary's volume may hang, or each take more than a second.
-                          The default is 30.
+                          It also limits commits that hang inside the database. The default is 30.
                         format: int32
                         minimum: 1
                         type: integer

@@ -17,6 +17,8 @@ const (
 	FaultStorageError FaultReason = "StorageError"
 	// FaultStorageTimeout means that writes to the volume hang or crawl.
 	FaultStorageTimeout FaultReason = "StorageTimeout"
+	// FaultCommitsHang means that commits wait for a lock inside the database, whose log is not being written.
+	FaultCommitsHang FaultReason = "CommitsHang"
 	// FaultUnresponsive means that the database is running, but makes no progress and accepts no connection.
 	FaultUnresponsive FaultReason = "Unresponsive"
 	// FaultUnreachable means that neither the guard nor the database responds, for example because their node is down
@@ -56,7 +58,7 @@ type PrimaryFailurePolicy struct {
 	// +kubebuilder:validation:Minimum=1
 	RecoverySeconds int32 `json:"recoverySeconds,omitempty"`
 	// StorageTimeoutSeconds is how long small writes to the primary's volume may hang, or each take more than a second.
-	// The default is 30.
+	// It also limits commits that hang inside the database. The default is 30.
 	// +kubebuilder:validation:Minimum=1
 	StorageTimeoutSeconds int32 `json:"storageTimeoutSeconds,omitempty"`
 	// CrashLimit is the number of crashes within one minute at which a primary is considered failed. The default is 3.

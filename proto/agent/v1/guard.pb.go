@@ -1197,7 +1197,10 @@ type DatabaseHealth struct {
 	// write_millis is the median duration of a primary's last 30 test writes. It is 0 below 10 ms, or before there are as many.
 	WriteMillis int64 `protobuf:"varint,9,opt,name=write_millis,json=writeMillis,proto3" json:"write_millis,omitempty"`
 	// suspensions counts how often the guard has suspended the primary because a short lease had ended.
-	Suspensions   int32 `protobuf:"varint,10,opt,name=suspensions,proto3" json:"suspensions,omitempty"`
+	Suspensions int32 `protobuf:"varint,10,opt,name=suspensions,proto3" json:"suspensions,omitempty"`
+	// commits_hang is true when the primary is idle although commits are in progress that wait for no standby.
+	// Only the guards of MySQL and MariaDB report it.
+	CommitsHang   bool `protobuf:"varint,11,opt,name=commits_hang,json=commitsHang,proto3" json:"commits_hang,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1300,6 +1303,13 @@ func (x *DatabaseHealth) GetSuspensions() int32 {
 		return x.Suspensions
 	}
 	return 0
+}
+
+func (x *DatabaseHealth) GetCommitsHang() bool {
+	if x != nil {
+		return x.CommitsHang
+	}
+	return false
 }
 
 type WorkProgress struct {
@@ -3285,7 +3295,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"difference\x18\x03 \x01(\tR\n" +
 	"difference\x12\x14\n" +
 	"\x05error\x18\x04 \x01(\tR\x05error\x12%\n" +
-	"\x0ereplay_stopped\x18\x05 \x01(\bR\rreplayStopped\"\xde\x02\n" +
+	"\x0ereplay_stopped\x18\x05 \x01(\bR\rreplayStopped\"\x81\x03\n" +
 	"\x0eDatabaseHealth\x12#\n" +
 	"\rfailed_starts\x18\x01 \x01(\x05R\ffailedStarts\x12\x1f\n" +
 	"\vstart_error\x18\x02 \x01(\tR\n" +
@@ -3298,7 +3308,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x0fstarting_millis\x18\b \x01(\x03R\x0estartingMillis\x12!\n" +
 	"\fwrite_millis\x18\t \x01(\x03R\vwriteMillis\x12 \n" +
 	"\vsuspensions\x18\n" +
-	" \x01(\x05R\vsuspensions\"N\n" +
+	" \x01(\x05R\vsuspensions\x12!\n" +
+	"\fcommits_hang\x18\v \x01(\bR\vcommitsHang\"N\n" +
 	"\fWorkProgress\x12\x1d\n" +
 	"\n" +
 	"done_bytes\x18\x01 \x01(\x03R\tdoneBytes\x12\x1f\n" +

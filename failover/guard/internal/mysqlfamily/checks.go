@@ -2,6 +2,7 @@ package mysqlfamily
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"tripod.dev/tripod/failover/driver/traits"
@@ -15,6 +16,9 @@ const warningLifetime = time.Hour
 // Checks holds the results of the preflight checks that the guard runs. It implements guard.Dialect,
 // through which it adds them to the guard's status.
 type Checks struct {
+	// slowCommits is the finding of watchHangingCommits.
+	slowCommits atomic.Bool
+
 	mu       sync.Mutex
 	refusal  string
 	hazard   string
@@ -58,6 +62,9 @@ func (*Checks) Hear(*agentv1.GuardCommand) {}
 func (c *Checks) Tell(status *agentv1.GuardStatus) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if health := status.GetHealth(); health.GetIdle() { // a server that writes a large transaction is busy
+		health.CommitsHang = c.slowCommits.Load()
+	}
 	status.Checks = append(status.Checks, &agentv1.CopyCheck{Name: mysqlserver.MissingTransactionsCheck, Problem: c.refusal},
 		&agentv1.CopyCheck{Name: traits.DataSafetyCheck, Problem: c.hazard, Advisory: true})
 	for _, name := range []string{mysqlserver.ForeignReplicasCheck, mysqlserver.ManagedSettingsCheck} {

@@ -17,6 +17,8 @@ type Flavor struct {
 	SourcePrefix string
 	// ProcessList is the table of sessions, and EventCatalog is EventKeeper.Catalog.
 	ProcessList, EventCatalog string
+	// CommitState is the state of a session in ProcessList while it commits.
+	CommitState string
 	// AdmitClients is the statement after which clients can log in.
 	AdmitClients string
 	// ReloadTLS makes the server read its certificate again. It writes nothing to the binlog.
@@ -212,6 +214,7 @@ func (in *Instance) StartPrimaryTasks() {
 	in.Run(in.Standbys.run)
 	stopForeignReplicas := in.Run((&foreignReplicas{Instance: in}).run)
 	in.Run((&unreplicatedCommits{Instance: in}).run)
+	in.Run(in.watchHangingCommits)
 	events := &EventKeeper{Place: l.place, DB: in.Client, Catalog: l.flavor.EventCatalog, Scheduler: l.Options.RunsEvents()}
 	stopEvents := in.Run(func(ctx context.Context) {
 		// Events are clients, too.
