@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -87,10 +88,20 @@ func Harm(name, value string) error {
 		return errors.New("wal_level must be \"replica\" or \"logical\", because standbys cannot replicate otherwise")
 	case name == "log_min_messages" && slices.Contains([]string{"error", "log", "fatal", "panic"}, word):
 		return errors.New("log_min_messages must be warning or lower, because tripod-guard reads warnings from the server log")
+	case name == "wal_receiver_status_interval" && roundsToZeroSeconds(word):
+		return errors.New("wal_receiver_status_interval must be at least 1s, because a standby otherwise confirms a commit only after it has replayed it")
 	case (name == "max_wal_senders" || name == "max_replication_slots") && number < fewest:
 		return fmt.Errorf("%s must be at least %d, because standbys, base backups and tripod-guard depend on it", name, fewest)
 	}
 	return nil
+}
+
+// roundsToZeroSeconds reads the value of a setting whose unit is seconds.
+func roundsToZeroSeconds(value string) bool {
+	amount := strings.TrimRight(value, "abcdefghijklmnopqrstuvwxyz ")
+	number, err := strconv.ParseFloat(amount, 64)
+	seconds := map[string]float64{"us": 1e-6, "ms": 1e-3, "": 1, "s": 1, "min": 60, "h": 3600, "d": 86400}[strings.TrimSpace(value[len(amount):])]
+	return err == nil && seconds > 0 && math.RoundToEven(number*seconds) == 0
 }
 
 // CheckSetting says why a dataset cannot have a setting. Only PostgreSQL can judge the value,
