@@ -217,6 +217,25 @@ func TestMariaDBClonesItsStandbyAfterARecoveryThatLoggedASchemaChange(t *testing
 	}
 }
 
+// An administrator can log in while clients are refused. The MyISAM table makes the clone a logical one.
+func TestMariaDBClonesItsStandbyWhileAnAdministratorsStatementWaits(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t)
+	must(t, f.client("north-1").Exec(t.Context(), "CREATE TABLE ledger.plain (id int) ENGINE = MyISAM"))
+	f.emptyVolume("north-2")
+	f.powerOff("north-1")
+	f.comeBack("north-1")
+	f.waitState("north-1", "Running")
+	f.awaitValue("north-1", awaitingAck, "1")
+	const statement = "ALTER TABLE ledger.transfer ADD INDEX late (id)"
+	root := f.root("north-1")
+	go func() { _ = root.Exec(t.Context(), statement) }() // It waits until the server restarts.
+	f.awaitValue("north-1", "SELECT count(*) FROM information_schema.PROCESSLIST WHERE info = '"+statement+"' AND time_ms > 1000", "1")
+	f.comeBack("north-2")
+	f.awaitWrites("north-1")
+	f.agree("north-1", "north-2")
+}
+
 // The waiting commit is the guard's own, which keeps clients out until the standby has caught up.
 func TestMariaDBClonesItsStandbyAfterARotationWhileClientsAreRefused(t *testing.T) {
 	beyondCI(t)

@@ -326,6 +326,35 @@ func TestMariaDBPromotesAStandbyWhoseErrantTransactionBlocksItsRelayLog(t *testi
 	}
 }
 
+// Skipping the conflict leaves the same binlog as a FLUSH STATUS in the middle of the applier's group commit.
+func TestMariaDBNeverPromotesAStandbyThatHasSkippedATransaction(t *testing.T) {
+	for _, restarted := range []bool{false, true} {
+		t.Run(fmt.Sprint("restarted=", restarted), func(t *testing.T) {
+			f := newAdministeredPair(t, server.Name)
+			f.transfers("north-1", 1)
+			f.agree("north-1", "north-2")
+			must(t, f.root("north-2").Exec(t.Context(), "STOP SLAVE SQL_THREAD"))
+			f.transfers("north-1", 3)
+			f.powerOff("north-1")
+			must(t, f.root("north-2").All(t.Context(), "FLUSH STATUS", "SET GLOBAL sql_slave_skip_counter = 1", "START SLAVE SQL_THREAD"))
+			f.awaitValue("north-2", "SELECT count(*) FROM ledger.transfer", "3")
+			if restarted {
+				f.powerOff("north-2")
+				f.comeBack("north-2")
+			}
+			f.commit(func() { f.primary, f.epoch, f.syncSet = "north-2", 2, []string{"north-2"} })
+			if r := f.direct("north-2", agentv1.Verb_VERB_PROMOTE, 15*time.Second, nil); r.GetOutcome() == agentv1.Outcome_OUTCOME_DONE {
+				t.Fatal("the standby was promoted without an acknowledged transfer")
+			}
+			f.commit(func() { f.primary, f.epoch, f.syncSet = "north-1", 3, []string{"north-1"} })
+			f.comeBack("north-1")
+			f.must("north-1", agentv1.Verb_VERB_PROMOTE, nil)
+			f.awaitClone("north-2")
+			f.agree("north-1", "north-2")
+		})
+	}
+}
+
 func testErrantTransactions(t *testing.T, driver string) {
 	f, ctx := newAdministeredPair(t, driver), t.Context()
 	f.transfers("north-1", 1)

@@ -161,7 +161,7 @@ func (e *engine) startPrimary(ctx context.Context, l *instance, standbys []strin
 // Promote applies all that the replica has received, and then makes it writable.
 func (e *engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	l := e.Current()
-	err := l.Promote(ctx, func() error { return errors.Join(detach(ctx, l.Client), e.checkTrusted(), e.checkPromotable()) }, func() error {
+	err := l.Promote(ctx, func() error { return errors.Join(e.detach(ctx, l.Client), e.checkTrusted(), e.checkPromotable()) }, func() error {
 		if err := e.waitFor(ctx, l, s.GetWaitFor(), 0); err != nil {
 			return err
 		}

@@ -23,6 +23,9 @@ func (p *place) unblockRelayLog(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if own.skipped {
+		return p.distrust(errSkipped, nil)
+	}
 	relay, err := p.readUnapplied(ctx, own.history, func(_, _ []byte) error { return nil })
 	if err != nil || relay.conflict == (gtid.ID{}) {
 		return err

@@ -86,7 +86,7 @@ func (f follower) mayReport(ctx context.Context, primary *server.Client) (bool, 
 // while nothing is received. A flush for each event is slower than a primary that waits for nobody,
 // so a replica that always flushed would never catch up with a busy one.
 func (f follower) Connect(ctx context.Context, _ *server.Client, login server.Login) error {
-	if err := detach(ctx, f.replica); err != nil {
+	if err := f.detach(ctx, f.replica); err != nil {
 		return err
 	}
 	// A statement that is given up goes on in the server, and might come after a promotion's.
@@ -120,7 +120,7 @@ func changeSource(ctx context.Context, replica *server.Client, source server.Log
 
 // detach ends replication after everything that was received is applied. MariaDB would throw the
 // rest away, although the replica has confirmed it.
-func detach(ctx context.Context, c *server.Client) error {
+func (p *place) detach(ctx context.Context, c *server.Client) error {
 	if err := resumeApplier(ctx, c); err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func detach(ctx context.Context, c *server.Client) error {
 	if err != nil {
 		return err
 	}
-	if err := awaitApplied(ctx, c, r.ReceivedPosition()); err != nil {
+	if err := errors.Join(awaitApplied(ctx, c, r.ReceivedPosition()), p.checkNothingSkipped(ctx, c)); err != nil {
 		return err
 	}
 	return resetReplication(ctx, c)

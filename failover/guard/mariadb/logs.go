@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/mariadb/binlog"
 	"tripod.dev/tripod/internal/mysql/gtid"
 )
@@ -19,6 +20,8 @@ const (
 type ownLog struct {
 	history gtid.History
 	unclean bool
+	// skipped is true for a replica that lacks a transaction before its position.
+	skipped bool
 	// lastDDL has, for each domain, the last DDL statement that may have been running when the server stopped.
 	lastDDL gtid.History
 	// tornFile ends inside the event at the offset tornAt. It is empty unless a crash has interrupted a write.
@@ -53,6 +56,8 @@ func (p *place) readLog(ctx context.Context) (own ownLog, err error) {
 			own.lastDDL = own.history.Position() // a statement rotates the binlog before it commits
 		}
 		if log.Begun && len(own.history) > 0 {
+			// A primary's sessions can log under other server IDs, as when they replay a binlog.
+			own.skipped = skipsTransaction(own.history, int64(log.Server())) && !mysqlfamily.Exists(p.Data(writableFile))
 			return own, nil
 		}
 	}

@@ -66,7 +66,7 @@ func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found
 	files, found.Bytes, err = c.after(ctx, fork, errant.Add)
 	found.Commits, found.Bytes = own.history.Count()-fork.Count(), found.Bytes+unapplied
 	errant.Describe(found)
-	found.Harmless = found.Harmless && theirs.Contains(fork)
+	found.Harmless = found.Harmless && theirs.Contains(fork) && !own.skipped
 	return found, files, err
 }
 

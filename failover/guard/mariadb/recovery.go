@@ -74,12 +74,8 @@ func (p *place) adoptRecoveryWrite(ctx context.Context, own, fork gtid.History, 
 // recoveryWrites is the last transaction that a server which has just started has logged, if any.
 // Each start has a server ID of its own.
 func recoveryWrites(ctx context.Context, d *daemon) (gtid.History, error) {
-	row, err := d.Row(ctx, "SELECT @@GLOBAL.server_id AS server, @@gtid_binlog_state AS history")
-	if err != nil {
-		return nil, err
-	}
-	history, err := gtid.Parse(row["history"])
-	return slices.DeleteFunc(history, func(id gtid.ID) bool { return int64(id.Server) != row.Int("server") }), err
+	history, self, err := readHistory(ctx, d.Client)
+	return slices.DeleteFunc(history, func(id gtid.ID) bool { return int64(id.Server) != self }), err
 }
 
 var errRecoveryWrote = errors.New("the replica has diverged from the primary, " +

@@ -174,3 +174,6 @@ func DecodeGTIDList(body []byte) (h gtid.History) {
 	}
 	return h
 }
+
+// Server is the ID of the server that began the first file. That file must have a beginning.
+func (l *Log) Server() uint32 { return binary.LittleEndian.Uint32(l.Format[5:]) }
