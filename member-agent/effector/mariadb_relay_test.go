@@ -166,7 +166,7 @@ func TestMariaDBNeitherPromotesNorDiscardsAStandbyWithATransactionOfItsOwn(t *te
 	beyondCI(t)
 	f := formedMariaDBs(t)
 	f.agree("north-1", "north-2")
-	must(t, f.root("north-2").Exec(t.Context(), "INSERT INTO ledger.transfer VALUES (-1)"))
+	must(t, f.root("north-2").All(t.Context(), inMainDomain, "INSERT INTO ledger.transfer VALUES (-1)"))
 	f.transfers("north-1", 1)
 	f.waitState("north-2", "Diverged")
 	f.powerOff("north-1")

@@ -302,6 +302,39 @@ func TestMariaDBRepairsAHarmlessErrantTransaction(t *testing.T) {
 }
 func TestMySQLRepairsAHarmlessErrantTransaction(t *testing.T) { testErrantTransactions(t, "mysql") }
 
+// inMainDomain makes a session on a MariaDB replica log in the primary's GTID domain.
+const inMainDomain = "SET SESSION gtid_domain_id = @@gtid_domain_id + 1"
+
+// A reader keeps the applier inside the schema change while the administrator's statement is logged.
+func TestMariaDBPromotesAStandbyThatWasFlushedDuringASchemaChange(t *testing.T) {
+	f, ctx := newAdministeredPair(t, server.Name), t.Context()
+	const change = "ALTER TABLE ledger.altered ADD COLUMN n int"
+	must(t, f.client("north-1").Exec(ctx, "CREATE TABLE ledger.altered (id int PRIMARY KEY)"))
+	f.transfers("north-1", 1)
+	f.agree("north-1", "north-2")
+	domain, reader := f.value("north-1", "@@gtid_domain_id"), f.root("north-2")
+	must(t, reader.All(ctx, "BEGIN", "SELECT * FROM ledger.altered"))
+	must(t, f.client("north-1").Exec(ctx, change))
+	f.transfers("north-1", 3)
+	f.awaitValue("north-2", "SELECT count(*) FROM information_schema.PROCESSLIST WHERE info = '"+change+"'", "1")
+	f.powerOff("north-1")
+	must(t, f.root("north-2").Exec(ctx, "FLUSH STATUS"))
+	must(t, reader.Exec(ctx, "COMMIT"))
+	early := f.client("north-2")
+	must(t, early.Exec(ctx, "DO 1"))
+
+	f.failOver("north-2")
+	f.agree("north-2")
+	f.awaitValue("north-2", "SELECT count(n) FROM ledger.altered", "0")
+	row, err := early.Row(ctx, "SELECT @@gtid_domain_id AS domain") // it reconnects
+	if err != nil || row["domain"] != domain {
+		t.Errorf("a client of the former standby writes in the domain %q, want %s: %v", row["domain"], domain, err)
+	}
+	f.comeBack("north-1")
+	f.transfers("north-2", 1)
+	f.agree("north-2", "north-1")
+}
+
 func TestMariaDBPromotesAStandbyWhoseErrantTransactionBlocksItsRelayLog(t *testing.T) {
 	for _, crashed := range []bool{false, true} {
 		t.Run(fmt.Sprint("crashed=", crashed), func(t *testing.T) {
@@ -311,7 +344,7 @@ func TestMariaDBPromotesAStandbyWhoseErrantTransactionBlocksItsRelayLog(t *testi
 			must(t, f.root("north-2").Exec(t.Context(), "STOP SLAVE SQL_THREAD"))
 			f.transfers("north-1", 3)
 			f.powerOff("north-1")
-			must(t, f.root("north-2").Exec(t.Context(), "FLUSH STATUS"))
+			must(t, f.root("north-2").All(t.Context(), inMainDomain, "FLUSH STATUS"))
 			if crashed {
 				f.cutPower("north-2")
 				f.comeBack("north-2")
@@ -336,7 +369,7 @@ func TestMariaDBNeverPromotesAStandbyThatHasSkippedATransaction(t *testing.T) {
 			must(t, f.root("north-2").Exec(t.Context(), "STOP SLAVE SQL_THREAD"))
 			f.transfers("north-1", 3)
 			f.powerOff("north-1")
-			must(t, f.root("north-2").All(t.Context(), "FLUSH STATUS", "SET GLOBAL sql_slave_skip_counter = 1", "START SLAVE SQL_THREAD"))
+			must(t, f.root("north-2").All(t.Context(), inMainDomain, "FLUSH STATUS", "SET GLOBAL sql_slave_skip_counter = 1", "START SLAVE SQL_THREAD"))
 			f.awaitValue("north-2", "SELECT count(*) FROM ledger.transfer", "3")
 			if restarted {
 				f.powerOff("north-2")

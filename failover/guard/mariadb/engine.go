@@ -26,6 +26,8 @@ type engine struct {
 	*mysqlfamily.Lifecycle
 	// stopBackups returns when no backup of the current server runs, and none can begin.
 	stopBackups func()
+	// domain is the main GTID domain of the current server.
+	domain uint32
 }
 
 // instance is one start of the server.
@@ -62,7 +64,8 @@ func (e *engine) start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err != nil {
 		return err
 	}
-	args, err := e.arrange(received.MainDomain(), e.Options.Start(ctx, s.GetOptions()))
+	e.domain = received.MainDomain()
+	args, err := e.arrange(e.domain, e.Options.Start(ctx, s.GetOptions()))
 	if err != nil {
 		return err
 	}
@@ -85,7 +88,7 @@ func (e *engine) start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 		return fmt.Errorf("cannot record the state of the database after its crash: %w", err)
 	}
 	if !e.Apart {
-		l.Run((&passwordKeeper{place: e.place, db: l.Client}).run)
+		l.Run((&passwordKeeper{place: e.place, db: l.Client, domain: e.domain}).run)
 		e.stopBackups = e.offerBackups(ctx, l)
 	}
 	if primary {
@@ -96,7 +99,7 @@ func (e *engine) start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 
 // startReplica applies the staged relay log, and then follows the primary at address, if there is one.
 func (e *engine) startReplica(ctx context.Context, l *instance, address string, applied, received gtid.History) error {
-	err := openMemoryTables(ctx, l.Client)
+	err := errors.Join(separateLocalWrites(ctx, l.Client, e.domain), openMemoryTables(ctx, l.Client))
 	if err == nil && !applied.Contains(received) {
 		err = e.applyRelayLog(ctx, l.Client, received, address == "")
 	}
@@ -162,6 +165,9 @@ func (e *engine) startPrimary(ctx context.Context, l *instance, standbys []strin
 func (e *engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	l := e.Current()
 	err := l.Promote(ctx, func() error { return errors.Join(e.detach(ctx, l.Client), e.checkTrusted(), e.checkPromotable()) }, func() error {
+		if err := e.returnToMainDomain(ctx, l.Client, e.domain); err != nil {
+			return err
+		}
 		if err := e.waitFor(ctx, l, s.GetWaitFor(), 0); err != nil {
 			return err
 		}

@@ -55,15 +55,15 @@ func (f follower) OnDisk(ctx context.Context, primary *server.Client) (transacti
 	return transactions, true, err
 }
 
-// checkOtherDomains stops a replica that has an errant transaction outside the main domain, so that the driver measures it.
-// In the main domain, the primary's next transaction stops the applier.
+// checkOtherDomains stops a replica that has an errant transaction, so that the driver measures it.
+// With a single domain, the primary's next transaction stops the applier.
 func (f follower) checkOtherDomains(ctx context.Context, history gtid.History) error {
 	if len(history.Domains()) < 2 {
 		return nil
 	}
-	row, err := f.replica.Row(ctx, "SELECT @@GLOBAL.server_id AS server, @@GLOBAL.gtid_domain_id AS domain")
+	_, self, err := readHistory(ctx, f.replica)
 	for _, id := range history {
-		if err == nil && int64(id.Server) == row.Int("server") && int64(id.Domain) != row.Int("domain") {
+		if err == nil && int64(id.Server) == self {
 			return errors.Join(fmt.Errorf("the replica has the errant transaction %s", id), f.replica.Exec(context.WithoutCancel(ctx), "STOP SLAVE IO_THREAD"))
 		}
 	}

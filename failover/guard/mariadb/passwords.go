@@ -19,6 +19,8 @@ import (
 type passwordKeeper struct {
 	*place
 	db *server.Client
+	// domain is the dataset's main GTID domain, which salts the digests.
+	domain uint32
 	// client is the user and the password that were last compared with tripod.passwords.
 	client [2]string
 }
@@ -62,11 +64,11 @@ func (k *passwordKeeper) renewClient(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	known, err := k.db.Row(ctx, "SELECT @@gtid_domain_id AS salt, (SELECT digest FROM tripod.passwords WHERE user = ?) AS digest", user)
+	known, err := k.db.Row(ctx, "SELECT digest FROM tripod.passwords WHERE user = ?", user)
 	if err != nil {
 		return err
 	}
-	key, err := pbkdf2.Key(sha256.New, password, []byte(known["salt"]+user), 4096, sha256.Size)
+	key, err := pbkdf2.Key(sha256.New, password, fmt.Appendf(nil, "%d%s", k.domain, user), 4096, sha256.Size)
 	digest := hex.EncodeToString(key)
 	if err == nil && known["digest"] != "" && known["digest"] != digest {
 		err = k.alter(ctx, user, password)
