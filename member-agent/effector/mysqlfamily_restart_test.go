@@ -2,6 +2,7 @@ package effector_test
 
 import (
 	"context"
+	"database/sql"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/go-sql-driver/mysql"
 
 	"tripod.dev/tripod/internal/mysql/server"
 	"tripod.dev/tripod/internal/retry"
@@ -129,4 +132,52 @@ func TestMySQLAppliesATransactionThatSpansRelayLogFilesAfterACrash(t *testing.T)
 	f.commit(func() { f.primary, f.epoch, f.syncSet = "north-2", 2, []string{"north-2"} })
 	f.must("north-2", agentv1.Verb_VERB_PROMOTE, nil)
 	f.awaitValue("north-2", "SELECT count(*) FROM ledger.large", "900")
+}
+
+func TestMariaDBAcknowledgesNoAdministratorsWriteWhileItsPrimaryStarts(t *testing.T) {
+	testWritesDuringAStart(t, server.Name)
+}
+func TestMySQLAcknowledgesNoAdministratorsWriteWhileItsPrimaryStarts(t *testing.T) {
+	testWritesDuringAStart(t, "mysql")
+}
+
+func testWritesDuringAStart(t *testing.T, driver string) {
+	f := newAdministeredPair(t, driver)
+	f.transfers("north-1", 1)
+	f.powerOff("north-2")
+	f.powerOff("north-1")
+	config := mysql.NewConfig() // f.root would add the session settings of Tripod
+	config.User, config.Net, config.Addr, config.Logger = "root", "unix", f.volume("north-1", "run", f.driver+".sock"), &mysql.NopLogger{}
+	connector, err := mysql.NewConnector(config)
+	must(t, err)
+	root, acknowledged := sql.OpenDB(connector), make(chan struct{})
+	defer root.Close()
+	go func() {
+		if retry.Poll(t.Context(), time.Millisecond, func() (bool, error) {
+			_, err := root.ExecContext(t.Context(), "CREATE TABLE IF NOT EXISTS ledger.early (id int PRIMARY KEY)")
+			return err == nil, nil
+		}) == nil {
+			close(acknowledged)
+		}
+	}()
+	isAcknowledged := func() bool {
+		select {
+		case <-acknowledged:
+			return true
+		default:
+			return false
+		}
+	}
+	f.comeBack("north-1")
+	watcher := f.root("north-1")
+	wait(t, time.Minute, "a commit waits for the standby", func() bool {
+		row, _ := watcher.Row(t.Context(), "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_wait_sessions'")
+		return row.Int("Value") > 0
+	})
+	if isAcknowledged() {
+		t.Fatal("the statement was acknowledged while the standby was down")
+	}
+	f.comeBack("north-2")
+	wait(t, 2*time.Minute, "the statement is acknowledged", isAcknowledged)
+	f.awaitValue("north-2", "SELECT count(*) FROM ledger.early", "0")
 }

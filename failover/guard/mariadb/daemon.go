@@ -15,8 +15,8 @@ import (
 type daemon struct{ *mysqlfamily.Daemon }
 
 // launch returns when the server has recovered and answers. After an error it has ended.
-func (p *place) launch(ctx context.Context, args []string) (*daemon, error) {
-	d, err := mysqlfamily.Launch(ctx, p.Place, p.Tool("sbin/mariadbd", args...))
+func (p *place) launch(ctx context.Context, args []string, setup ...string) (*daemon, error) {
+	d, err := mysqlfamily.Launch(ctx, p.Place, p.Tool("sbin/mariadbd", args...), setup...)
 	return &daemon{d}, err
 }
 

@@ -69,7 +69,11 @@ func (e *engine) start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err != nil {
 		return err
 	}
-	d, err := e.launchAndRecover(ctx, args, primary)
+	var setup []string
+	if primary && len(s.GetWaitFor()) > 0 && !upgrade { // mariadb-upgrade could not write
+		setup = []string{refuseEarlyWrites}
+	}
+	d, err := e.launchAndRecover(ctx, args, primary, setup...)
 	if err != nil {
 		return err
 	}
@@ -154,6 +158,9 @@ func (e *engine) startPrimary(ctx context.Context, l *instance, standbys []strin
 	err := openMemoryTables(ctx, logged)
 	if logged.Close(); err == nil {
 		err = e.waitFor(ctx, l, standbys, 0)
+	}
+	if err == nil && len(standbys) > 0 {
+		err = e.allowWrites(ctx, l.Client)
 	}
 	if err != nil {
 		return err

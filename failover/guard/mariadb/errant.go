@@ -14,7 +14,7 @@ import (
 )
 
 // A statement such as FLUSH STATUS takes the sequence number of the primary's next transaction, if its session on a replica
-// uses the main domain (see localdomain.go). The applier then stops, although the replica may acknowledge later transactions.
+// uses the main domain (see separateLocalWrites). The applier then stops, although the replica may acknowledge later transactions.
 
 // unblockRelayLog removes the local transactions that keep a stopped replica from applying its relay log, if they have
 // changed no data or have made the primary's own change. It needs no primary, because a failover depends on that relay log.

@@ -41,5 +41,5 @@ func (p *place) adminTool(program string, args ...string) process.Spec {
 // of routines, and would fail on a trigger or an event that has one.
 func (p *place) load(ctx context.Context, from process.Spec) error {
 	return p.Processes.Pipe(ctx, from, p.adminTool("bin/mariadb", "--binary-mode", "--comments", "--max-allowed-packet=1G", "--database=mysql",
-		"--init-command=SET sql_log_bin = 0"))
+		"--init-command=SET sql_log_bin = 0, tx_read_only = 0"))
 }

@@ -82,8 +82,8 @@ var errRecoveryWrote = errors.New("the replica has diverged from the primary, " 
 	"because MariaDB's crash recovery logged an interrupted schema change as a new transaction")
 
 // launchAndRecover is launch for a copy that may have crashed.
-func (p *place) launchAndRecover(ctx context.Context, args []string, primary bool) (*daemon, error) {
-	d, err := p.launch(ctx, args)
+func (p *place) launchAndRecover(ctx context.Context, args []string, primary bool, setup ...string) (*daemon, error) {
+	d, err := p.launch(ctx, args, setup...)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func (p *place) launchAndRecover(ctx context.Context, args []string, primary boo
 	// The recovery does not flag its statement as DDL, so a parallel applier would commit the next
 	// transaction before it. But that applier waits for its workers wherever the primary has restarted.
 	// Every start needs a server ID of its own, or its new binlog would look like a rotation. The last option wins.
-	return p.launch(ctx, append(slices.Clone(args), fmt.Sprint("--server-id=", freshID())))
+	return p.launch(ctx, append(slices.Clone(args), fmt.Sprint("--server-id=", freshID())), setup...)
 }
 
 // prepareRecovery marks a crash of the stopped replica, and returns the arguments of a server that only recovers it.

@@ -48,7 +48,7 @@ const Mark = "REPLACE INTO tripod.mark VALUES (1, UUID())"
 // SessionSettings are assignments that shield Tripod's sessions from the limits that an administrator sets for clients.
 // MariaDB and MySQL each ignore the other's comment.
 const SessionSettings = "sql_safe_updates = 0, sql_select_limit = 18446744073709551615, sql_big_selects = 1, group_concat_max_len = 1048576, " +
-	"wait_timeout = 28800, lock_wait_timeout = 86400 /*M! , max_statement_time = 0 */ /*!80000 , max_execution_time = 0 */"
+	"wait_timeout = 28800, lock_wait_timeout = 86400 /*M! , max_statement_time = 0, tx_read_only = 0 */ /*!80000 , max_execution_time = 0 */"
 
 const dialTimeout = 2 * time.Second
 
