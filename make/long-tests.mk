@@ -154,13 +154,13 @@ test-import: toolbox module ## Import real PostgreSQL and MySQL databases under 
 
 .PHONY: test-mariadb
 test-mariadb: toolbox ## Real MariaDBs of 10.11 and 11.8 under real guards: losses, restarts, clones, passwords, events, parameters and an upgrade
-	newer=$$($(IN_TOOLBOX) test/mariadb/programs.sh) && $(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -newer-mariadb $$newer && \
-		$(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -mariadb-programs $$newer
+	newer=$$($(IN_TOOLBOX) test/mariadb/programs.sh) && $(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -parallel 4 -timeout 40m -v -mariadb -newer-mariadb $$newer && \
+		$(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -parallel 4 -timeout 40m -v -mariadb -mariadb-programs $$newer
 
 .PHONY: test-mysql
 test-mysql: ## Real MySQL 8.0 and 8.4 under real guards: failures, errant transactions, planned operations and the DDL workload; needs micromamba
 	for version in 8.0.33 8.4.2; do programs=$$($(AS_ROOT) test/mysql/programs.sh $$version) && \
-		$(AS_ROOT) $(HOST_TEST) ./member-agent/effector -run MySQL -skip '^TestMySQLImport' -count 1 -timeout 40m -v -mysql-programs $$programs -workload.seeds 1 || exit; done
+		$(AS_ROOT) $(HOST_TEST) ./member-agent/effector -run MySQL -skip '^TestMySQLImport' -count 1 -parallel 3 -timeout 40m -v -mysql-programs $$programs -workload.seeds 1 || exit; done
 
 .PHONY: test-applications
 test-applications: toolbox build clients gitea miniflux ## Miniflux, MediaWiki, Gitea and a Java service, from protect to a second protect; ONLY=Gitea; needs micromamba

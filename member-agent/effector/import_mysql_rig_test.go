@@ -46,7 +46,7 @@ func newMySQLImportRig(t *testing.T) *mysqlImportRig {
 	r.source.programs = cmp.Or(*mysqlSourcePrograms, *mysqlPrograms)
 	r.source.centers["north-1"].env = []string{"TZ=UTC"} // an import requires the Dataset's time zone
 	r.container = r.source.startOriginal("north-1")
-	r.target = newMySQLs(t, "north-1", "north-2").form()
+	r.target = newSemisyncFleet(t, "mysql", *mysqlPrograms, []string{"north-1", "north-2"}).form()
 	r.onTarget("DROP TABLE ledger.transfer")
 	must(t, r.container.root.Exec(t.Context(), "CREATE USER importer IDENTIFIED BY ?", importPassword))
 	r.onSource("GRANT REPLICATION SLAVE, REPLICATION CLIENT, PROCESS, SHOW_ROUTINE ON *.* TO importer",

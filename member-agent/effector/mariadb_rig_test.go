@@ -30,6 +30,17 @@ func beyondCI(t *testing.T) {
 	if !*wholeMariaDB {
 		t.Skip("`make test-mariadb` plays it")
 	}
+	inParallel(t)
+}
+
+// parallelTests holds the tests that have called inParallel.
+var parallelTests sync.Map
+
+// inParallel is t.Parallel for helpers, and may be called repeatedly. These tests mostly wait for their databases.
+func inParallel(t *testing.T) {
+	if _, already := parallelTests.LoadOrStore(t, true); !already {
+		t.Parallel()
+	}
 }
 
 // mariadbs is a fleet of real MariaDB or MySQL servers, with a table of transfers.

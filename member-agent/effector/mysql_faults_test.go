@@ -14,7 +14,6 @@ import (
 )
 
 func TestMySQLSurvivesDamagedAndFullVolumes(t *testing.T) {
-	t.Parallel()
 	f := newMySQLs(t, "north-1", "north-2")
 	f.powerOff("north-1")
 	must(t, syscall.Mount("tmpfs", f.volume("north-1"), "tmpfs", 0, "size=600m,mode=755"))

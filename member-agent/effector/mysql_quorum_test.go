@@ -12,7 +12,6 @@ const semisyncClients = "SELECT variable_value FROM performance_schema.global_st
 
 // formedMySQLQuorum has north-1 wait for north-2 or south-1.
 func formedMySQLQuorum(t *testing.T) *mariadbs {
-	t.Parallel()
 	f := newMySQLs(t, "north-1", "north-2", "south-1").form("south-1")
 	f.enterQuorum()
 	f.awaitValue("north-1", semisyncClients, "2")

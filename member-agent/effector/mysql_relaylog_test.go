@@ -11,7 +11,6 @@ import (
 
 // A killed process loses no write, so this test asks the kernel which pages a power loss would take.
 func TestMySQLStandbyFlushesBeforeItAcknowledges(t *testing.T) {
-	t.Parallel()
 	f := newMySQLs(t, "north-1", "north-2").form()
 	must(t, f.root("north-2").Exec(t.Context(), "SET GLOBAL max_relay_log_size = 4096, GLOBAL relay_log_purge = OFF"))
 	client, checked := f.client("north-1"), map[string]bool{}

@@ -25,6 +25,7 @@ func newMySQLs(t *testing.T, names ...string) *mariadbs {
 	if *mysqlPrograms == "" {
 		t.Skip("`make test-mysql` runs it")
 	}
+	inParallel(t)
 	return newSemisyncFleet(t, "mysql", *mysqlPrograms, names)
 }
 
@@ -61,7 +62,6 @@ func TestWorkloadOnMySQL(t *testing.T) {
 }
 
 func TestMySQLFailsOverAndKeepsErrantTransactions(t *testing.T) {
-	t.Parallel()
 	f := newMySQLs(t, "north-1", "north-2").form()
 	t.Log("commits have not always waited, so nothing proves that the primary's last transactions were never acknowledged")
 	must(t, f.root("north-1").Exec(t.Context(), "SET GLOBAL rpl_semi_sync_source_enabled = OFF"))
@@ -125,7 +125,6 @@ func (f *mariadbs) crashDuringClone(name string) {
 }
 
 func TestMySQLWaitsForItsStandbyAlone(t *testing.T) {
-	t.Parallel()
 	f := newMySQLs(t, "north-1", "north-2", "south-1").form("south-1")
 	t.Log("the asynchronous replica acknowledges nothing until it replaces the standby")
 	f.powerOff("north-2")
@@ -185,7 +184,6 @@ func (f *mariadbs) writeAsAdministrator(name string) (stop func()) {
 }
 
 func TestMySQLPlannedOperations(t *testing.T) {
-	t.Parallel()
 	f := newMySQLs(t, "north-1", "north-2").form()
 	client := f.client("north-1")
 	if err := client.Exec(t.Context(), "CREATE TABLE ledger.legacy (id int) ENGINE = MyISAM"); !strings.Contains(fmt.Sprint(err), "disabled") {
@@ -229,7 +227,6 @@ func TestMySQLPlannedOperations(t *testing.T) {
 }
 
 func TestMySQLIsVerifiedDrilledAndDiagnosed(t *testing.T) {
-	t.Parallel()
 	f := newMySQLs(t, "north-1", "north-2")
 	f.setParameters(map[string]string{"replica_parallel_workers": "16"})
 	f.form()

@@ -172,13 +172,11 @@ func TestAGuardExplainsAVolumeOfAnotherUser(t *testing.T) {
 }
 
 func TestMariaDBChangesOverAndFailsOverWithoutRoot(t *testing.T) {
-	t.Parallel()
 	beyondCI(t)
 	formedMariaDBs(t).changesOverAndFailsOver()
 }
 
 func TestMySQLChangesOverAndFailsOverWithoutRoot(t *testing.T) {
-	t.Parallel()
 	newMySQLs(t, "north-1", "north-2").form().changesOverAndFailsOver()
 }
 

@@ -19,7 +19,7 @@ import (
 var allRegionTests = flag.Bool("region", false, "run every PostgreSQL test of a lost region; -newer implies it")
 
 func TestRegionLossOnPostgreSQL(t *testing.T) {
-	t.Parallel()
+	inParallel(t)
 	testRegionLoss(t, newPostgreSQLFamily, *allRegionTests || *newer != "")
 }
 

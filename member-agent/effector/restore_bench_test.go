@@ -27,7 +27,7 @@ func TestBenchRestore(t *testing.T) {
 	const failovers, restores, cellRestores = 20, 50, 20
 	journal := map[string]int{"failovers": failovers, "restores": restores}
 	t.Run("journal-postgresql", func(t *testing.T) {
-		t.Parallel()
+		inParallel(t)
 		defer printAudit(t, "restore/journal/postgresql", journal)
 		testWALRestoresMatchTheJournal(t, failovers, restores)
 	})
@@ -35,12 +35,12 @@ func TestBenchRestore(t *testing.T) {
 	t.Run("size-postgresql", benchPostgreSQLSize)
 	for driver, newFleet := range map[string]func(*testing.T, ...string) *mariadbs{"mariadb": newMariaDBs, "mysql": newMySQLs} {
 		t.Run("journal-"+driver, func(t *testing.T) {
-			t.Parallel()
+			inParallel(t)
 			defer printAudit(t, "restore/journal/"+driver, journal)
 			testRestoresMatchTheJournal(t, newFleet, failovers, restores)
 		})
 		t.Run("lag-"+driver, func(t *testing.T) {
-			t.Parallel()
+			inParallel(t)
 			benchBinlogLag(newFleet(t, "north-1", "north-2").form())
 		})
 		t.Run("size-"+driver, func(t *testing.T) { benchBinlogSize(t, driver, newFleet) })
@@ -81,7 +81,7 @@ type lagBench struct {
 const healthyStore = 1
 
 func benchWALLag(t *testing.T) {
-	t.Parallel()
+	inParallel(t)
 	a := newWALArchive(newFleet(t, "north-1", "north-2"), s3store.Start(t, "north", false), s3store.Start(t, "south", false))
 	a.formPair()
 	a.config.MaxLag = defaultMaxLag

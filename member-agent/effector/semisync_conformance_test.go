@@ -17,7 +17,6 @@ func TestMariaDBConforms(t *testing.T) {
 }
 
 func TestMySQLConforms(t *testing.T) {
-	t.Parallel()
 	newMySQLs(t).conforms()
 }
 

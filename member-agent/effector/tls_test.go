@@ -109,12 +109,10 @@ func TestPostgreSQLChangesOverToVerifiedPeers(t *testing.T) {
 
 func TestMariaDBChangesOverToVerifiedPeers(t *testing.T) {
 	beyondCI(t)
-	t.Parallel()
 	testChangeover(t, newSemisyncTLSFamily(newMariaDBs(t, "north-1", "north-2")))
 }
 
 func TestMySQLChangesOverToVerifiedPeers(t *testing.T) {
-	t.Parallel()
 	testChangeover(t, newSemisyncTLSFamily(newMySQLs(t, "north-1", "north-2")))
 }
 

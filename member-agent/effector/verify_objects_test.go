@@ -126,7 +126,6 @@ func TestVerifyFindsMariaDBSequencesAccountsAndGeneratedValues(t *testing.T) {
 }
 
 func TestMySQLVerificationFindsAccountsAndGeneratedValues(t *testing.T) {
-	t.Parallel()
 	f := newMySQLs(t, "north-1", "north-2").form()
 	admin := newSemisyncFamily(f, workload.MySQL).admin
 	r, replica := &verifyRig{fleet: f.fleet, mariadb: true, db: admin("north-1")}, admin("north-2")

@@ -33,12 +33,12 @@ func TestWorkloadOnMariaDB(t *testing.T)    { testWorkload(t, newMariaDBFamily) 
 
 func testWorkload(t *testing.T, form func(*testing.T) databaseFamily) {
 	if *workloadSeeds == 0 || *workloadDBA {
-		t.Parallel()
+		inParallel(t)
 	}
 	for seed := *workloadSeed; seed < *workloadSeed+uint64(max(1, *workloadSeeds)); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			if *workloadDBA {
-				t.Parallel()
+				inParallel(t)
 			}
 			r := newWorkloadRig(t, form(t), seed)
 			faults := faultSchedule(r.random)
