@@ -42,15 +42,15 @@ type cloneWatch struct {
 // dump that runs is seen writing to the network, because its reader is slower. A session that opens
 // a view is listed under the view's definer, so the user alone does not identify the clone's sessions.
 // Another replica's crash check has the same user, and may be silent while it reads a large table.
-// While the primary refuses clients, a commit always waits, and only an administrator can lock a table or rotate the binlog.
-// Silence alone then causes no restart.
+// While the primary refuses clients, a commit always waits, and only an administrator can take a lock or rotate the binlog.
+// Silence then causes no restart unless one of these has happened.
 func (w *cloneWatch) restartIfBlocked(ctx context.Context, l *instance) error {
 	silent, err := l.Row(ctx, `SELECT cluster, query_id, info FROM information_schema.PROCESSLIST,
 		(SELECT cluster, IS_USED_LOCK(concat(?, md5(CONVERT(cluster USING utf8mb4)))) AS guard FROM tripod.awaited) AS cloning
 		WHERE guard AND (user = ? OR id = guard OR info LIKE 'SHOW %' OR LOCATE(?, info) = 1) AND command NOT IN ('Sleep', 'Binlog Dump')
-		AND NOT state <=> 'Writing to net' AND NOT LOCATE(?, info) <=> 1 AND (? OR LOCATE(?, info) OR state LIKE 'Waiting for table%')
-		ORDER BY query_id LIMIT 1`,
-		mysqlfamily.CloningLock, server.ReplicationUser, backupComment, crashCheckComment, l.AdmitsClients(), rotatedComment)
+		AND NOT state <=> 'Writing to net' AND NOT LOCATE(?, info) <=> 1 AND (? OR LOCATE(?, info) OR EXISTS (SELECT 1 FROM information_schema.PROCESSLIST
+			WHERE command = 'Query' AND LOCATE('tripod_', user) <> 1 AND IS_USED_LOCK(concat(?, id)) IS NULL)) ORDER BY query_id LIMIT 1`,
+		mysqlfamily.CloningLock, server.ReplicationUser, backupComment, crashCheckComment, l.AdmitsClients(), rotatedComment, server.GuardSessionLock)
 	switch {
 	case silent == nil || silent["query_id"] != w.query:
 		w.query, w.since = silent["query_id"], time.Now()

@@ -159,13 +159,11 @@ func (e *engine) startPrimary(ctx context.Context, l *instance, standbys []strin
 	if logged.Close(); err == nil {
 		err = e.waitFor(ctx, l, standbys, 0)
 	}
-	if err == nil && len(standbys) > 0 {
-		err = e.allowWrites(ctx, l.Client)
-	}
 	if err != nil {
 		return err
 	}
-	return l.StartPrimary(ctx, standbys, func() error { return e.acceptWrites(ctx, l) })
+	return l.StartPrimary(ctx, standbys, func() error { return e.acceptWrites(ctx, l) },
+		func(ctx context.Context) error { return e.allowWrites(ctx, l.Client) })
 }
 
 // Promote applies all that the replica has received, and then makes it writable.

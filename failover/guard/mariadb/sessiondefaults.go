@@ -12,9 +12,10 @@ import (
 // through global variables that a session copies when it connects. It ends the older sessions when it changes one back.
 
 // refuseEarlyWrites runs before a restarted primary accepts connections. Its commits do not wait for the standby at first.
+// Later they do, but their locks could block the clone of that standby.
 const refuseEarlyWrites = "SET GLOBAL tx_read_only = 1"
 
-// allowWrites undoes refuseEarlyWrites, once commits wait.
+// allowWrites undoes refuseEarlyWrites, once the standby has caught up.
 func (p *place) allowWrites(ctx context.Context, db *server.Client) error {
 	return p.setForAllSessions(ctx, db, "tx_read_only", 0)
 }

@@ -94,7 +94,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 		if len(s.GetWaitFor()) > 0 { // An administrator's account statement would wait for the standby, and block that standby's login.
 			in.awaitStandbyLogin(ctx, standbyGrace)
 		}
-		return in.StartPrimary(ctx, acknowledgers(s), func() error { return e.acceptWrites(ctx, in, s) })
+		return in.StartPrimary(ctx, acknowledgers(s), func() error { return e.acceptWrites(ctx, in, s) }, nil)
 	}
 	e.keepPasswords(in, true)
 	e.follow(in, s.GetPrimaryAddress())

@@ -156,8 +156,8 @@ func (in *Instance) StartReplica(ctx context.Context) error {
 }
 
 // StartPrimary refuses clients until one of the standbys has the whole binlog, because crash recovery
-// has also committed the transactions that were waiting.
-func (in *Instance) StartPrimary(ctx context.Context, standbys []string, acceptWrites func() error) error {
+// has also committed the transactions that were waiting. It calls endOfWait, if that is set, just before it admits them.
+func (in *Instance) StartPrimary(ctx context.Context, standbys []string, acceptWrites func() error, endOfWait func(context.Context) error) error {
 	flavor := in.lifecycle.flavor
 	if standbys = slices.Clone(standbys); len(standbys) > 0 {
 		in.gate.Store(&standbys)
@@ -172,7 +172,8 @@ func (in *Instance) StartPrimary(ctx context.Context, standbys []string, acceptW
 		logged := server.Open(in.lifecycle.place.Logged())
 		defer logged.Close()
 		if retry.Poll(ctx, PollInterval, func() (bool, error) {
-			return flavor.CanCommit(ctx, logged) && logged.All(ctx, server.Mark, flavor.AdmitClients) == nil, nil
+			return flavor.CanCommit(ctx, logged) && logged.Exec(ctx, server.Mark) == nil &&
+				(endOfWait == nil || endOfWait(ctx) == nil) && logged.Exec(ctx, flavor.AdmitClients) == nil, nil
 		}) == nil {
 			in.gate.Store(nil)
 		}
