@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -74,6 +75,19 @@ func TestMariaDBKeepsAcknowledgedXAStatementsThroughACrashOfTheStandby(t *testin
 	}
 }
 
+// awaitBinlogCheckpoint waits for the event that completes a rotation. If it followed a waiting commit, a clone would restart the primary.
+func (f *mariadbs) awaitBinlogCheckpoint(name string) {
+	f.t.Helper()
+	root := f.root(name)
+	wait(f.t, time.Minute, "the rotation is complete", func() bool {
+		status, err := root.Row(f.t.Context(), "SHOW MASTER STATUS")
+		must(f.t, err)
+		events, err := root.Rows(f.t.Context(), "SHOW BINLOG EVENTS IN ?", status["File"])
+		must(f.t, err)
+		return slices.ContainsFunc(events, func(e server.Row) bool { return e["Event_type"] == "Binlog_checkpoint" && e["Info"] == status["File"] })
+	})
+}
+
 func TestMariaDBClonesPreparedXATransactions(t *testing.T) {
 	beyondCI(t)
 	forEachCloneMethod(t, testClonePreparedXA)
@@ -85,6 +99,7 @@ func testClonePreparedXA(t *testing.T, f *mariadbs, _ bool) {
 	for range 4 {
 		must(t, f.root("north-1").Exec(ctx, "FLUSH LOCAL BINARY LOGS"))
 	}
+	f.awaitBinlogCheckpoint("north-1")
 	must(t, f.prepareXA("north-1", 2).Exec(ctx, completeXA("COMMIT", 2)))
 	session := f.prepareXA("north-1", 3)
 	t.Log("the standby is cloned while one XA COMMIT waits for it")

@@ -73,16 +73,24 @@ const checkpointEventOverhead = 27
 // moves the position past all waiting commits twice: when it begins the new file, and when it later records
 // there that the previous file is durable. Both times the position is the end of a Binlog_checkpoint event.
 func (p *binlogPosition) movedByRotation(ctx context.Context, db *server.Client) (bool, error) {
+	offset := p.Offset - checkpointEventOverhead - int64(len(p.File))
 	// BINLOG_GTID_POS returns NULL for an offset at which no event begins.
 	row, err := db.Row(ctx, "SELECT BINLOG_GTID_POS(?, 4) AS beginning, BINLOG_GTID_POS(?, ?) IS NOT NULL AS checkpoint, @@GLOBAL.server_id AS server",
-		p.File, p.File, p.Offset-checkpointEventOverhead-int64(len(p.File)))
+		p.File, p.File, offset)
 	if err != nil {
 		return false, err
 	}
 	beginning, err := gtid.Parse(row["beginning"])
 	// Each start has a server ID of its own, and has committed all that the earlier ones had logged.
 	rotated := slices.ContainsFunc(beginning, func(id gtid.ID) bool { return int64(id.Server) == row.Int("server") })
-	return rotated && row.Int("checkpoint") == 1, err
+	if err != nil || !rotated || row.Int("checkpoint") != 1 {
+		return false, err
+	}
+	// An XA PREPARE can end with an event of the same size. Two waiting groups of commits block this query, so it comes last.
+	limited, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	event, err := db.Row(limited, "SHOW BINLOG EVENTS IN ? FROM ? LIMIT 1", p.File, offset)
+	return err != nil || event["Event_type"] != "XA_prepare", ctx.Err()
 }
 
 // rotatedComment marks the statement with which a clone asks for a restart of its source.
