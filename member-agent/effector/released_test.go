@@ -63,6 +63,9 @@ func (f *fleet) startOnVolumes(extract func(into string)) {
 }
 
 func TestReleasedPostgreSQLVolumes(t *testing.T) {
+	if os.Getenv("POSTGRESQL_PROGRAMS") != "" {
+		t.Skip("the samples require the default major version of PostgreSQL")
+	}
 	t.Parallel()
 	insert := func(f *fleet, values string) {
 		f.query("north-1", func(conn *pgx.Conn) error {
