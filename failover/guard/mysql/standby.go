@@ -37,6 +37,9 @@ const commitWaits = "EXISTS (SELECT 1 FROM performance_schema.processlist WHERE 
 // ackReceiverBusy is the SQL condition that an acknowledgement is being read, which normally takes microseconds.
 const ackReceiverBusy = "EXISTS (SELECT 1 FROM performance_schema.threads WHERE processlist_state LIKE 'Reading semi-sync ACK%')"
 
+// loginBlocked is the SQL condition that a session waits behind an account statement. The table processlist omits sessions that are logging in.
+const loginBlocked = "EXISTS (SELECT 1 FROM performance_schema.threads WHERE processlist_state = 'Waiting for acl cache lock')"
+
 // standbyAccount hashes the cluster's name, because a user name has at most 32 characters.
 func standbyAccount(cluster string) string {
 	sum := sha256.Sum256([]byte(cluster))
@@ -203,7 +206,7 @@ func (p place) resolveDeadlocks(ctx context.Context, primary *process.Process) {
 			WHERE `+commitWaits+`
 			AND (EXISTS (SELECT 1 FROM tripod.awaited WHERE IS_USED_LOCK(concat(?, md5(CONVERT(cluster USING utf8mb4)))))
 				OR `+ackReceiverBusy+`
-				OR EXISTS (SELECT 1 FROM performance_schema.processlist WHERE state = 'Waiting for acl cache lock'))`, mysqlfamily.CloningLock)
+				OR `+loginBlocked+`)`, mysqlfamily.CloningLock)
 		if stuck == nil || stuck["executed"] != stuckAt {
 			stuckAt, since = stuck["executed"], time.Now()
 		} else if time.Since(since) >= deadlockTimeout {
