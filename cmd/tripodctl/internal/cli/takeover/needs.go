@@ -155,7 +155,7 @@ func (t *plan) address(ctx context.Context, cluster string) string {
 }
 
 // OnlyNodeAddress returns the address of a cluster's only node. It refuses a cluster of several nodes, because the
-// replica's address would depend on a node on which the replica may not run.
+// replica's address would depend on a node on which the replica may not run. The refusal comes with one node's address.
 func OnlyNodeAddress(ctx context.Context, api client.Reader, cluster string) (string, error) {
 	var nodes corev1.NodeList
 	if err := api.List(ctx, &nodes, client.Limit(2)); err != nil {
@@ -168,8 +168,8 @@ func OnlyNodeAddress(ctx context.Context, api client.Reader, cluster string) (st
 			case len(nodes.Items) == 1:
 				return a.Address, nil
 			default:
-				return "", fmt.Errorf("cluster %s has several nodes, and its replica would be unreachable after the loss of node %s. Pass --address %[1]s=IP with "+
-					"the address of a load balancer or a virtual IP, or accept the risk with --address %[1]s=%[3]s", cluster, node.Name, a.Address)
+				return a.Address, fmt.Errorf("cluster %s has several nodes, and its replica would be unreachable after the loss of node %s. "+
+					"Pass --address %[1]s=IP with the address of a load balancer or a virtual IP, or accept the risk with --address %[1]s=%[3]s", cluster, node.Name, a.Address)
 			}
 		}
 	}

@@ -79,8 +79,7 @@ func (c *serviceConversion) checkReplicaAccess(ctx context.Context, rules addres
 		c.miss("only a NetworkPolicy can enforce --allow-from on a node port, and none restricts the database's clients. " +
 			"Create one that admits those clients, or pass --replica-service load-balancer")
 	case listed != "":
-		c.note("WARNING: Node port %d keeps the clients' addresses, so it works only on the replica's own node. "+
-			"A replica whose pod moves away from its address is unreachable. --replica-service load-balancer avoids that.", c.Port)
+		c.checkLocalNodePorts(ctx)
 		keepSource = true
 	default:
 		c.checkOpenNodePort(ctx)
@@ -136,4 +135,17 @@ func (r Request) CheckOpenNodePort(exposed bool) error {
 	}
 	return fmt.Errorf("the database has no node port today, but every host that reaches a node could connect to the replicas on node port %d. "+
 		"Let a firewall admit only the clusters' nodes to that port, and pass --node-port-firewalled, or accept every host with --allow-from 0.0.0.0/0", r.Port)
+}
+
+// checkLocalNodePorts refuses an arbitrary node's address, because a node port that keeps the clients' addresses works only on the replica's node.
+func (c *serviceConversion) checkLocalNodePorts(ctx context.Context) {
+	for _, cluster := range c.all() {
+		var nodes corev1.NodeList
+		if c.Addresses[cluster] == "" && (c.clusters[cluster].List(ctx, &nodes, client.Limit(2)) != nil || len(nodes.Items) > 1) {
+			c.miss("with --allow-from, node port %d works only on the replica's own node, and cluster %s may have several nodes. "+
+				"Pass --replica-service load-balancer, or --address %[2]s=IP with an address that always leads to that node", c.Port, cluster)
+		}
+	}
+	c.note("WARNING: Node port %d keeps the clients' addresses, so it works only on the replica's own node. "+
+		"A replica whose pod moves away from its address is unreachable. --replica-service load-balancer avoids that.", c.Port)
 }
