@@ -107,7 +107,9 @@ func TestAFormerPrimaryArchivesItsWALAfterARewindOrAReclone(t *testing.T) {
 			a.leaveWaiting("north-1", 1)
 			diverged := a.superuser("north-1", "SELECT pg_walfile_name(pg_switch_wal())")
 			a.off("north-1")
+			leaseExpired := time.After(a.lease) // until then, the agent would start the old primary again
 			a.comeBack("north-2")
+			<-leaseExpired
 			a.failOver("north-2")
 
 			a.powerOn("north-1") // without grants, its agent does not choose the method
