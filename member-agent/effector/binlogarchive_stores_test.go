@@ -37,7 +37,7 @@ func (a *binlogArchive) purge(name string) {
 	defer root.Close()
 	must(a.t, root.All(a.t.Context(), "SET @unused = 0 /*M!110400 , GLOBAL slave_connections_needed_for_purge = 0 */", "FLUSH LOCAL BINARY LOGS"))
 	wait(a.t, time.Minute, name+" purges its binlog", func() bool {
-		files, _ := filepath.Glob(a.volume(name, "data", "binlog.0*"))
+		files, _ := filepath.Glob(a.volume(name, "data", "binlog.0?????"))
 		return root.Exec(a.t.Context(), "PURGE BINARY LOGS TO ?", filepath.Base(slices.Max(files))) == nil && len(files) == 1
 	})
 }

@@ -290,7 +290,7 @@ func TestMariaDBReplicatesASchemaChangeThatItsRecoveryCompletes(t *testing.T) {
 	f.transfers("north-1", 1)
 	f.agree("north-1", "north-2")
 	f.awaitValue("north-2", lateIndexes, "1")
-	logs, _ := filepath.Glob(filepath.Join(f.centers["north-2"].dir, "volume", "data", "binlog.0*"))
+	logs, _ := filepath.Glob(filepath.Join(f.centers["north-2"].dir, "volume", "data", "binlog.0?????"))
 	if !slices.ContainsFunc(logs, func(path string) bool {
 		content, _ := os.ReadFile(path)
 		return strings.Contains(string(content), "ADD INDEX late")

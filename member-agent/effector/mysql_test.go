@@ -99,7 +99,7 @@ func TestMySQLFailsOverAndKeepsErrantTransactions(t *testing.T) {
 	t.Log("a crash during the approved clone leaves the errant transactions in place")
 	f.crashDuringClone("north-1")
 	f.requireApproval("north-1", 2)
-	binlogs, _ := filepath.Glob(f.volume("north-1", "data", "binlog.0*"))
+	binlogs, _ := filepath.Glob(f.volume("north-1", "data", "binlog.0?????"))
 	f.direct("north-1", agentv1.Verb_VERB_DISCARD, 3*time.Minute, nil)
 	f.waitState("north-1", "Streaming")
 	f.agree("north-2", "north-1")
@@ -155,7 +155,7 @@ func TestMySQLWaitsForItsStandbyAlone(t *testing.T) {
 
 	t.Log("a replica whose binlog was purged is cloned without an approval")
 	f.agree("north-1", "south-1")
-	binlogs, _ := filepath.Glob(f.volume("north-1", "data", "binlog.0*"))
+	binlogs, _ := filepath.Glob(f.volume("north-1", "data", "binlog.0?????"))
 	must(t, root.Exec(t.Context(), "PURGE BINARY LOGS TO ?", filepath.Base(slices.Max(binlogs))))
 	f.comeBack("north-2")
 	wait(t, 3*time.Minute, "north-2 has the transfers", func() bool { ids, _ := f.shown("north-2"); return len(ids) == 2 })

@@ -195,7 +195,7 @@ func TestMySQLRejoinsAFormerPrimaryWhoseExtraCommitWasNeverAcknowledged(t *testi
 	if <-answer == nil {
 		t.Fatal("a commit was acknowledged without its standby")
 	}
-	binlogs, _ := filepath.Glob(f.volume("north-1", "data", "binlog.0*"))
+	binlogs, _ := filepath.Glob(f.volume("north-1", "data", "binlog.0?????"))
 	f.comeBack("north-2")
 	f.failOver("north-2")
 	f.transfers("north-2", 1)

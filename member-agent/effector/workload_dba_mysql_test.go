@@ -71,7 +71,7 @@ func (d *dba) attachSemisyncReplica() (stop func()) {
 		d.execute(d.primary, "CREATE USER IF NOT EXISTS reports IDENTIFIED BY 'reports'", "GRANT REPLICATION SLAVE ON *.* TO reports")
 		return admin.QueryRowContext(ctx, "SELECT 1 FROM mysql.user WHERE user = 'reports' AND repl_slave_priv = 'Y'").Scan(new(int))
 	})
-	binlogs, _ := filepath.Glob(d.volume(d.primary, "data", "binlog.0*"))
+	binlogs, _ := filepath.Glob(d.volume(d.primary, "data", "binlog.0?????"))
 	host, port, _ := net.SplitHostPort(d.centers[d.primary].address)
 	source := fmt.Sprintf(`CHANGE MASTER TO MASTER_HOST = '%s', MASTER_PORT = %s, MASTER_USER = 'reports', MASTER_PASSWORD = 'reports', MASTER_SSL = 1,
 		MASTER_CONNECT_RETRY = 1, MASTER_LOG_FILE = '%s', MASTER_LOG_POS = 4`, host, port, filepath.Base(slices.Max(binlogs)))
