@@ -69,6 +69,9 @@ func (f takeoverRig) launchOriginal(name string) *originalContainer {
 		root: f.open(server.Login{Address: filepath.Join(center.dir, "run", "mysqld.sock"), Local: true, User: "root", Password: originalRootPassword, Logged: true}),
 		Cmd: exec.Command("unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "../../test/mysql/entrypoint.sh", f.image, f.driver,
 			"--port="+port, "--wait-timeout", "4321")}
+	if f.driver == server.Name { // an unpacked Debian package would report /usr
+		c.Args = append(c.Args, "--basedir="+f.programs)
+	}
 	c.Env = append([]string{fmt.Sprintf("PATH=%s/sbin:%[1]s/bin:/usr/bin", f.programs), "DATA=" + data, "RUN=" + filepath.Join(center.dir, "run"), "MY_CNF=" + myCnf,
 		strings.ToUpper(f.driver) + password, "MYSQL_DATABASE=ledger", "MYSQL_USER=ledger", "MYSQL_PASSWORD=" + passwords["client-password"]}, center.env...)
 	log, err := os.OpenFile(filepath.Join(center.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
