@@ -169,7 +169,8 @@ func OnlyNodeAddress(ctx context.Context, api client.Reader, cluster string) (st
 				return a.Address, nil
 			default:
 				return a.Address, fmt.Errorf("cluster %s has several nodes, and its replica would be unreachable after the loss of node %s. "+
-					"Pass --address %[1]s=IP with the address of a load balancer or a virtual IP, or accept the risk with --address %[1]s=%[3]s", cluster, node.Name, a.Address)
+					"Pass --address %[1]s=IP with the address of a load balancer or a virtual IP, or accept the risk with --address %[1]s=%[3]s",
+					cluster, node.Name, a.Address)
 			}
 		}
 	}
