@@ -74,6 +74,7 @@ func (f takeoverRig) launchOriginal(name string) *originalContainer {
 	}
 	c.Env = append([]string{fmt.Sprintf("PATH=%s/sbin:%[1]s/bin:/usr/bin", f.programs), "DATA=" + data, "RUN=" + filepath.Join(center.dir, "run"), "MY_CNF=" + myCnf,
 		strings.ToUpper(f.driver) + password, "MYSQL_DATABASE=ledger", "MYSQL_USER=ledger", "MYSQL_PASSWORD=" + passwords["client-password"]}, center.env...)
+	c.Env = append(c.Env, "TMPDIR="+filepath.Join(center.dir, "run")) // a server that starts deletes every temporary table in it
 	log, err := os.OpenFile(filepath.Join(center.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	must(t, err)
 	defer log.Close()
