@@ -34,13 +34,16 @@ func (p *place) unblockRelayLog(ctx context.Context) error {
 	fork := slices.DeleteFunc(slices.Clone(own.history), func(id gtid.ID) bool {
 		return id.Domain == relay.conflict.Domain && id.Sequence >= relay.conflict.Sequence
 	})
+	if fork.In(relay.conflict.Domain).End().Sequence+1 != relay.conflict.Sequence {
+		return nil // the relay log would not continue the fork
+	}
 	if p.withoutRecoveryWrites(own.history).Count() < own.history.Count() {
 		return p.adoptRecoveryWrite(ctx, own.history, fork, relay)
 	}
 	var errant mysqlfamily.Errant
 	_, _, err = p.after(ctx, fork, errant.Add)
 	found := &agentv1.Divergence{Commits: own.history.Count() - fork.Count()}
-	if errant.Describe(found); err != nil || !found.GetHarmless() || fork.In(relay.conflict.Domain).End().Sequence+1 != relay.conflict.Sequence {
+	if errant.Describe(found); err != nil || !found.GetHarmless() {
 		return err
 	}
 	slog.Info("removing errant transactions that changed no data, so that the relay log can be applied", "statements", found.GetStatements())

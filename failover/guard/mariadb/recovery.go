@@ -60,8 +60,7 @@ func (p *place) adoptRecoveryWrite(ctx context.Context, own, fork gtid.History, 
 	if _, _, err := p.after(ctx, fork, func(statements []string) { logged = append(logged, statements...) }); err != nil {
 		return err
 	}
-	isNext := fork.In(relay.conflict.Domain).End().Sequence+1 == relay.conflict.Sequence
-	if !isNext || own.Count() != fork.Count()+1 || len(logged) != 1 || !slices.Equal(logged, relay.conflictStatements) {
+	if own.Count() != fork.Count()+1 || len(logged) != 1 || !slices.Equal(logged, relay.conflictStatements) {
 		return nil
 	}
 	slog.Info("the crash recovery has completed a replicated schema change, which gets the primary's GTID", "gtid", relay.conflict)

@@ -2,7 +2,6 @@ package mysqlfamily
 
 import (
 	"context"
-	"errors"
 	"time"
 )
 
@@ -17,9 +16,12 @@ func (in *Instance) watchHangingCommits(ctx context.Context) {
 	KeepUp(ctx, hangingCommitsInterval, "look for commits that hang", func() error {
 		slow, err := in.Row(ctx, "SELECT 1 FROM "+l.flavor.ProcessList+" WHERE state = ? AND time >= ? LIMIT 1",
 			l.flavor.CommitState, hangingCommitsInterval.Seconds())
-		waiting, statusErr := in.Status(ctx, l.flavor.SourcePrefix+"wait_sessions")
-		err = errors.Join(err, statusErr)
-		l.Checks.slowCommits.Store(err == nil && slow != nil && waiting.Int("Value") == 0)
+		if err != nil || slow == nil {
+			l.Checks.slowCommits.Store(false)
+			return err
+		}
+		waiting, err := in.Status(ctx, l.flavor.SourcePrefix+"wait_sessions")
+		l.Checks.slowCommits.Store(err == nil && waiting.Int("Value") == 0)
 		return err
 	})
 }
