@@ -342,12 +342,18 @@ func TestMariaDBPromotesAStandbyWhoseRecoveryCompletesASchemaChange(t *testing.T
 func TestMariaDBClonesItsStandbyFromARestartedPrimaryWithAMemoryTable(t *testing.T) {
 	beyondCI(t)
 	f := formedMariaDBs(t)
-	must(t, f.client("north-1").All(t.Context(), "CREATE TABLE ledger.cache (id int PRIMARY KEY) ENGINE = MEMORY", "INSERT INTO ledger.cache VALUES (1)"))
+	must(t, f.client("north-1").All(t.Context(), "CREATE TABLE ledger.cache (id int PRIMARY KEY) ENGINE = MEMORY", "INSERT INTO ledger.cache VALUES (1)",
+		"CREATE TABLE ledger.`缓存'``;` (id int PRIMARY KEY) ENGINE = MEMORY"))
 	f.powerOff("north-2")
 	f.eraseVolume("north-2")
 	f.powerOff("north-1")
 	f.comeBack("north-1")
-	f.waitState("north-1", "Running")
+	f.awaitValue("north-1", "@@rpl_semi_sync_master_enabled", "1")
+	logs, _ := filepath.Glob(f.volume("north-1", "data", "binlog.0?????"))
+	content, err := os.ReadFile(logs[len(logs)-1])
+	if truncated := strings.Count(string(content), "TRUNCATE"); err != nil || truncated != 2 {
+		t.Fatalf("the restarted primary has logged %d TRUNCATE statements (%v), want one for each MEMORY table", truncated, err)
+	}
 	f.comeBack("north-2")
 	f.waitState("north-2", "Streaming")
 	wait(t, time.Minute, "clients are let in", func() bool { _, err := f.shown("north-1"); return err == nil })

@@ -135,26 +135,30 @@ func TestMySQLAppliesATransactionThatSpansRelayLogFilesAfterACrash(t *testing.T)
 }
 
 func TestMariaDBAcknowledgesNoAdministratorsWriteWhileItsPrimaryStarts(t *testing.T) {
-	testWritesDuringAStart(t, server.Name)
+	testWritesDuringAStart(t, server.Name, "")
+}
+func TestMariaDBAcknowledgesNoWriteOfAReadWriteSessionWhileItsPrimaryStarts(t *testing.T) {
+	testWritesDuringAStart(t, server.Name, "SET SESSION TRANSACTION READ WRITE; ")
 }
 func TestMySQLAcknowledgesNoAdministratorsWriteWhileItsPrimaryStarts(t *testing.T) {
-	testWritesDuringAStart(t, "mysql")
+	testWritesDuringAStart(t, "mysql", "SET SESSION TRANSACTION READ WRITE; ")
 }
 
-func testWritesDuringAStart(t *testing.T, driver string) {
+func testWritesDuringAStart(t *testing.T, driver, preamble string) {
 	f := newAdministeredPair(t, driver)
 	f.transfers("north-1", 1)
 	f.powerOff("north-2")
 	f.powerOff("north-1")
 	config := mysql.NewConfig() // f.root would add the session settings of Tripod
 	config.User, config.Net, config.Addr, config.Logger = "root", "unix", f.volume("north-1", "run", f.driver+".sock"), &mysql.NopLogger{}
+	config.MultiStatements = true
 	connector, err := mysql.NewConnector(config)
 	must(t, err)
 	root, acknowledged := sql.OpenDB(connector), make(chan struct{})
 	defer root.Close()
 	go func() {
 		if retry.Poll(t.Context(), time.Millisecond, func() (bool, error) {
-			_, err := root.ExecContext(t.Context(), "CREATE TABLE IF NOT EXISTS ledger.early (id int PRIMARY KEY)")
+			_, err := root.ExecContext(t.Context(), preamble+"CREATE TABLE IF NOT EXISTS ledger.early (id int PRIMARY KEY)")
 			return err == nil, nil
 		}) == nil {
 			close(acknowledged)

@@ -45,7 +45,7 @@ func (c clone) loadSource(ctx context.Context) error {
 		return err
 	}
 	// A MEMORY table would be empty after the next start, and the applier would fail on its rows again.
-	if err := eachMemoryTable(ctx, c.fresh, "ALTER TABLE %s ENGINE = InnoDB"); err != nil {
+	if err := convertMemoryTables(ctx, c.fresh); err != nil {
 		return err
 	}
 	if err := c.restoreGeneratedValues(ctx, &generated); err != nil {
@@ -164,4 +164,14 @@ func (c clone) converge(ctx context.Context) error {
 		return err
 	}
 	return c.fresh.Exec(ctx, "RESET MASTER") // the binlog lacks the events that changed nothing
+}
+
+func convertMemoryTables(ctx context.Context, c *server.Client) error {
+	tables, err := c.Rows(ctx, "SELECT table_schema AS db, table_name AS name"+server.UserTables+" AND engine = 'MEMORY'")
+	for _, table := range tables {
+		if err == nil {
+			err = c.All(ctx, "ALTER TABLE "+sqlquote.MySQLIdentifier(table["db"], table["name"])+" ENGINE = InnoDB")
+		}
+	}
+	return err
 }

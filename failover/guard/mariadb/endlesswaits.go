@@ -49,8 +49,8 @@ func (w *cloneWatch) restartIfBlocked(ctx context.Context, l *instance) error {
 		(SELECT cluster, IS_USED_LOCK(concat(?, md5(CONVERT(cluster USING utf8mb4)))) AS guard FROM tripod.awaited) AS cloning
 		WHERE guard AND (user = ? OR id = guard OR info LIKE 'SHOW %' OR LOCATE(?, info) = 1) AND command NOT IN ('Sleep', 'Binlog Dump')
 		AND NOT state <=> 'Writing to net' AND NOT LOCATE(?, info) <=> 1 AND (? OR LOCATE(?, info) OR EXISTS (SELECT 1 FROM information_schema.PROCESSLIST
-			WHERE command = 'Query' AND LOCATE('tripod_', user) <> 1 AND IS_USED_LOCK(concat(?, id)) IS NULL)) ORDER BY query_id LIMIT 1`,
-		mysqlfamily.CloningLock, server.ReplicationUser, backupComment, crashCheckComment, l.AdmitsClients(), rotatedComment, server.GuardSessionLock)
+			WHERE command = 'Query' AND `+mysqlfamily.NotTripodsSession+`)) ORDER BY query_id LIMIT 1`,
+		mysqlfamily.CloningLock, server.ReplicationUser, backupComment, crashCheckComment, l.AdmitsClients(), rotatedComment)
 	switch {
 	case silent == nil || silent["query_id"] != w.query:
 		w.query, w.since = silent["query_id"], time.Now()

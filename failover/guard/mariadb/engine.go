@@ -69,11 +69,12 @@ func (e *engine) start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err != nil {
 		return err
 	}
-	var setup []string
-	if primary && len(s.GetWaitFor()) > 0 && !upgrade { // mariadb-upgrade could not write
-		setup = []string{refuseEarlyWrites}
+	var d *daemon
+	if primary {
+		d, err = e.launchPrimary(ctx, args, len(s.GetWaitFor()) > 0, upgrade)
+	} else {
+		d, err = e.launchReplica(ctx, args, e.domain)
 	}
-	d, err := e.launchAndRecover(ctx, args, primary, setup...)
 	if err != nil {
 		return err
 	}
@@ -103,14 +104,12 @@ func (e *engine) start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 
 // startReplica applies the staged relay log, and then follows the primary at address, if there is one.
 func (e *engine) startReplica(ctx context.Context, l *instance, address string, applied, received gtid.History) error {
-	err := errors.Join(separateLocalWrites(ctx, l.Client, e.domain), openMemoryTables(ctx, l.Client))
-	if err == nil && !applied.Contains(received) {
-		err = e.applyRelayLog(ctx, l.Client, received, address == "")
+	if !applied.Contains(received) {
+		if err := e.applyRelayLog(ctx, l.Client, received, address == ""); err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		err = os.RemoveAll(e.Data(mysqlfamily.ApplyFailureFile))
-	}
-	if err != nil {
+	if err := os.RemoveAll(e.Data(mysqlfamily.ApplyFailureFile)); err != nil {
 		return err
 	}
 	e.follow(l, address)
@@ -152,14 +151,7 @@ func (e *engine) prepareSystemTables(ctx context.Context, d *daemon, upgrade boo
 // startPrimary keeps clients away until the standby has the log up to here: the recovery has made
 // every logged commit visible, those that waited, too.
 func (e *engine) startPrimary(ctx context.Context, l *instance, standbys []string) error {
-	// The TRUNCATE of each MEMORY table is logged before commits wait. Otherwise the dump for the
-	// standby's clone could be the session that logs it, and would wait for that standby forever.
-	logged := server.Open(e.Logged())
-	err := openMemoryTables(ctx, logged)
-	if logged.Close(); err == nil {
-		err = e.waitFor(ctx, l, standbys, 0)
-	}
-	if err != nil {
+	if err := e.waitFor(ctx, l, standbys, 0); err != nil {
 		return err
 	}
 	return l.StartPrimary(ctx, standbys, func() error { return e.acceptWrites(ctx, l) },

@@ -58,7 +58,7 @@ func (p *place) completeRecovery(ctx context.Context, fork gtid.History) error {
 	if err != nil {
 		return err
 	}
-	d, err := p.launchAndRecover(ctx, append(args, "--skip-networking"), false)
+	d, err := p.launchAndRecover(ctx, append(args, "--skip-networking"))
 	if err != nil {
 		return err
 	}

@@ -80,29 +80,21 @@ func recoveryWrites(ctx context.Context, d *daemon) (gtid.History, error) {
 var errRecoveryWrote = errors.New("the replica has diverged from the primary, " +
 	"because MariaDB's crash recovery logged an interrupted schema change as a new transaction")
 
-// launchAndRecover is launch for a copy that may have crashed.
-func (p *place) launchAndRecover(ctx context.Context, args []string, primary bool, setup ...string) (*daemon, error) {
+// launchAndRecover is launch for a replica that may have crashed.
+func (p *place) launchAndRecover(ctx context.Context, args []string, setup ...string) (*daemon, error) {
 	d, err := p.launch(ctx, args, setup...)
 	if err != nil {
 		return nil, err
 	}
 	written, err := recoveryWrites(ctx, d)
-	if err == nil && len(written) == 0 {
-		return d, nil
-	}
-	if err == nil && !primary {
+	if err == nil && len(written) > 0 {
 		err = p.distrust(errRecoveryWrote, written)
 	}
-	if err == nil {
-		err = d.shutDown(ctx)
-	}
-	if d.Kill(); err != nil {
+	if err != nil {
+		d.Kill()
 		return nil, err
 	}
-	// The recovery does not flag its statement as DDL, so a parallel applier would commit the next
-	// transaction before it. But that applier waits for its workers wherever the primary has restarted.
-	// Every start needs a server ID of its own, or its new binlog would look like a rotation. The last option wins.
-	return p.launch(ctx, append(slices.Clone(args), fmt.Sprint("--server-id=", freshID())), setup...)
+	return d, nil
 }
 
 // prepareRecovery marks a crash of the stopped replica, and returns the arguments of a server that only recovers it.

@@ -13,7 +13,6 @@ import (
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/gtid"
 	"tripod.dev/tripod/internal/mysql/server"
-	"tripod.dev/tripod/internal/sqlquote"
 )
 
 // A replica that follows by GTID deletes its relay log when replication starts, although it has
@@ -152,21 +151,4 @@ func (p *place) applyRelayLog(ctx context.Context, d *server.Client, last gtid.H
 		return err
 	}
 	return d.Exec(ctx, "SET GLOBAL slave_exec_mode = STRICT, slave_parallel_threads = ?", before.Int("threads"))
-}
-
-// openMemoryTables opens each MEMORY table. MariaDB logs a TRUNCATE for the first session that opens
-// one after a start. A replica must use a session that is not logged, because that statement would
-// take the GTID of the primary's next transaction.
-func openMemoryTables(ctx context.Context, c *server.Client) error {
-	return eachMemoryTable(ctx, c, "SELECT 1 FROM %s LIMIT 1")
-}
-
-func eachMemoryTable(ctx context.Context, c *server.Client, statement string) error {
-	tables, err := c.Rows(ctx, "SELECT table_schema AS db, table_name AS name"+server.UserTables+" AND engine = 'MEMORY'")
-	for _, table := range tables {
-		if err == nil {
-			err = c.All(ctx, fmt.Sprintf(statement, sqlquote.MySQLIdentifier(table["db"], table["name"])))
-		}
-	}
-	return err
 }

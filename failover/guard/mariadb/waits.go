@@ -38,7 +38,7 @@ func (e *engine) waitFor(ctx context.Context, l *instance, standbys []string, gr
 }
 
 func (e *engine) waitForOne(ctx context.Context, l *instance, standby string, grace time.Duration) error {
-	settled := !l.Standbys.Pending() // It is read first, because the pending change may end at any moment.
+	settled := l.KeepsSemisync() && !l.Standbys.Pending() // It is read first, because the pending change may end at any moment.
 	awaited, err := l.Row(ctx, "SELECT cluster FROM tripod.awaited WHERE @@rpl_semi_sync_master_enabled")
 	if err != nil || settled && awaited["cluster"] == standby {
 		return err

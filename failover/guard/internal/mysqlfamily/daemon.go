@@ -1,6 +1,7 @@
 package mysqlfamily
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,9 @@ const (
 	shutdownTimeout = 25 * time.Second
 )
 
+// ErrShutDown means that a server has exited cleanly before it accepted a connection.
+var ErrShutDown = errors.New("the server has shut down")
+
 // initFileArguments writes the init file, if there are statements for it.
 func (p *Place) initFileArguments(statements []string) ([]string, error) {
 	if len(statements) == 0 {
@@ -55,7 +59,7 @@ func Launch(ctx context.Context, p *Place, spec process.Spec, setup ...string) (
 	d := &Daemon{Client: server.Open(p.Local()), Child: child}
 	err = retry.Poll(ctx, 20*time.Millisecond, func() (bool, error) {
 		if d.Ended() {
-			return false, errors.Join(errors.New(p.Product+" did not start; see the pod's log for the cause"), child.Err())
+			return false, fmt.Errorf("%s did not start; see the pod's log for the cause: %w", p.Product, cmp.Or(child.Err(), ErrShutDown))
 		}
 		return d.Exec(ctx, "DO 1") == nil, nil
 	})

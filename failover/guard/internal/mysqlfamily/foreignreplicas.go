@@ -92,7 +92,7 @@ func (f *foreignReplicas) run(ctx context.Context) {
 }
 
 func (f *foreignReplicas) step(ctx context.Context) error {
-	if !f.Settings.keeps(f.semisyncSwitch()) {
+	if !f.KeepsSemisync() {
 		return nil
 	}
 	// A session that begins and ends during one poll looks like a foreign one, so two polls must agree.

@@ -95,6 +95,9 @@ func (in *Instance) SetSemisync(ctx context.Context, on bool) error {
 	return in.Settings.Set(ctx, boolSetting(in.semisyncSwitch(), on), on)
 }
 
+// KeepsSemisync is true once SetSemisync has made commits wait.
+func (in *Instance) KeepsSemisync() bool { return in.Settings.keeps(in.semisyncSwitch()) }
+
 func (in *Instance) semisyncSwitch() string { return in.lifecycle.flavor.SourcePrefix + "enabled" }
 
 func (in *Instance) restoreSettings(ctx context.Context) {

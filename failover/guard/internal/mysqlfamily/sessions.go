@@ -20,10 +20,13 @@ const (
 	sessionPoll    = 100 * time.Millisecond
 )
 
-// clientSessions leaves out the server's threads, other replicas, and the sessions of Tripod's accounts and of the guard.
+// NotTripodsSession is the condition on PROCESSLIST that leaves out the sessions of Tripod's accounts and of the guard.
+const NotTripodsSession = "LOCATE('tripod_', user) <> 1 AND IS_USED_LOCK(concat('" + server.GuardSessionLock + "', id)) IS NULL"
+
+// clientSessions also leaves out the server's threads and other replicas.
 const clientSessions = `SELECT id AS id, user AS name, host AS host FROM information_schema.PROCESSLIST
-	WHERE host <> '' AND user NOT IN ('system user', 'event_scheduler', 'unauthenticated user') AND LOCATE('tripod_', user) <> 1
-	AND command NOT IN ('Daemon', 'Killed') AND command NOT LIKE 'Binlog Dump%' AND IS_USED_LOCK(concat('` + server.GuardSessionLock + `', id)) IS NULL`
+	WHERE host <> '' AND user NOT IN ('system user', 'event_scheduler', 'unauthenticated user')
+	AND command NOT IN ('Daemon', 'Killed') AND command NOT LIKE 'Binlog Dump%' AND ` + NotTripodsSession
 
 // EndSessions kills the sessions whose id a query selects, and returns when they have ended.
 // During the grace period it only interrupts their commands.
