@@ -13,7 +13,7 @@ func singleFailures() []Scenario {
 			},
 			Proofs: []Proof{sometimes("TestS89ThePrimaryHangs"), sometimes("TestS89ThePrimaryCannotStart"), sometimes("TestS89ThePrimaryCrashesAgainAndAgain"),
 				sometimes("TestS89ThePrimarysPodCannotBeScheduled"), sometimes("TestS89AFaultFollowsTheRole"), sometimes("TestS89MariaDBHangs"),
-				sometimes("TestS89AManualFailoverNeedsNoPodAndNoAttestation")}},
+				sometimes("TestS89AManualFailoverNeedsNoPodAndNoAttestation"), sometimes("TestS89ThePrimarysCommitsHang")}},
 		{ID: "S172", Disaster: "After a failover, the only remaining standby fails",
 			Passes: "Writes block until an operator lets the primary commit alone. That approval ends when a standby has caught up.",
 			Proofs: []Proof{sometimes("TestS172WritesWaitForAStandbyUntilAnOperatorDecides")}},

@@ -119,6 +119,28 @@ func TestS89MariaDBHangs(t *testing.T) {
 	mariadbBusiness(t, mariadbFleet(t), false).hangs(t, "mariadb")
 }
 
+// stopInsideACommit stops a session until it has caught it under the lock WALWrite. With commit_delay, a session sleeps under that lock.
+const stopInsideACommit = `export PGHOST=/var/lib/tripod-db/run PGUSER=postgres
+PGAPPNAME=stopped PGOPTIONS='-c commit_siblings=0 -c commit_delay=100000' psql -X >/dev/null 2>&1 </dev/null \
+	-c "DO \$\$BEGIN LOOP PERFORM pg_logical_emit_message(true, 'test', 'commit'); COMMIT; END LOOP; END\$\$" &
+for attempt in $(seq 20); do
+	pid=$(psql -XAtc "SELECT pid FROM pg_stat_activity WHERE application_name = 'stopped'") && kill -STOP $pid || continue
+	sleep 1 # Other commits queue up meanwhile, or complete.
+	[ "$(psql -XAtc "SELECT count(*) > 1 FROM pg_stat_activity WHERE wait_event = 'WALWrite'")" != t ] || exit 0
+	kill -CONT $pid
+done
+exit 1`
+
+func TestS89ThePrimarysCommitsHang(t *testing.T) {
+	b := business(t, fleet(t))
+	from, to := b.primaryFails(t, v1alpha1.FaultCommitsHang, v1alpha1.FenceAcknowledged, func(primary string) (fault.Effect, error) {
+		effect := fault.Effect{Monotonic: time.Duration(traffic.Monotonic())}
+		_, err := b.fleet.execInDatabase(t.Context(), primary, "sh", "-c", stopInsideACommit)
+		return effect, err
+	})
+	b.rejoins(t, from, to)
+}
+
 func (b *Business) cannotStart(t *testing.T) (from, to string) {
 	return b.primaryFails(t, v1alpha1.FaultCannotStart, v1alpha1.FenceAcknowledged, func(primary string) (fault.Effect, error) {
 		return b.fleet.damageDatabase(t.Context(), primary)
