@@ -41,7 +41,7 @@ func (p *place) unblockRelayLog(ctx context.Context) error {
 		return p.adoptRecoveryWrite(ctx, own.history, fork, relay)
 	}
 	var errant mysqlfamily.Errant
-	_, _, err = p.after(ctx, fork, errant.Add)
+	_, err = p.after(ctx, fork, errant.Add)
 	found := &agentv1.Divergence{Commits: own.history.Count() - fork.Count()}
 	if errant.Describe(found); err != nil || !found.GetHarmless() {
 		return err

@@ -38,55 +38,64 @@ func (c copies) Measure(ctx context.Context, source *agentv1.SourceFacts) (*agen
 	return found, err
 }
 
-// measure also returns the binary logs that hold transactions after the fork.
-func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found *agentv1.Divergence, files []string, err error) {
+// measure also returns the part of the binlog after the fork.
+func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found *agentv1.Divergence, extra tail, err error) {
 	theirs, err := gtid.Parse(string(source.GetFacts()))
 	if err != nil {
-		return nil, nil, fmt.Errorf("cannot parse the source's GTID history: %w", err)
+		return nil, extra, fmt.Errorf("cannot parse the source's GTID history: %w", err)
 	}
 	own, unapplied, err := c.holds(ctx)
 	if err != nil {
-		return nil, nil, err
+		return nil, extra, err
 	}
 	fork := own.history.Common(theirs)
 	found = &agentv1.Divergence{Measured: true, Foreign: len(fork) == 0, ForkPosition: fork.Position().String(), EndPosition: own.history.Position().String()}
 	if found.Foreign {
-		return found, nil, nil
+		return found, extra, nil
 	}
 	if fork.Contains(own.history.Position()) {
 		if reason, err := nofollow.ReadFile(c.Data(mysqlfamily.ApplyFailureFile)); err == nil {
 			found.Facts = append([]byte(server.CannotApply), reason...)
 		}
-		return found, nil, nil
+		return found, extra, nil
 	}
 	if own.unclean {
 		found.Facts = []byte(server.Unclean)
 	}
 	var errant mysqlfamily.Errant
-	files, found.Bytes, err = c.after(ctx, fork, errant.Add)
-	found.Commits, found.Bytes = own.history.Count()-fork.Count(), found.Bytes+unapplied
+	extra, err = c.after(ctx, fork, errant.Add)
+	found.Commits, found.Bytes = own.history.Count()-fork.Count(), extra.bytes+unapplied
 	errant.Describe(found)
 	found.Harmless = found.Harmless && theirs.Contains(fork) && !own.skipped
-	return found, files, err
+	return found, extra, err
 }
 
-// after lists the binary logs from the fork on, shows the transactions after the fork, and counts their bytes.
-func (p *place) after(ctx context.Context, fork gtid.History, show func(statements []string)) (files []string, bytes int64, err error) {
-	log := binlog.Log{Whole: func(id gtid.ID, events []byte) error {
+// tail is the part of a binlog after a fork.
+type tail struct {
+	files []string
+	bytes int64
+	// hasDDL is true if a transaction is more than row changes.
+	hasDDL bool
+}
+
+// after reads the binlog from the fork on, and shows each later transaction.
+func (p *place) after(ctx context.Context, fork gtid.History, show func(statements []string)) (t tail, err error) {
+	var log binlog.Log
+	log.Whole = func(id gtid.ID, events []byte) error {
 		if !fork.Holds(id) {
-			bytes += int64(len(events))
+			t.bytes, t.hasDDL = t.bytes+int64(len(events)), t.hasDDL || log.LastDDL == id
 			show(binlog.Statements(events))
 		}
 		return nil
-	}}
+	}
 	all, err := p.Series(binaryLogs)
 	for _, file := range slices.Backward(all) {
-		files = append(files, file)
+		t.files = append(t.files, file)
 		if err = log.Read(ctx, file); err != nil || log.Begun && fork.Contains(log.Before) {
 			break
 		}
 	}
-	return files, bytes, err
+	return t, err
 }
 
 // Rewind keeps the logs after the fork aside, and lets MariaDB recover as a replica: that takes
@@ -94,12 +103,16 @@ func (p *place) after(ctx context.Context, fork gtid.History, show func(statemen
 // after the fork. A recovery that is cut short can be repeated, so the copy is never torn.
 // Harmless errant transactions are removed from the history instead.
 func (c copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch int64) (torn bool, err error) {
-	found, files, err := c.measure(ctx, source)
+	found, extra, err := c.measure(ctx, source)
 	if err == nil && found.GetHarmless() {
 		theirs, _ := gtid.Parse(string(source.GetFacts())) // measure has parsed it
 		return c.forgetErrantTransactions(ctx, theirs)
 	}
-	for _, file := range files {
+	if err == nil && extra.hasDDL { // The recovery could cut that statement off the binlog, and would keep its effect.
+		return false, fmt.Errorf("the transactions after GTID %s include a schema change or an account statement, which MariaDB cannot roll back",
+			found.GetForkPosition())
+	}
+	for _, file := range extra.files {
 		if err == nil {
 			err = mysqlfamily.KeepCopy(file, c.Aside(epoch))
 		}

@@ -57,7 +57,7 @@ func (p *place) withoutRecoveryWrites(h gtid.History) gtid.History {
 // executing that very statement. The rest of the relay log can then be applied. fork is own without the statement.
 func (p *place) adoptRecoveryWrite(ctx context.Context, own, fork gtid.History, relay relayLog) error {
 	var logged []string
-	if _, _, err := p.after(ctx, fork, func(statements []string) { logged = append(logged, statements...) }); err != nil {
+	if _, err := p.after(ctx, fork, func(statements []string) { logged = append(logged, statements...) }); err != nil {
 		return err
 	}
 	if own.Count() != fork.Count()+1 || len(logged) != 1 || !slices.Equal(logged, relay.conflictStatements) {
