@@ -207,13 +207,10 @@ func (e *engine) Stop(ctx context.Context) error {
 		e.stopBackups()
 		d := &daemon{l.Daemon}
 		if writable, _ := e.Writable(); writable {
-			release, err := d.blockCommits(ctx)
+			release, err := e.quiesce(ctx, d)
 			defer release()
-			if err == nil {
-				err = d.awaitAcknowledgements(ctx)
-			}
 			if err != nil {
-				slog.Warn("the primary is shutting down while commits may still be in progress", "error", err)
+				return err
 			}
 		}
 		if err := d.shutDown(ctx); err != nil {

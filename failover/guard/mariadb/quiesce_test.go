@@ -47,8 +47,10 @@ func TestAnAccountStatementThatAShutdownKillsChangesNothing(t *testing.T) {
 	if err := db.Exec(ctx, "CREATE USER kept"); err != nil {
 		t.Fatal(err)
 	}
-	release, err := (&daemon{&mysqlfamily.Daemon{Client: db}}).blockCommits(ctx)
-	if err != nil {
+	d := &daemon{&mysqlfamily.Daemon{Client: db}}
+	releaseAccounts, accountsErr := d.blockAccountStatements(ctx)
+	releaseCommits, err := d.blockCommits(ctx)
+	if err := errors.Join(accountsErr, err); err != nil {
 		t.Fatal(err)
 	}
 	dropped := make(chan error, 1)
@@ -64,7 +66,8 @@ func TestAnAccountStatementThatAShutdownKillsChangesNothing(t *testing.T) {
 	if <-dropped == nil {
 		t.Fatal("the statement succeeded while commits were blocked")
 	}
-	release()
+	releaseCommits()
+	releaseAccounts()
 	account, err := db.Row(ctx, "SELECT user FROM mysql.global_priv WHERE user = 'kept'")
 	if err != nil || account == nil {
 		position, _ := db.Row(ctx, "SELECT @@gtid_binlog_pos AS gtid")
