@@ -92,9 +92,22 @@ func testForeignReplica(t *testing.T, driver string) {
 	f.until("north-1", "the zero-loss claim is withdrawn", func(o *agentv1.DatasetObservation) bool {
 		return o.GetAnswers().GetEarly() > 0 && !o.GetAnswers().GetEnforced()
 	})
-	f.awaitValue("north-2", "SELECT repl_slave_priv FROM mysql.user WHERE user = 'reports'", "N")
-	must(t, own.All(ctx, "STOP REPLICA", acknowledge+"OFF"))
+	const mayReplicate = "SELECT repl_slave_priv FROM mysql.user WHERE user = 'reports'"
+	f.awaitValue("north-2", mayReplicate, "N")
+	must(t, own.Exec(ctx, "STOP REPLICA"))
 	must(t, root.Exec(ctx, "GRANT REPLICATION SLAVE ON *.* TO reports"))
+
+	t.Log("a switchover leaves the accounts equal, although the standby's reports are late")
+	must(t, f.root("north-1").Exec(ctx, "LOCK TABLES tripod.standbys READ"))
+	f.awaitValue("north-1", "SELECT max(at) < UTC_TIMESTAMP(6) - INTERVAL 1 SECOND FROM tripod.standbys", "1")
+	must(t, own.Exec(ctx, "START REPLICA"))
+	f.awaitValue("north-1", mayReplicate, "N")
+	must(t, own.All(ctx, "STOP REPLICA", acknowledge+"OFF"))
+	f.switchOver("north-1", "north-2")
+	if former, current := f.value("north-1", mayReplicate), f.value("north-2", mayReplicate); former != current {
+		t.Fatalf("the permission to replicate is %s on the former primary, and %s on the new one", former, current)
+	}
+	f.switchOver("north-2", "north-1")
 	must(t, own.Exec(ctx, "START REPLICA"))
 
 	t.Log("commits wait for the standby, also after an administrator has switched that off")

@@ -26,6 +26,7 @@ const (
 	// revokeTimeout bounds a REVOKE, which waits behind another account statement.
 	revokeTimeout     = 2 * time.Second
 	revokeReplication = "REVOKE REPLICATION SLAVE ON *.* FROM ?@?"
+	grantReplication  = "GRANT REPLICATION SLAVE ON *.* TO ?@?"
 )
 
 // dumpSession is a session that sends the binlog.
@@ -85,10 +86,18 @@ func (f *foreignReplicas) run(ctx context.Context) {
 		})
 		return errors.Join(err, f.replicateRevokes(ctx))
 	})
-	// A switchover also hands over a REVOKE of a moment ago.
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	// After a switchover, the accounts must be equal on all servers, so a REVOKE that cannot be handed over is undone.
+	last, cancel := uninterrupted(ctx)
 	defer cancel()
 	_ = f.replicateRevokes(last) // the database may have ended
+	for _, account := range f.unreplicated {
+		_ = f.execIfRevoked(last, f.Client, grantReplication, account)
+	}
+}
+
+// uninterrupted is the context for an account statement, which would take effect despite a cancellation.
+func uninterrupted(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), revokeTimeout)
 }
 
 func (f *foreignReplicas) step(ctx context.Context) error {
@@ -157,7 +166,7 @@ func (f *foreignReplicas) lockOut(ctx context.Context, s dumpSession) error {
 		return nil
 	}
 	advice += ", and then grant REPLICATION SLAVE to its account again"
-	ctx, cancel := context.WithTimeout(ctx, revokeTimeout)
+	ctx, cancel := uninterrupted(ctx)
 	defer cancel()
 	accounts, err := f.Rows(ctx, "SELECT user AS name, host AS host FROM mysql.user WHERE user = ? AND host <> 'localhost' AND repl_slave_priv = 'Y'", s.user)
 	for _, account := range accounts {
@@ -180,16 +189,21 @@ func (f *foreignReplicas) replicateRevokes(ctx context.Context) error {
 	}
 	logged := server.Open(f.lifecycle.place.Logged())
 	defer logged.Close()
-	ctx, cancel := context.WithTimeout(ctx, revokeTimeout)
-	defer cancel()
-	for _, account := range f.unreplicated {
-		// An administrator may have granted the permission again, or dropped the account.
-		revoked, failure := f.Row(ctx, "SELECT 1 FROM mysql.user WHERE user = ? AND host = ? AND repl_slave_priv = 'N'", account["name"], account["host"])
-		if revoked != nil {
-			failure = logged.Exec(ctx, revokeReplication, account["name"], account["host"])
-		}
+	f.unreplicated = slices.DeleteFunc(f.unreplicated, func(account server.Row) bool {
+		failure := f.execIfRevoked(ctx, logged, revokeReplication, account)
 		err = errors.Join(err, failure)
-	}
-	f.unreplicated = nil
+		return failure == nil
+	})
 	return err
+}
+
+// execIfRevoked does nothing if an administrator has granted the permission again, or dropped the account.
+func (f *foreignReplicas) execIfRevoked(ctx context.Context, db *server.Client, statement string, account server.Row) error {
+	ctx, cancel := uninterrupted(ctx)
+	defer cancel()
+	revoked, err := f.Row(ctx, "SELECT 1 FROM mysql.user WHERE user = ? AND host = ? AND repl_slave_priv = 'N'", account["name"], account["host"])
+	if revoked == nil {
+		return err
+	}
+	return db.Exec(ctx, statement, account["name"], account["host"])
 }
