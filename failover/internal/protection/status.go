@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -186,6 +187,9 @@ func (p *reconciler) available() (bool, string, string) {
 	return p.acceptsWrites()
 }
 
+// hangReportDelay keeps one slow flush from counting as an outage. The threshold for a failover is much longer.
+const hangReportDelay = 2 * time.Second
+
 // acceptsWrites continues available for a primary that is running.
 func (p *reconciler) acceptsWrites() (bool, string, string) {
 	st := p.next.Status
@@ -198,6 +202,9 @@ func (p *reconciler) acceptsWrites() (bool, string, string) {
 			fmt.Sprintf("the primary in cluster %s has started, "+
 				"but refuses connections until the standby in cluster %s has received all data written before the restart. Bring that cluster back%s",
 				st.Primary, strings.Join(o.ClientsAwait, ", "), p.removalHint())
+	}
+	if f, _ := replicas.CurrentFault(p.Snapshot, p.committed, st.Primary); f.Reason == v1alpha1.FaultCommitsHang && f.Lasted >= hangReportDelay {
+		return false, string(f.Reason), fmt.Sprintf("the primary in cluster %s does not commit, and fails if that continues: %s", st.Primary, f.Message)
 	}
 	if absent := (waitReporter{p}).blockingStandbys(); len(absent) > 0 {
 		return false, reasonWritesAwaitStandby,

@@ -125,8 +125,8 @@ PGAPPNAME=stopped PGOPTIONS='-c commit_siblings=0 -c commit_delay=100000' psql -
 	-c "DO \$\$BEGIN LOOP PERFORM pg_logical_emit_message(true, 'test', 'commit'); COMMIT; END LOOP; END\$\$" &
 for attempt in $(seq 20); do
 	pid=$(psql -XAtc "SELECT pid FROM pg_stat_activity WHERE application_name = 'stopped'") && kill -STOP $pid || continue
-	sleep 1 # Other commits queue up meanwhile, or complete.
-	[ "$(psql -XAtc "SELECT count(*) > 1 FROM pg_stat_activity WHERE wait_event = 'WALWrite'")" != t ] || exit 0
+	flushed=$(psql -XAtc "SELECT pg_current_wal_flush_lsn()") && sleep 1
+	[ "$(psql -XAtc "SELECT pg_current_wal_flush_lsn() = '$flushed' FROM pg_stat_activity WHERE wait_event = 'WALWrite' LIMIT 1")" != t ] || exit 0
 	kill -CONT $pid
 done
 exit 1`

@@ -54,6 +54,7 @@ const chinese: Record<string, string> = {
   PrimaryNotRunning: "数据集 NAME 的主库没有运行。",
   WritesAwaitStandby: "数据集 NAME 的提交正在等待同步备库，写入被阻塞。",
   ClientsAwaitStandby: "数据集 NAME 的主库已重启，在备库收到重启前的日志之前拒绝连接。",
+  CommitsHang: "数据集 NAME 的主库无法提交，因为提交在等待数据库内部的锁。",
   Closing: "计划切换正在停止数据集 NAME 的主库，写入暂停。",
   Fencing: "Hub 正在等待数据集 NAME 的原主库已停止的证明，写入暂停。",
   Promoting: "数据集 NAME 的新主库正在提升，完成前写入被阻塞。",
