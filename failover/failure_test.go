@@ -60,7 +60,9 @@ func TestAPrimaryFailsOverAtTheThresholdOfItsFault(t *testing.T) {
 func TestHangingCommitsAreAnOutageBeforeTheyCauseAFailover(t *testing.T) {
 	for lasted, want := range map[time.Duration]string{time.Second: "PrimaryRuns", 3 * time.Second: "CommitsHang"} {
 		w := newWorld(t).steady()
-		w.alter("north-1", func(o *Observed) { o.Fault = Fault{Reason: v1alpha1.FaultCommitsHang, Lasted: lasted, Epoch: w.db().Status.Epoch} })
+		w.alter("north-1", func(o *Observed) {
+			o.Fault = Fault{Reason: v1alpha1.FaultCommitsHang, Lasted: lasted, Epoch: w.db().Status.Epoch}
+		})
 		w.beats(3)
 		if c := meta.FindStatusCondition(w.db().Status.Conditions, v1alpha1.ConditionAvailable); c.Reason != want || len(w.s.Runs) > 0 {
 			t.Errorf("after %v: Available has the reason %s, and there are %d runs; want %s and none", lasted, c.Reason, len(w.s.Runs), want)
