@@ -153,12 +153,12 @@ test-import: toolbox module ## Import real PostgreSQL and MySQL databases under 
 		$(AS_ROOT) $(HOST_TEST) ./member-agent/effector -run '^TestMySQLImport' -count 1 -timeout 30m -v -mysql-programs $$programs || exit; done
 
 .PHONY: test-mariadb
-test-mariadb: toolbox ## Real MariaDBs of 10.11 and 11.8 under real guards: losses, restarts, clones, passwords, events, parameters and an upgrade
+test-mariadb: toolbox s3-server ## Real MariaDBs of 10.11 and 11.8 under real guards: losses, restarts, clones, passwords, events, parameters and an upgrade
 	newer=$$($(IN_TOOLBOX) test/mariadb/programs.sh) && $(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -parallel 4 -timeout 40m -v -mariadb -newer-mariadb $$newer && \
 		$(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -parallel 4 -timeout 40m -v -mariadb -mariadb-programs $$newer
 
 .PHONY: test-mysql
-test-mysql: ## Real MySQL 8.0 and 8.4 under real guards: failures, errant transactions, planned operations and the DDL workload; needs micromamba
+test-mysql: s3-server ## Real MySQL 8.0 and 8.4 under real guards: failures, errant transactions, planned operations and the DDL workload; needs micromamba
 	for version in 8.0.33 8.4.2; do programs=$$($(AS_ROOT) test/mysql/programs.sh $$version) && \
 		$(AS_ROOT) $(HOST_TEST) ./member-agent/effector -run MySQL -skip '^TestMySQLImport' -count 1 -parallel 3 -timeout 40m -v -mysql-programs $$programs -workload.seeds 1 || exit; done
 
@@ -202,7 +202,7 @@ test_with_postgresql = $(IN_TOOLBOX) sh -c "mount -t tmpfs none /usr/lib/postgre
 VERSION_TESTS = AcceptsNoConnections|BatchJob|BlockedReplay|PausedReplay|LowerLimit|HangingArchive|FormerPrimaryArchives|FoundAfterATimeout|HoldEveryConnection|Timeline|Patience|Froze|WALArchiveRestores
 
 .PHONY: test-postgresql
-test-postgresql: toolbox module ## Takeovers, a restore and a major upgrade under real guards; then the guards and their module with PostgreSQL 17 and 16; needs micromamba
+test-postgresql: toolbox module s3-server ## Takeovers, a restore and a major upgrade under real guards; then the guards and their module with PostgreSQL 17 and 16; needs micromamba
 	newer=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && $(GO_TEST) ./member-agent/effector -count 1 -timeout 20m -v -run 'Take[no]|TakesOver|Archive|Upgrade' -newer $$newer && \
 		$(call test_with_postgresql,$$newer,./member-agent/effector -newer $$newer)
 	export TRIPOD_EXHAUSTIVE=1; v16=$$($(AS_ROOT) test/postgresql/conda.sh 16.14) && v17=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && for programs in $$v16 $$v17; do \
