@@ -80,10 +80,16 @@ func (b *Bank) OfCell(transfers cellload.Transfers, cell string) cellload.Transf
 func (b *Bank) AwaitTransfers(ctx context.Context, load *cellload.Load, n int) error {
 	since := time.Now()
 	return b.fleet.awaitEvery(ctx, 5*poll, time.Minute, "every cell acknowledges transfers", func(context.Context) (string, error) {
-		recent := load.Transfers().Where(func(t cellload.Transfer) bool { return t.Sent.After(since) && t.FirstError == "" })
+		recent := load.Transfers().Where(func(t cellload.Transfer) bool { return t.Sent.After(since) })
 		for _, c := range b.keySpace.Status.Cells {
-			if got := len(b.OfCell(recent, c.Name)); c.Slots > 0 && got < n {
-				return fmt.Sprintf("%s has acknowledged %d of %d", c.Name, got, n), nil
+			own := b.OfCell(recent, c.Name)
+			failed := own.Failed()
+			if got := len(own) - len(failed); c.Slots > 0 && got < n {
+				missing := fmt.Sprintf("%s has acknowledged %d of %d", c.Name, got, n)
+				if len(failed) > 0 {
+					missing += fmt.Sprintf(", and %d have failed, the last with: %s", len(failed), failed[len(failed)-1].FirstError)
+				}
+				return missing, nil
 			}
 		}
 		return "", nil

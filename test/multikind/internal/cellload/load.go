@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"tripod.dev/tripod/deploy/cells"
 )
 
@@ -21,6 +23,9 @@ const (
 
 	attemptTimeout = 5 * time.Second
 	retryInterval  = time.Second
+	// retryBudget limits the concurrent retries, as a share of the transfers per second. Unlimited retries multiply
+	// throughout an outage, and then keep a small machine from recovering.
+	retryBudget = 0.25
 )
 
 // Sender makes one attempt at a transfer, and returns the cluster that acknowledged it.
@@ -35,8 +40,10 @@ type Config struct {
 }
 
 // Load starts transfers at a constant rate, whether or not earlier ones have been answered. A user whose request fails
-// repeats it with the same ID.
+// repeats it with the same ID, within the retry budget.
 type Load struct {
+	send    Sender
+	retries *semaphore.Weighted
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
@@ -47,13 +54,14 @@ type Load struct {
 // Start makes transfers until Stop is called.
 func Start(ctx context.Context, config Config) *Load {
 	sending, stop := context.WithCancel(ctx)
-	l, prefix := &Load{stop: stop}, rand.Text()[:8]
+	retries := semaphore.NewWeighted(int64(math.Ceil(retryBudget * float64(config.PerSecond))))
+	l, prefix := &Load{send: config.Send, retries: retries, stop: stop}, rand.Text()[:8]
 	l.running.Go(func() {
 		for n, start := 0, time.Now(); sending.Err() == nil; n++ {
 			select {
 			case <-sending.Done():
 			case <-time.After(time.Until(start.Add(time.Duration(n) * time.Second / time.Duration(config.PerSecond)))):
-				l.running.Go(func() { l.record(complete(ctx, sending.Done(), config.Send, config.transfer(prefix, n))) })
+				l.running.Go(func() { l.record(l.complete(ctx, sending, config.transfer(prefix, n))) })
 			}
 		}
 	})
@@ -67,22 +75,30 @@ func (c Config) transfer(prefix string, n int) Transfer {
 	return Transfer{ID: fmt.Sprintf("%s-%d", prefix, n), From: from, To: (from + 1 + mathrand.Int64N(Accounts-1)) % Accounts, Amount: 1 + mathrand.Int64N(100)}
 }
 
-func complete(ctx context.Context, stopped <-chan struct{}, send Sender, t Transfer) Transfer {
+// complete repeats a transfer until it is acknowledged or sending ends. Only ctx interrupts a request.
+func (l *Load) complete(ctx, sending context.Context, t Transfer) Transfer {
 	t.Sent = time.Now()
-	for {
-		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
-		cluster, err := send(attempt, t)
-		cancel()
-		if t.Done = time.Now(); err == nil {
-			t.Acknowledged, t.Cluster = true, cluster
-			return t
-		}
-		t.FirstError = cmp.Or(t.FirstError, err.Error())
-		select {
-		case <-stopped:
-			return t
-		case <-time.After(retryInterval):
-		}
+	l.attempt(ctx, sending, &t)
+	for !t.Acknowledged && l.retries.Acquire(sending, 1) == nil {
+		l.attempt(ctx, sending, &t)
+		l.retries.Release(1)
+	}
+	return t
+}
+
+// attempt sends one request, and waits for retryInterval if it fails.
+func (l *Load) attempt(ctx, sending context.Context, t *Transfer) {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	cluster, err := l.send(ctx, *t)
+	if t.Done = time.Now(); err == nil {
+		t.Acknowledged, t.Cluster = true, cluster
+		return
+	}
+	t.FirstError = cmp.Or(t.FirstError, err.Error())
+	select {
+	case <-sending.Done():
+	case <-time.After(retryInterval):
 	}
 }
 
