@@ -40,9 +40,11 @@ test-quick: ## Unit tests that need no lab, no root and no other program
 	$(HOST_TEST) -short $$($(GO) list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... | \
 		grep -vE '$(SERVERS)' | cut -d ' ' -f 1 | grep -vE '^tripod.dev/tripod/($(SLOW))$$')
 
+# A release is compiled with other flags. This target keeps the tests' flags, so that Kubernetes is not compiled again.
 .PHONY: test-install
 test-install: ## Run CI's subset of test-release: this machine's platform and one installation method
-	@$(MAKE) --no-print-directory test-release PLATFORMS=$(NATIVE) RELEASE_VERSION=0.0.0-test COMPRESSION=0 POSTGRESQL=15 SHORT='-short -skip Vendors'
+	@$(MAKE) --no-print-directory test-release PLATFORMS=$(NATIVE) RELEASE_VERSION=0.0.0-test COMPRESSION=0 POSTGRESQL=15 SHORT='-short -skip Vendors' \
+		RELEASE_GOFLAGS='$(GOFLAGS)'
 
 .PHONY: shell
 shell: toolbox ## Start a root shell with the toolbox's programs, to run single tests
