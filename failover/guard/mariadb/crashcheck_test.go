@@ -43,7 +43,7 @@ func TestADifferenceMustLastForSeveralRounds(t *testing.T) {
 	repeat := func(rounds int, primary, replica reading) []answers {
 		return slices.Repeat([]answers{{primary, replica}}, rounds)
 	}
-	const lockWaitTimeout, markedAsCrashed = 1205, 1194
+	const markedAsCrashed = 1194
 	one, two, none := objects("a", "1"), objects("a", "2"), objects()
 	for name, c := range map[string]struct {
 		rounds      []answers

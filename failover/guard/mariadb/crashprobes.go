@@ -254,14 +254,14 @@ func lockingProbes(ctx context.Context, primary *mysqlfamily.Reader) (probes []p
 
 // queryCompletely fails if information_schema has skipped a table because of a lock. MariaDB only warns of that.
 func queryCompletely(ctx context.Context, r *mysqlfamily.Reader, query string, args ...any) ([][]string, error) {
-	const lockWaitTimeout, skippedTable = "1205", "1684"
+	const skippedTable = "1684"
 	rows, err := r.Query(ctx, crashCheckComment+query, args...)
 	if err != nil || !strings.Contains(query, "information_schema.") {
 		return rows, err
 	}
 	warnings, err := r.Query(ctx, "SHOW WARNINGS")
 	for _, warning := range warnings {
-		if code := warning[1]; code == lockWaitTimeout || code == skippedTable {
+		if code := warning[1]; code == fmt.Sprint(lockWaitTimeout) || code == skippedTable {
 			return nil, fmt.Errorf("a running DDL statement has locked a table: %s", warning[2])
 		}
 	}

@@ -14,6 +14,9 @@ import (
 	"tripod.dev/tripod/internal/retry"
 )
 
+// lockWaitTimeout is the number of the error ER_LOCK_WAIT_TIMEOUT.
+const lockWaitTimeout = 1205
+
 // follow has the replica steered towards the primary at address from now on, if there is one.
 func (e *engine) follow(l *instance, address string) {
 	if l.StopFollowing(); address != "" {
@@ -89,6 +92,9 @@ func (f follower) Connect(ctx context.Context, _ *server.Client, login server.Lo
 	if err := f.detach(ctx, f.replica); err != nil {
 		return err
 	}
+	if err := resumeAtBinlog(ctx, f.replica); err != nil {
+		return err
+	}
 	// A statement that is given up goes on in the server, and might come after a promotion's.
 	ctx = context.WithoutCancel(ctx)
 	if err := changeSource(ctx, f.replica, login); err != nil {
@@ -101,7 +107,19 @@ func (f follower) Connect(ctx context.Context, _ *server.Client, login server.Lo
 	if err := errors.Join(f.settings.Set(ctx, flush, acknowledges), f.settings.SetAcknowledging(ctx, "rpl_semi_sync_slave_enabled", acknowledges)); err != nil {
 		return err
 	}
-	return f.replica.All(ctx, "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos", "START SLAVE")
+	return f.replica.Exec(ctx, "START SLAVE")
+}
+
+// resumeAtBinlog makes a stopped replica continue after the end of its own binlog. The statement waits for a backup's read lock,
+// and meanwhile blocks SHOW SLAVE STATUS. It therefore waits in short attempts, or the guard's queries would use up all connections.
+func resumeAtBinlog(ctx context.Context, replica *server.Client) error {
+	return retry.Poll(ctx, mysqlfamily.PollInterval, func() (bool, error) {
+		err := replica.Exec(context.WithoutCancel(ctx), "SET STATEMENT lock_wait_timeout = 1 FOR SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos")
+		if server.ErrorNumber(err) == lockWaitTimeout {
+			return false, nil
+		}
+		return true, err
+	})
 }
 
 // changeSource tells a replica, whose replication is stopped, where it gets the binlog from.

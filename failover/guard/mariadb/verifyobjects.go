@@ -110,7 +110,6 @@ func readSequence(ctx context.Context, reader *mysqlfamily.Reader, name string, 
 
 // isInUse reports whether a statement or a transaction holds the sequence's metadata lock. Its new value may not be in the binlog yet.
 func isInUse(ctx context.Context, reader *mysqlfamily.Reader, sequence string) (bool, error) {
-	const lockWaitTimeout = 1205
 	for _, statement := range []string{"SET SESSION TRANSACTION READ WRITE", "LOCK TABLES " + sequence + " WRITE NOWAIT", "UNLOCK TABLES"} {
 		if _, err := reader.Query(ctx, statement); server.ErrorNumber(err) == lockWaitTimeout {
 			return true, nil

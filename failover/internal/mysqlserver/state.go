@@ -22,6 +22,10 @@ const NoRollback = "no rollback"
 // never lost a transaction that it had received when it was promoted.
 const PromotedIntact = "(promoted intact)"
 
+// ReconnectLock is a named lock that a guard holds on its replica while it reconnects that to the primary.
+// The guard does not take it again after a failed attempt, because the driver may then have to repair the replica.
+const ReconnectLock = "tripod.reconnecting"
+
 // State is what a server reports about itself.
 type State struct {
 	Writable bool

@@ -14,8 +14,12 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// attachGrace is how long a replica that was started may take to receive.
-const attachGrace = 3 * time.Second
+const (
+	// attachGrace is how long a replica that was started or reconnected may take to receive.
+	attachGrace = 3 * time.Second
+	// reconnectLimit is how long the guard may take to reconnect a replica before that is restarted.
+	reconnectLimit = 15 * time.Second
+)
 
 // Resync makes this copy a replica of the call's primary: it asks the source, stops this copy,
 // measures, decides, and only then changes anything.
@@ -38,11 +42,29 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (drive
 	return r.result, err
 }
 
-func (d *Driver) streams(ctx context.Context, set driver.Dataset) bool {
-	return within(ctx, attachGrace, func() bool {
+// streams waits until the replica receives. The guard reconnects a healthy replica whenever it becomes synchronous or asynchronous.
+func (d *Driver) streams(ctx context.Context, set driver.Dataset) (streaming bool) {
+	attached := time.Now()
+	within(ctx, reconnectLimit, func() bool {
 		state := d.Observe(ctx, set).State
-		return state == driver.StateStreaming || state == driver.StateCatchingUp
+		if streaming = state == driver.StateStreaming || state == driver.StateCatchingUp; !streaming && d.isReconnecting(ctx, set) {
+			attached = time.Now()
+		}
+		return streaming || time.Since(attached) >= attachGrace
 	})
+	return streaming
+}
+
+func (d *Driver) isReconnecting(ctx context.Context, set driver.Dataset) bool {
+	ctx, cancel := context.WithTimeout(ctx, observationTimeout)
+	defer cancel()
+	_, address, _ := d.guards.Host(set.Namespace, set.Name).Status()
+	var held server.Row
+	err := d.ask(ctx, set, address, func(c *server.Client) (err error) {
+		held, err = c.Row(ctx, "SELECT 1 FROM DUAL WHERE IS_USED_LOCK(?) IS NOT NULL", mysqlserver.ReconnectLock)
+		return err
+	})
+	return err == nil && held != nil
 }
 
 // resync is one call of Resync.

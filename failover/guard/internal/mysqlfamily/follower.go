@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/mysql/server"
 )
 
@@ -39,7 +40,9 @@ type Follower struct {
 	// verifies is true if the connections to the primary verify its certificate.
 	verifies bool
 	// account is the one that the replica logs in to; empty until it is connected.
-	account  string
+	account string
+	// refused is true if the last attempt to connect the replica has failed.
+	refused  bool
 	reported int64
 	at       time.Time
 }
@@ -113,10 +116,26 @@ func (f *Follower) connect(ctx context.Context, account string) error {
 	if account != server.ReplicationUser { // commits wait until the replica has applied its old relay log
 		defer f.Instance.EndClientSessionsAfter(reconnectGrace)()
 	}
+	if !f.refused {
+		defer f.announceReconnect(ctx)()
+	}
 	defer f.Replay.Preempt()()
 	err := f.Replica.Connect(ctx, f.primary, f.SourceLogin(f.Address, account, f.password))
-	if err == nil {
+	if f.refused = err != nil; !f.refused {
 		f.account = account
 	}
 	return err
+}
+
+// announceReconnect holds mysqlserver.ReconnectLock until release is called. A failure can only cost a restart of the replica.
+func (f *Follower) announceReconnect(ctx context.Context) (release func()) {
+	session, err := f.Instance.Session(ctx)
+	if err != nil {
+		return func() {}
+	}
+	_, _ = session.ExecContext(ctx, "DO GET_LOCK(?, 0)", mysqlserver.ReconnectLock)
+	return func() {
+		_, _ = session.ExecContext(context.WithoutCancel(ctx), "DO RELEASE_LOCK(?)", mysqlserver.ReconnectLock)
+		_ = session.Close()
+	}
 }
