@@ -468,6 +468,8 @@ func wait(t *testing.T, limit time.Duration, what string, met func() bool) {
 	defer cancel()
 	every := time.NewTicker(10 * time.Millisecond)
 	defer every.Stop()
+	// A query that hangs in met would otherwise stall all tests until the timeout of the package.
+	defer time.AfterFunc(limit+3*time.Minute, func() { panic(t.Name() + " hangs while it checks whether " + what) }).Stop()
 	for !met() {
 		select {
 		case <-every.C:

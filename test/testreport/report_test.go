@@ -26,7 +26,7 @@ func TestTheReportCountsAndNamesWhatDidNotPass(t *testing.T) {
 		"a failure in one command fails all": {[]string{unit, scenarios + "TestFails"}, false,
 			[]string{"--- FAIL: TestFails", "\n1 passed, 1 failed, 3 skipped\n"}},
 		"a panic is shown with its test": {[]string{scenarios + "TestPanics"}, false,
-			[]string{"panic: ", "scenario: TestPanics", "\n0 passed, 1 failed, 0 skipped\n"}},
+			[]string{"panic: ", "--- FAIL: TestPanics", "scenario: TestPanics", "\n0 passed, 1 failed, 0 skipped\n"}},
 		"a hidden exit code does not hide a failure": {[]string{scenarios + "TestFails; true"}, false, nil},
 		"a command fails without any test":           {[]string{"echo no-toolbox >&2; exit 3"}, false, []string{"no-toolbox", "exit status 3"}},
 	} {

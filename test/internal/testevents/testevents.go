@@ -123,6 +123,8 @@ func (r reader) handle(e event) {
 func (r reader) failInterrupted(pkg string) {
 	for _, id := range slices.SortedFunc(maps.Keys(r.running), func(a, b ID) int { return cmp.Compare(a.Test, b.Test) }) {
 		if id.Package == pkg && id.Test != "" {
+			// CI systems find failed tests by this line, which the test could not print.
+			r.running[id].output.WriteString("--- FAIL: " + id.Test + " (interrupted)\n")
 			r.end(id, Failed, 0)
 		}
 	}
