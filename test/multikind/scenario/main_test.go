@@ -149,6 +149,7 @@ func repairedFleet(t *testing.T, config lab.Config) *Fleet {
 	}
 	f := shared.fleet
 	f.tell = tell
+	t.Cleanup(func() { f.explainFailure(t) })
 	if hasRaceDetector(t) {
 		failOnDataRaces(t, f)
 	}

@@ -40,7 +40,7 @@ func mariadbFleet(t *testing.T) *Fleet {
 	}
 	f := onMariaDB
 	f.tell = tell
-	t.Cleanup(func() { f.explainMariaDB(t) })
+	t.Cleanup(func() { f.explainFailure(t) })
 	noError(t, f.Repair(t.Context()))
 	noError(t, f.AwaitApplication(t.Context(), 3*time.Minute))
 	return f
@@ -55,22 +55,6 @@ func deployOnMariaDB(t *testing.T, f *Fleet) {
 	manifests, err := mariadb.Render(clusters)
 	noError(t, err)
 	must(t)(f.Kubectl(t.Context(), strings.NewReader(string(manifests)), "--context", "hub", "apply", "--server-side", "-f", "-"))
-}
-
-// explainMariaDB prints the databases' logs after a failure.
-func (f *Fleet) explainMariaDB(t *testing.T) {
-	if !t.Failed() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), 30*time.Second)
-	defer cancel()
-	if d, err := f.Dataset(ctx); err == nil {
-		t.Log(states(d))
-	}
-	for _, c := range f.Lab.Centers() {
-		log, err := f.Kubectl(ctx, nil, "--context", "direct-"+c.Name, "-n", ledger.Namespace, "logs", "ledger-db-0", "--tail=60")
-		t.Logf("%s (%v):\n%s", c.Name, err, log)
-	}
 }
 
 // mariadbBusiness is business for that ledger.

@@ -40,7 +40,7 @@ func mysqlFleet(t *testing.T) *Fleet {
 	}
 	f := onMySQL
 	f.tell = tell
-	t.Cleanup(func() { f.explainMariaDB(t) })
+	t.Cleanup(func() { f.explainFailure(t) })
 	noError(t, f.Repair(t.Context()))
 	noError(t, f.AwaitApplication(t.Context(), 6*time.Minute))
 	f.remoteFollows(t)
