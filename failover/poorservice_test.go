@@ -44,6 +44,11 @@ func TestAPolicyMovesAPrimaryThatServesBadly(t *testing.T) {
 			before := len(w.s.Runs)
 			w.turn()
 			started := w.s.Runs[before:]
+			for _, run := range started {
+				if limit := run.Spec.PauseLimit(); (limit == time.Minute) != (tc.latency > 0) {
+					t.Errorf("the pause limit is %v, want a minute only for the shutdown on a slow disk", limit)
+				}
+			}
 			if (len(started) > 0) != tc.starts || tc.starts && (started[0].Spec.Action != v1alpha1.ActionSwitchover || started[0].Spec.To.Cluster != "north-2") {
 				t.Errorf("the engine starts the runs %+v", started)
 			}

@@ -10,6 +10,13 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
+const (
+	purposeSlowDisk = "slow-disk"
+	// slowDiskPauseSeconds replaces the default pause limit, which a shutdown on a slow disk exceeds. A rollback would
+	// wait for the same shutdown, and then leave the primary on that disk.
+	slowDiskPauseSeconds = 60
+)
+
 // policySwitchover returns the run that spec.failover.switchover asks for, or nil. The cause may follow the primary, as a
 // heavy workload does, so one move must be a hold time in the past before the next begins.
 func policySwitchover(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application) *v1alpha1.RecoveryRun {
@@ -26,7 +33,11 @@ func policySwitchover(s *snapshot.Snapshot, det detection.Detection, app *v1alph
 			continue
 		}
 		if to, _ := RolloutTarget(s, det, app, from); to != "" {
-			return newSwitchover(s, app, purpose, from, to)
+			run := newSwitchover(s, app, purpose, from, to)
+			if purpose == purposeSlowDisk {
+				run.Spec.PauseLimitSeconds = slowDiskPauseSeconds
+			}
+			return run
 		}
 	}
 	return nil
@@ -39,7 +50,7 @@ func poorService(s *snapshot.Snapshot, app *v1alpha1.Application, d *v1alpha1.Da
 	case policy.ClientsCutOffSeconds > 0 && cutOffFor >= time.Duration(policy.ClientsCutOffSeconds)*time.Second:
 		return "cut-off"
 	case policy.DiskLatencyMilliseconds > 0 && replicas.DiskSlowerThan(s, d, d.Status.Primary, policy.DiskLatencyMilliseconds):
-		return "slow-disk"
+		return purposeSlowDisk
 	}
 	return ""
 }

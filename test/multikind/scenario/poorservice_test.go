@@ -64,7 +64,7 @@ func (b *Business) servedBadly(t *testing.T, inject func(primary string) fault.F
 	t.Cleanup(func() { noError(t, f.setSpec(context.WithoutCancel(ctx), "application/ledger", "failover", restore)) })
 	// The short hold lets the hub disregard the moves of earlier scenarios.
 	noError(t, api.Patch(ctx, &app, client.RawPatch("application/merge-patch+json", []byte(`{"spec":{"failover":{"holdSeconds":30,"switchover":`+policy+`}}}`))))
-	noError(t, f.awaitPromotion(ctx, roles{primary: primary, standby: standby}, time.Minute))
+	noError(t, f.awaitPromotion(ctx, roles{primary: primary, standby: standby}, 2*time.Minute))
 	noError(t, b.AwaitTransfers(ctx, 100, time.Minute))
 	noError(t, f.Repair(ctx))
 	b.rejoins(t, primary, standby)
