@@ -110,12 +110,16 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 	return o, nil
 }
 
+// checkpointWait bounds the error of a switchover's measured pause. The hub counts the wait for the checkpoint,
+// although clients still write during it. The checkpoint itself continues.
+const checkpointWait = 3 * time.Second
+
 // checkpoint writes most of what the checkpoint of the stop would have to write
 // while clients wait. Without it the stop takes longer, and is right all the same.
 func (d *Driver) checkpoint(ctx context.Context, set driver.Dataset, address string) {
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/3)
+		ctx, cancel = context.WithTimeout(ctx, min(time.Until(deadline)/3, checkpointWait))
 		defer cancel()
 	}
 	_ = d.withSession(ctx, set, address, func(s *session) error {
