@@ -59,6 +59,8 @@ type place struct {
 	*configFiles
 	// transferred is the progress of the copy or rewind under way, or nil.
 	transferred atomic.Pointer[agentv1.WorkProgress]
+	// lackingSource is the address of a primary that could not supply WAL that this replica needs; see missingwal.go.
+	lackingSource string
 }
 
 // volumeFiles knows the paths and the owner of the replica's files.
@@ -168,6 +170,9 @@ func (e *Engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	})
 	var ready bool
 	if err := e.await(ctx, "accept connections", func() (_ bool, err error) {
+		if missing, stalled := recovery.stalled(); stalled {
+			return false, e.reportMissingWAL(missing, s.GetPrimaryAddress())
+		}
 		ready, err = e.acceptsConnections(child.Pid)
 		return ready || replica && recovery.waitsForSnapshot(time.Now()), err
 	}); err != nil {

@@ -104,6 +104,9 @@ func (e *Copies) Measure(ctx context.Context, source *agentv1.SourceFacts) (*age
 		end = max(end, at+wal.LSN(d.GetBytes()))
 		d.Bytes = int64(end - at)
 	}
+	if d.GetBytes() == 0 && e.lacksWALFrom(source) {
+		return unrecoverable(c), nil
+	}
 	d.EndPosition = end.String()
 	if own.Current == timeline {
 		d.Beginning, d.BeginningPosition, err = e.beginning(ctx, own)

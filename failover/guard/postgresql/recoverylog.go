@@ -31,11 +31,16 @@ type recoveryLog struct {
 	replayedAt  time.Time
 	receiverPID int
 	timeline    int64
+	missing     missingWAL
 }
 
 // Write takes one line of the server log.
 func (r *recoveryLog) Write(written []byte) (int, error) {
-	line := withoutSQLState(written)
+	r.read(withoutSQLState(written), time.Now())
+	return len(written), nil
+}
+
+func (r *recoveryLog) read(line []byte, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if found := streamingLine.FindSubmatch(line); found != nil {
@@ -46,10 +51,10 @@ func (r *recoveryLog) Write(written []byte) (int, error) {
 	if r.replayedAt.IsZero() {
 		r.consistent = r.consistent || consistentLine.Match(line)
 		if r.needsWAL = r.needsWAL || needsWALLine.Match(line); r.consistent && r.needsWAL {
-			r.replayedAt = time.Now()
+			r.replayedAt = now
 		}
+		r.missing.read(line, now)
 	}
-	return len(written), nil
 }
 
 // waitsForSnapshot is true when a standby would accept connections by now, if the WAL on its volume allowed that.

@@ -180,6 +180,7 @@ func (e *Copies) Copy(ctx context.Context, source *agentv1.SourceFacts, epoch in
 	if err := os.Rename(e.data(), old); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	e.lackingSource = ""
 	return errors.Join(durable.SyncDir(filepath.Dir(old)), e.recoverSwap())
 }
 
