@@ -228,7 +228,7 @@ func TestMySQLPlannedOperations(t *testing.T) {
 
 func TestMySQLIsVerifiedDrilledAndDiagnosed(t *testing.T) {
 	f := newMySQLs(t, "north-1", "north-2")
-	f.setParameters(map[string]string{"replica_parallel_workers": "16"})
+	f.setParameters(map[string]string{"replica_parallel_workers": "16", "max_connections": "80"}) // the workload also logs in as root
 	f.form()
 	must(t, f.root("north-1").All(t.Context(), tagTransactions("verified"), server.Mark))
 	admin := newSemisyncFamily(f, workload.MySQL).admin

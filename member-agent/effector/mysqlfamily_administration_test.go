@@ -1,6 +1,7 @@
 package effector_test
 
 import (
+	"database/sql"
 	"fmt"
 	"net"
 	"os"
@@ -87,8 +88,10 @@ func testForeignReplica(t *testing.T, driver string) {
 	}
 
 	t.Log("a semi-synchronous one is locked out, on every server")
+	release := f.exhaustRootConnections("north-1")
 	must(t, own.All(ctx, "STOP REPLICA", acknowledge+"ON", "START REPLICA"))
 	f.awaitCheck("north-1", "ForeignReplicas", "reports@")
+	release()
 	f.until("north-1", "the zero-loss claim is withdrawn", func(o *agentv1.DatasetObservation) bool {
 		return o.GetAnswers().GetEarly() > 0 && !o.GetAnswers().GetEnforced()
 	})
@@ -121,6 +124,27 @@ func testForeignReplica(t *testing.T, driver string) {
 	}
 	f.powerOff("north-1")
 	<-answer
+}
+
+// exhaustRootConnections opens sessions until MySQL refuses the account that the guard uses. MariaDB has no limit for root.
+func (f *mariadbs) exhaustRootConnections(name string) (release func()) {
+	const tooManyUserConnections = 1203
+	root := f.root(name)
+	var sessions []*sql.Conn
+	for f.driver != server.Name {
+		session, err := root.Session(f.t.Context())
+		if server.ErrorNumber(err) == tooManyUserConnections {
+			break
+		}
+		must(f.t, err)
+		sessions = append(sessions, session)
+	}
+	return func() {
+		for _, session := range sessions {
+			must(f.t, session.Close())
+		}
+		root.Close()
+	}
 }
 
 // blockApplier leaves a reader's transaction open on the standby, alters a table that it has read, and makes 20 transfers.

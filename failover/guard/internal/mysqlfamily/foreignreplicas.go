@@ -71,6 +71,8 @@ func (known asynchronousSessions) suspects(sessions []dumpSession, semisynchrono
 // foreignReplicas watches a primary.
 type foreignReplicas struct {
 	*Instance
+	// Client keeps a connection for this check alone, so the check continues while the server refuses new logins.
+	*server.Client
 	known        asynchronousSessions
 	disconnected time.Time
 	// unreplicated are the accounts whose REVOKE is not in the binlog yet.
@@ -78,7 +80,8 @@ type foreignReplicas struct {
 }
 
 func (f *foreignReplicas) run(ctx context.Context) {
-	f.known = asynchronousSessions{}
+	f.known, f.Client = asynchronousSessions{}, server.Open(f.lifecycle.place.Local())
+	defer f.Client.Close()
 	KeepUp(ctx, PollInterval, "disconnect foreign semi-synchronous replicas", func() error {
 		err := retry.Poll(ctx, fastPoll, func() (bool, error) {
 			err := f.step(ctx)
