@@ -148,14 +148,7 @@ func repairedFleet(t *testing.T, config lab.Config) *Fleet {
 		t.Fatalf("boot the fleet: %v", shared.err)
 	}
 	f := shared.fleet
-	f.tell = tell
-	t.Cleanup(func() { f.explainFailure(t) })
-	if hasRaceDetector(t) {
-		failOnDataRaces(t, f)
-	}
-	if err := f.Repair(t.Context()); err != nil {
-		t.Fatalf("repair the fleet: %v", err)
-	}
+	f.handTo(t, tell)
 	if err := f.AwaitClusters(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -212,5 +205,18 @@ func keepFromStarving(t *testing.T) {
 		t.Logf("a busy lab may starve this test of CPU time: %v", err)
 	} else {
 		t.Cleanup(leave)
+	}
+}
+
+// handTo prepares a shared fleet for the next test.
+func (f *Fleet) handTo(t *testing.T, tell func(line string)) {
+	t.Helper()
+	f.tell = tell
+	t.Cleanup(func() { f.explainFailure(t) })
+	if hasRaceDetector(t) {
+		failOnDataRaces(t, f)
+	}
+	if err := f.Repair(t.Context()); err != nil {
+		t.Fatalf("repair the fleet: %v", err)
 	}
 }

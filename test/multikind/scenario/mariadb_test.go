@@ -39,9 +39,7 @@ func mariadbFleet(t *testing.T) *Fleet {
 		deployOnMariaDB(t, onMariaDB)
 	}
 	f := onMariaDB
-	f.tell = tell
-	t.Cleanup(func() { f.explainFailure(t) })
-	noError(t, f.Repair(t.Context()))
+	f.handTo(t, tell)
 	noError(t, f.AwaitApplication(t.Context(), 3*time.Minute))
 	return f
 }

@@ -39,9 +39,7 @@ func mysqlFleet(t *testing.T) *Fleet {
 		noError(t, onMySQL.applyMySQLLedger(t.Context(), installation))
 	}
 	f := onMySQL
-	f.tell = tell
-	t.Cleanup(func() { f.explainFailure(t) })
-	noError(t, f.Repair(t.Context()))
+	f.handTo(t, tell)
 	noError(t, f.AwaitApplication(t.Context(), 6*time.Minute))
 	f.remoteFollows(t)
 	return f

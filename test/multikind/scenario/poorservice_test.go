@@ -42,7 +42,7 @@ func (f *Fleet) ledgerProbes() string {
 }
 
 // servedBadly expects a health problem and no move after a fault, and a switchover once a policy asks for one.
-func (b *Business) servedBadly(t *testing.T, inject func(primary string) fault.Fault, reason, policy string) {
+func (b *Business) servedBadly(t *testing.T, inject func(primary string) fault.Fault, reason, policy string, limit time.Duration) {
 	f, ctx := b.fleet, t.Context()
 	primary, standby, before := f.pair(t)
 	noError(t, f.LeadFrom(ctx, primary))
@@ -64,7 +64,7 @@ func (b *Business) servedBadly(t *testing.T, inject func(primary string) fault.F
 	t.Cleanup(func() { noError(t, f.setSpec(context.WithoutCancel(ctx), "application/ledger", "failover", restore)) })
 	// The short hold lets the hub disregard the moves of earlier scenarios.
 	noError(t, api.Patch(ctx, &app, client.RawPatch("application/merge-patch+json", []byte(`{"spec":{"failover":{"holdSeconds":30,"switchover":`+policy+`}}}`))))
-	noError(t, f.awaitPromotion(ctx, roles{primary: primary, standby: standby}, 2*time.Minute))
+	noError(t, f.awaitPromotion(ctx, roles{primary: primary, standby: standby}, limit))
 	noError(t, b.AwaitTransfers(ctx, 100, time.Minute))
 	noError(t, f.Repair(ctx))
 	b.rejoins(t, primary, standby)
@@ -77,10 +77,10 @@ func TestS177ClientsCannotReachThePrimarysCenter(t *testing.T) {
 	business(t, f).servedBadly(t, func(primary string) fault.Fault {
 		return fault.Fault{Kind: fault.Cut, Center: primary, Peer: fault.Outside}
 	},
-		"ClientsCutOff", `{"clientsCutOffSeconds":5}`)
+		"ClientsCutOff", `{"clientsCutOffSeconds":5}`, time.Minute)
 }
 
 func TestS178ThePrimarysDiskIsSlow(t *testing.T) {
 	business(t, fleet(t)).servedBadly(t, func(primary string) fault.Fault { return fault.Fault{Kind: fault.SlowDisk, Center: primary} },
-		"SlowDisk", `{"diskLatencyMilliseconds":25}`)
+		"SlowDisk", `{"diskLatencyMilliseconds":25}`, 2*time.Minute) // the shutdown on a slow disk may itself take a minute
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"tripod.dev/tripod/deploy/cells"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -96,10 +97,7 @@ func (l *Load) attempt(ctx, sending context.Context, t *Transfer) {
 		return
 	}
 	t.FirstError = cmp.Or(t.FirstError, err.Error())
-	select {
-	case <-sending.Done():
-	case <-time.After(retryInterval):
-	}
+	_ = retry.Sleep(sending, retryInterval) // the caller checks whether the load has stopped
 }
 
 func (l *Load) record(t Transfer) {
