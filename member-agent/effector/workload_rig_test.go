@@ -143,15 +143,23 @@ func (r *workloadRig) round(fault string, activities ...string) {
 		r.dba.renewPreparedTransactions()
 	}
 	started, db := time.Now(), r.family.client(r.primary)
-	defer db.Close()
+	defer func() { db.Close() }()
 	ctx, cancel := context.WithCancel(r.t.Context())
 	defer cancel()
-	r.eventually(r.primary+" accepts clients", func() bool {
-		r.run, _ = r.load.Start(ctx, db)
-		return r.run != nil
-	})
-	defer func() { cancel(); _ = r.run.Wait() }() // on a failure, too
-	r.writeMore(r.load.Cycle()/2 + r.random.IntN(r.load.Cycle()))
+	defer func() { // on a failure, too
+		if cancel(); r.run != nil {
+			_ = r.run.Wait()
+		}
+	}()
+	r.startLoad(ctx, db)
+	// A standby that restarted in an earlier round has lost the rows of its MEMORY tables, and is re-cloned when one
+	// of them changes. If a waiting commit blocks that clone, the guard restarts the primary.
+	if r.run.Ended() && r.observed(r.standby).GetCopy() != "Whole" {
+		r.t.Logf("the clients were disconnected during a clone of %s, so the round begins again", r.standby)
+		r.settle(db)
+		db = r.family.client(r.primary)
+		r.startLoad(ctx, db)
+	}
 	if r.dba != nil {
 		r.dba.begin(activities)
 	}
@@ -161,6 +169,24 @@ func (r *workloadRig) round(fault string, activities ...string) {
 	if r.dba != nil {
 		r.dba.end()
 	}
+	r.settle(db)
+	if r.dba != nil {
+		r.dba.awaitProtection()
+	}
+	r.t.Logf("%s: %d operations were acknowledged, and all servers agree after %v", fault, r.run.Acknowledged(), time.Since(started).Round(time.Second))
+}
+
+// startLoad returns when the clients have written for a while, or when none is left.
+func (r *workloadRig) startLoad(ctx context.Context, db *sql.DB) {
+	r.eventually(r.primary+" accepts clients", func() bool {
+		r.run, _ = r.load.Start(ctx, db)
+		return r.run != nil
+	})
+	r.writeMore(r.load.Cycle()/2 + r.random.IntN(r.load.Cycle()))
+}
+
+// settle ends the load, closes its connections, and compares all servers once they replicate.
+func (r *workloadRig) settle(db *sql.DB) {
 	r.run.Stop()
 	r.eventually("the clients' last operations end", r.run.Ended)
 	must(r.t, r.run.Wait())
@@ -168,10 +194,6 @@ func (r *workloadRig) round(fault string, activities ...string) {
 	r.awaitReplication()
 	r.compare()
 	r.awaitReplication() // a restarted primary's replicas may have been re-cloned since
-	if r.dba != nil {
-		r.dba.awaitProtection()
-	}
-	r.t.Logf("%s: %d operations were acknowledged, and all servers agree after %v", fault, r.run.Acknowledged(), time.Since(started).Round(time.Second))
 }
 
 // writeMore returns when n more operations were acknowledged, or when no client is left.
