@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"time"
 
+	"tripod.dev/tripod/failover/driver/postgresql/wal"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -67,6 +68,7 @@ func (p *place) lacksWALFrom(source *agentv1.SourceFacts) bool {
 // unrecoverable is the divergence of a replica that only a clone can repair. A replica that has not been consistent since its
 // rewind or clone has no data of its own. Any other may have transactions that a damaged primary has lost, so it needs an approval.
 func unrecoverable(c control) *agentv1.Divergence {
-	unused := c.fields["Backup start location"] != "0/0"
+	backupStart, err := wal.ParseLSN(c.fields["Backup start location"])
+	unused := err == nil && backupStart > 0
 	return &agentv1.Divergence{Measured: unused, Empty: unused}
 }
