@@ -15,7 +15,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"tripod.dev/tripod/deploy/cells"
-	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -97,7 +96,10 @@ func (l *Load) attempt(ctx, sending context.Context, t *Transfer) {
 		return
 	}
 	t.FirstError = cmp.Or(t.FirstError, err.Error())
-	_ = retry.Sleep(sending, retryInterval) // the caller checks whether the load has stopped
+	select {
+	case <-sending.Done():
+	case <-time.After(retryInterval):
+	}
 }
 
 func (l *Load) record(t Transfer) {
