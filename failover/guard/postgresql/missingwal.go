@@ -37,7 +37,6 @@ func (m *missingWAL) read(line []byte, now time.Time) {
 		}
 		m.last = now
 	}
-	m.streamed = m.streamed || streamingLine.Match(line)
 	m.unreachable = m.unreachable || unreachableLine.Match(line)
 }
 

@@ -46,13 +46,15 @@ func (r *recoveryLog) read(line []byte, now time.Time) {
 	if found := streamingLine.FindSubmatch(line); found != nil {
 		r.receiverPID, _ = strconv.Atoi(string(found[1]))
 		r.timeline, _ = strconv.ParseInt(string(found[2]), 10, 64)
-		r.needsWAL = true
+		r.needsWAL, r.missing.streamed = true, true
 	}
 	if r.replayedAt.IsZero() {
 		r.consistent = r.consistent || consistentLine.Match(line)
 		if r.needsWAL = r.needsWAL || needsWALLine.Match(line); r.consistent && r.needsWAL {
 			r.replayedAt = now
 		}
+	}
+	if r.needsWAL && !r.consistent {
 		r.missing.read(line, now)
 	}
 }
