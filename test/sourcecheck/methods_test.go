@@ -10,7 +10,7 @@ import (
 const (
 	maxMethods = 20
 	// These two limits may only fall.
-	maxLargeTypes       = 81
+	maxLargeTypes       = 68
 	maxMethodsOfLargest = 82
 )
 

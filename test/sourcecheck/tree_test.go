@@ -47,7 +47,7 @@ func readTree(files fs.FS) (*tree, error) {
 			source.texts[name] = string(content)
 			return err
 		}
-		file, err := parser.ParseFile(source.positions, name, content, parser.SkipObjectResolution)
+		file, err := parser.ParseFile(source.positions, name, content, parser.SkipObjectResolution|parser.ParseComments)
 		source.packages[path.Dir(name)] = append(source.packages[path.Dir(name)], file)
 		return err
 	})
