@@ -51,6 +51,9 @@ func newRegionTest(t *testing.T, prepare ...func(*testing.T, *Bank)) regionTest 
 
 	r := regionTest{Bank: b, T: t}
 	says(t, r.complaints("region", "check", "north"), "OperatorKeys")
+	if t.Failed() {
+		t.FailNow() // The disaster would take minutes, and its output would hide the cause.
+	}
 	r.operators = operatorsAtRealDistances(t, f)
 	noError(t, r.operators.AwaitReady(t.Context()))
 	r.load = b.Start(t.Context(), cellload.Config{PerSecond: transferRate}, northernCenters...)
