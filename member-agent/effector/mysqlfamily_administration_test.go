@@ -129,9 +129,12 @@ func testForeignReplica(t *testing.T, driver string) {
 // exhaustRootConnections opens sessions until MySQL refuses the account that the guard uses. MariaDB has no limit for root.
 func (f *mariadbs) exhaustRootConnections(name string) (release func()) {
 	const tooManyUserConnections = 1203
+	if f.driver == server.Name {
+		return func() {}
+	}
 	root := f.root(name)
 	var sessions []*sql.Conn
-	for f.driver != server.Name {
+	for {
 		session, err := root.Session(f.t.Context())
 		if server.ErrorNumber(err) == tooManyUserConnections {
 			break

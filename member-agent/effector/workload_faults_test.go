@@ -135,11 +135,16 @@ func (r *workloadRig) powerCycle(name string) {
 
 // killServer kills the database's main process, as the OOM killer does. The guard keeps running.
 func (r *workloadRig) killServer(name string) {
-	var pid int
-	r.eventually("a database server runs in "+name, func() bool { // the guard may just be restarting it, to end a deadlock with a clone
-		pid = r.serverProcess(name)
-		return pid != 0
-	})
+	pid := r.serverProcess(name)
+	if r.hasMemoryTables {
+		r.eventually("a database server runs in "+name, func() bool {
+			pid = r.serverProcess(name)
+			return pid != 0
+		})
+	}
+	if pid == 0 {
+		r.t.Fatalf("no database server runs in %s", name)
+	}
 	must(r.t, syscall.Kill(pid, syscall.SIGKILL))
 	r.eventually("the database in "+name+" restarts", func() bool {
 		restarted := r.serverProcess(name)

@@ -105,6 +105,9 @@ type workloadRig struct {
 	load             *workload.Workload
 	random           *rand.Rand
 	primary, standby string
+	// hasMemoryTables is true if a standby that restarts loses rows. It is re-cloned when one of them changes, which
+	// can be in a later round. If a waiting commit blocks that clone, the guard restarts the primary.
+	hasMemoryTables bool
 
 	// run is the load of the current round.
 	run *workload.Run
@@ -118,8 +121,10 @@ type workloadRig struct {
 
 // newWorkloadRig writes to non-transactional tables for even seeds.
 func newWorkloadRig(t *testing.T, family databaseFamily, seed uint64) *workloadRig {
+	nonTransactional := seed%2 == 0
 	r := &workloadRig{fleet: family.fleet, family: family, primary: "north-1", standby: "north-2", random: rand.New(rand.NewPCG(seed, 0)),
-		load: workload.New(workload.Config{Dialect: family.dialect, Seed: seed, Clients: 3, NonTransactional: seed%2 == 0, ComplexTransactions: *workloadDBA})}
+		hasMemoryTables: nonTransactional && family.fleet.driver == server.Name,
+		load:            workload.New(workload.Config{Dialect: family.dialect, Seed: seed, Clients: 3, NonTransactional: nonTransactional, ComplexTransactions: *workloadDBA})}
 	db := family.client(r.primary)
 	defer db.Close()
 	must(t, r.load.CreateSchema(t.Context(), db))
@@ -152,9 +157,7 @@ func (r *workloadRig) round(fault string, activities ...string) {
 		}
 	}()
 	r.startLoad(ctx, db)
-	// A standby that restarted in an earlier round has lost the rows of its MEMORY tables, and is re-cloned when one
-	// of them changes. If a waiting commit blocks that clone, the guard restarts the primary.
-	if r.run.Ended() && r.observed(r.standby).GetCopy() != "Whole" {
+	if r.hasMemoryTables && r.run.Ended() && r.observed(r.standby).GetCopy() != "Whole" {
 		r.t.Logf("the clients were disconnected during a clone of %s, so the round begins again", r.standby)
 		r.settle(db)
 		db = r.family.client(r.primary)
