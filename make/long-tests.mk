@@ -199,7 +199,7 @@ test-overload: toolbox build ## 200 writers, 200 MB over a slow line, a large de
 test_with_postgresql = $(IN_TOOLBOX) sh -c "mount -t tmpfs none /usr/lib/postgresql && \
 	PATH=$(1):\$$PATH POSTGRESQL_PROGRAMS=$(1) go test -vet=off $(TEST_FLAGS) -count 1 -timeout 40m $(2)"
 # These tests depend on the version's server log, process titles, wait events or module.
-VERSION_TESTS = AcceptsNoConnections|BatchJob|BlockedReplay|PausedReplay|LowerLimit|HangingArchive|FormerPrimaryArchives|FoundAfterATimeout|HoldEveryConnection|Timeline|Patience|Froze|WALArchiveRestores
+VERSION_TESTS = AcceptsNoConnections|BatchJob|BlockedReplay|PausedReplay|LowerLimit|HangingArchive|FormerPrimaryArchives|FoundAfterATimeout|HoldEveryConnection|Timeline|Patience|Froze|WALArchiveRestores|LostWAL
 
 .PHONY: test-postgresql
 test-postgresql: toolbox module s3-server ## Takeovers, a restore and a major upgrade under real guards; then the guards and their module with PostgreSQL 17 and 16; needs micromamba

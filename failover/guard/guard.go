@@ -52,6 +52,8 @@ type Parts struct {
 	ArchiverStatus func() []byte
 	// Stager is nil if a restored database cannot replace the replica's data.
 	Stager Stager
+	// LogComparer is nil if a primary restarts without a comparison with its standbys.
+	LogComparer LogComparer
 }
 
 // Certificates describes the TLS certificates of a database.
@@ -80,6 +82,8 @@ type Guard struct {
 	rearm chan struct{}
 	// crashed has the storage tested immediately.
 	crashed chan struct{}
+
+	restart restartCheck
 
 	mu         sync.Mutex
 	core       *Core
@@ -126,7 +130,7 @@ func New(cfg Config, parts Parts) (*Guard, error) {
 	memory.Driver = cfg.Driver
 	return &Guard{
 		cfg: cfg, parts: parts.withDefaults(), work: make(chan job, 16), verifyJobs: make(chan job, 4), cellJobs: make(chan job, 16),
-		rearm: make(chan struct{}, 1), crashed: make(chan struct{}, 1),
+		rearm: make(chan struct{}, 1), crashed: make(chan struct{}, 1), restart: restartCheck{comparer: parts.LogComparer},
 		withholdJobs: make(chan job, 4), pledges: pledgeWindow{guardStarted: cfg.Clock()},
 		core: NewCore(memory, cfg.Margin), askEvery: cfg.Tick, results: map[string]*agentv1.GuardResult{},
 		lastStop: "the database has not run since its container started", changed: make(chan struct{}), ended: make(chan struct{}, 1),

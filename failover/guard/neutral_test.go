@@ -12,7 +12,7 @@ import (
 
 // Decision 0029: the fields that were released for PostgreSQL are read by its two packages alone.
 func TestWhatAllDriversShareReadsNothingOfPostgreSQL(t *testing.T) {
-	own := regexp.MustCompile(`\b(Get)?(Origins|SystemIdentifier|History|TimelineEnd|ForkTimeline|EndTimeline|Beginning(Position)?)\b[(:,]|/postgresql"`)
+	own := regexp.MustCompile(`\b(Get)?(Origins|SystemIdentifier|History|TimelineEnd|ForkTimeline|EndTimeline|Beginning(Position)?|SharedWal(Position)?|LacksWal)\b[(:,]|/postgresql"`)
 	for _, folder := range []string{".", "../driver/guardclient", "../driver/catalog", "../../member-agent/effector", "../../member-agent/drill"} {
 		files, _ := filepath.Glob(folder + "/*.go")
 		if len(files) == 0 {

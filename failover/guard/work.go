@@ -94,6 +94,12 @@ func (g worker) startPrimary(ctx context.Context, epoch int64, w *agentv1.StartP
 			return err
 		}
 	}
+	var witnesses []string
+	g.set(func() { witnesses = restartWitnesses(g.core.memory, g.core.claim.GetPeers(), epoch) })
+	if err := g.restart.run(ctx, epoch, witnesses); err != nil {
+		g.stopped(err)
+		return err
+	}
 	g.parts.Waits.Prepare(ctx)
 	if err := g.begin(primary, epoch, s); err != nil {
 		return err

@@ -37,17 +37,33 @@ const noSuchFile = "58P01"
 // but only from the new primary's first write on: a copy that was stopped before that
 // has nothing but the log itself.
 func (d *lineageReader) kinship(ctx context.Context, c driver.Call, found *agentv1.Divergence) (kinship, error) {
-	mine := found.GetBeginning()
-	if len(mine) == 0 || found.GetForkTimeline() != found.GetEndTimeline() {
+	if found.GetForkTimeline() != found.GetEndTimeline() {
 		return kinUnknown, nil
 	}
-	from, err := wal.ParseLSN(found.GetBeginningPosition())
+	return d.compareWAL(ctx, c, found.GetEndTimeline(), found.GetBeginningPosition(), found.GetBeginning())
+}
+
+// rewritten reports whether the replica and the primary have different WAL before their fork.
+func (d *lineageReader) rewritten(ctx context.Context, g *guarded, found *agentv1.Divergence) (bool, error) {
+	if g.Status.GetClosed() {
+		return false, nil // The target of a switchover has just streamed this WAL, and clients are waiting.
+	}
+	kin, err := d.compareWAL(ctx, g.Call, found.GetForkTimeline(), found.GetSharedWalPosition(), found.GetSharedWal())
+	return kin == kinOther, err
+}
+
+// compareWAL compares a sample of the replica's WAL with the primary's WAL at the same position.
+func (d *lineageReader) compareWAL(ctx context.Context, c driver.Call, timeline int64, position string, mine []byte) (kinship, error) {
+	if len(mine) == 0 {
+		return kinUnknown, nil
+	}
+	from, err := wal.ParseLSN(position)
 	if err != nil {
 		return kinUnknown, err
 	}
 	var theirs []byte
 	err = d.replication(ctx, c.Dataset, c.PrimaryAddress, func(conn *pgconn.PgConn) error {
-		theirs, err = stream(ctx, conn, found.GetEndTimeline(), from, len(mine))
+		theirs, err = stream(ctx, conn, timeline, from, len(mine))
 		return err
 	})
 	var refused *pgconn.PgError
@@ -55,8 +71,8 @@ func (d *lineageReader) kinship(ctx context.Context, c driver.Call, found *agent
 	case errors.As(err, &refused) && refused.Code == noSuchFile:
 		return kinUnknown, nil
 	case err != nil:
-		return kinUnknown, fmt.Errorf("dataset %s: cannot read the start of timeline %d from the primary in cluster %s: %w",
-			c.Dataset.Key(), found.GetEndTimeline(), c.Primary, err)
+		return kinUnknown, fmt.Errorf("dataset %s: cannot read the WAL at %s on timeline %d from the primary in cluster %s: %w",
+			c.Dataset.Key(), position, timeline, c.Primary, err)
 	case bytes.Equal(mine, theirs):
 		return kinSame, nil
 	}

@@ -32,6 +32,8 @@ type evidence struct {
 	// kin compares the logs with which the copy's timeline and the source's of that
 	// number begin.
 	kin kinship
+	// rewritten is true if the source has other WAL than this replica before their fork.
+	rewritten bool
 	// begun is the cluster that began the timeline this copy is on, as the
 	// source's own data says; empty if it does not.
 	begun string
@@ -67,10 +69,14 @@ func decide(e evidence) choice {
 		return choice{refusal: e.namesake()}
 	case e.namesake() != "":
 		return choice{method: driver.MethodCopy, keepAside: true}
-	case d.GetMeasured() && d.GetBytes() == 0:
+	case d.GetMeasured() && d.GetBytes() == 0 && !e.rewritten:
 		return e.attach()
 	case e.discard:
 		return choice{method: driver.MethodCopy, keepAside: true}
+	case e.rewritten || e.aheadOnOneTimeline():
+		return choice{refusal: "either the primary or this replica has lost WAL that the other had, probably because a volume was restored or damaged"}
+	case d.GetLacksWal():
+		return choice{refusal: "the replica needs WAL to become consistent, and the primary cannot supply it"}
 	case !d.GetMeasured():
 		return choice{refusal: "Tripod cannot measure how much data would be lost"}
 	case d.GetCommits() == 0:
@@ -80,6 +86,11 @@ func decide(e evidence) choice {
 		return choice{refusal: reason}
 	}
 	return choice{method: driver.MethodRewind}
+}
+
+// aheadOnOneTimeline is true for a standby with commits beyond the end of the primary's current timeline.
+func (e evidence) aheadOnOneTimeline() bool {
+	return e.status.GetStandby() && e.found.GetCommits() > 0 && e.found.GetForkTimeline() == e.timeline && e.found.GetEndTimeline() == e.timeline
 }
 
 // attach follows without taking anything back, unless the source has no longer

@@ -72,6 +72,8 @@ func TestDecide(t *testing.T) {
 		e.answers = a
 		return e
 	}
+	rewritten, ahead := promoted(follower(zeroLoss, "north-1", "north-2"), none), promoted(follower(zeroLoss, "north-1", "north-2"), past(3))
+	rewritten.rewritten, ahead.timeline = true, 1
 	lossless := func(e evidence) evidence { e.lossless = true; return e }
 	lowered, cancelled := &driver.Answers{Lowered: []string{"role ledger"}}, &driver.Answers{Early: 7}
 	tests := map[string]struct {
@@ -89,9 +91,13 @@ func TestDecide(t *testing.T) {
 			want: driver.MethodAttach},
 		"one that does not know who began its timeline needs approval": {e: replica(map[int64]string{1: "north-1@1"}),
 			refusal: "no record of which cluster started the replica's current timeline 2"},
-		"unless its log begins as the primary's does":                 {e: unnamed(kinSame), want: driver.MethodAttach},
-		"a log that begins otherwise is another timeline's":           {e: unnamed(kinOther), refusal: "begin with different WAL"},
-		"a volume without that record is compared by timeline number": {e: replica(nil), want: driver.MethodAttach},
+		"unless its log begins as the primary's does":                        {e: unnamed(kinSame), want: driver.MethodAttach},
+		"a log that begins otherwise is another timeline's":                  {e: unnamed(kinOther), refusal: "begin with different WAL"},
+		"a volume without that record is compared by timeline number":        {e: replica(nil), want: driver.MethodAttach},
+		"a replica whose last WAL differs from the primary's needs approval": {e: rewritten, refusal: "restored"},
+		"once approved, it is cloned and kept aside":                         {e: approved(rewritten), want: driver.MethodCopy, aside: true},
+		"a replica that is ahead on the primary's timeline needs approval":   {e: ahead, refusal: "restored"},
+		"a replica that cannot become consistent needs approval":             {e: promoted(former(), &agentv1.Divergence{LacksWal: true}), refusal: "consistent"},
 		"an empty volume is copied": {e: promoted(former(), &agentv1.Divergence{Measured: true, Empty: true}),
 			want: driver.MethodCopy},
 		"nothing past the fork is attached":                               {e: promoted(former(), none), want: driver.MethodAttach},

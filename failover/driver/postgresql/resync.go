@@ -43,9 +43,14 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (_ dri
 	if err != nil {
 		return driver.Resynced{}, err
 	}
+	rewritten, err := d.lineage().rewritten(ctx, &g, found)
+	if err != nil {
+		return driver.Resynced{}, err
+	}
 	result := driver.Resynced{Divergence: divergence(found)}
+	result.Divergence.Measured = result.Divergence.Measured && !rewritten
 	evidence := gather(g.Status, own, found, src, c, discard)
-	evidence.kin = kin
+	evidence.kin, evidence.rewritten = kin, rewritten
 	chosen := decide(evidence)
 	if chosen.refusal != "" {
 		diverged := &driver.Diverged{Dataset: c.Dataset.Key(), Divergence: result.Divergence, Reason: chosen.refusal}

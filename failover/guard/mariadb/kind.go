@@ -34,7 +34,7 @@ func open(at guard.Place) (guard.Database, error) {
 		Releaser: adopter,
 		Parts: guard.Parts{Engine: e, Copier: adopter, Probe: p.Listening, Waits: e.Early, Gate: e, Tuner: e.Options, Gauge: &mysqlfamily.Gauge{Place: p.Place},
 			Vacant: adopter.Vacant, Verifier: newVerifier(p), CrashCheck: p.crashCheck.Load, Dialect: e.Checks, Certificates: p.Certificates,
-			Stager: p.NewStagingArea(func() { p.publishCrashCheck(nil) })},
+			Stager: p.NewStagingArea(func() { p.publishCrashCheck(nil) }), LogComparer: c},
 		Wait: e.Wait, Rehearse: mysqlfamily.Rehearsal{Place: p.Place, Engine: e, Copier: adopter}.Run,
 	}, nil
 }

@@ -40,7 +40,7 @@ func open(at guard.Place) (guard.Database, error) {
 		Releaser: adopter,
 		Parts: guard.Parts{Engine: e, Copier: adopter, Probe: p.Listening, Waits: e.Early, Gate: e, Tuner: e.Options, Dialect: e.Checks,
 			Gauge: &mysqlfamily.Gauge{Place: shared}, Vacant: adopter.Vacant, Verifier: newVerifier(e), SemisyncQuorum: true,
-			Certificates: shared.Certificates, Stager: shared.NewStagingArea(nil)},
+			Certificates: shared.Certificates, Stager: shared.NewStagingArea(nil), LogComparer: copier{p}},
 		Wait: e.Wait, Rehearse: mysqlfamily.Rehearsal{Place: shared, Engine: e, Copier: adopter}.Run,
 	}, nil
 }

@@ -167,9 +167,11 @@ func dropStandbys(ctx context.Context, db *server.Client, keep []string) error {
 }
 
 // canCommit is true if a synchronous standby is connected, or if there is none.
+// It also requires a report from the standby's guard. That sends none while the standby has transactions that the primary has lost.
 func canCommit(ctx context.Context, db *server.Client) bool {
-	row, _ := db.Row(ctx, `SELECT 1 FROM performance_schema.global_status
-		WHERE variable_name = 'Rpl_semi_sync_source_clients' AND (variable_value > 0 OR NOT @@rpl_semi_sync_source_enabled)`)
+	row, _ := db.Row(ctx, `SELECT 1 FROM performance_schema.global_status WHERE variable_name = 'Rpl_semi_sync_source_clients'
+		AND (NOT @@rpl_semi_sync_source_enabled OR variable_value > 0
+			AND EXISTS (SELECT 1 FROM tripod.standbys JOIN tripod.awaited USING (cluster) WHERE at > UTC_TIMESTAMP(6) - INTERVAL 3 SECOND))`)
 	return row != nil
 }
 

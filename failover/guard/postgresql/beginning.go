@@ -48,16 +48,21 @@ func (e *Copies) beginning(ctx context.Context, own wal.History) (log []byte, po
 	if offset+int64(stats.end-from) > size {
 		return nil, "", nil // it goes on in another file: as rare as it is short
 	}
-	file, err := nofollow.Open(e.data("pg_wal", first))
-	if err != nil {
-		return nil, "", err
-	}
-	defer func() { _ = file.Close() }() // only read
-	log = make([]byte, stats.end-from)
-	if _, err := file.ReadAt(log, offset); err != nil {
+	if log, err = e.readSegment(first, offset, int64(stats.end-from)); err != nil {
 		return nil, "", fmt.Errorf("cannot read where timeline %d begins: %w", own.Current, err)
 	}
 	return log, from.String(), nil
+}
+
+func (p *volumeFiles) readSegment(name string, offset, length int64) ([]byte, error) {
+	file, err := nofollow.Open(p.data("pg_wal", name))
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }() // only read
+	content := make([]byte, length)
+	_, err = file.ReadAt(content, offset)
+	return content, err
 }
 
 // throughPromotion is how many records pg_waldump has printed up to that of the

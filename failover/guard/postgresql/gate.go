@@ -120,7 +120,11 @@ func (e *Engine) admit() {
 		needed = 1
 	}
 	e.gate.end = e.alongside(func(ctx context.Context) {
-		if !e.confirmed(ctx, awaits, needed) {
+		answer := e.awaitStandbys(ctx, awaits, needed)
+		if answer == "ahead" {
+			e.stopAfterLostWAL(child)
+		}
+		if answer != "yes" {
 			return
 		}
 		e.gate.await(nil)
@@ -153,16 +157,15 @@ func (e *Engine) alongside(f func(context.Context)) (end func()) {
 	return func() { cancel(); <-ended }
 }
 
-// confirmed is true when enough of the standbys have the log up to now, and false when ctx ends
-// before that.
-func (e *Engine) confirmed(ctx context.Context, standbys []string, needed int) bool {
+// awaitStandbys returns the first answer of haveLog other than no, or "" when ctx ends.
+func (e *Engine) awaitStandbys(ctx context.Context, standbys []string, needed int) string {
 	question := haveLog(standbys, needed)
 	retry := time.NewTicker(lookPause * looks / 4)
 	defer retry.Stop()
 	for ctx.Err() == nil {
-		answer, err := e.ask(ctx, question)
-		if err == nil && strings.TrimSpace(string(answer)) == "yes" {
-			return true
+		out, err := e.ask(ctx, question)
+		if answer := strings.TrimSpace(string(out)); err == nil && answer != "no" {
+			return answer
 		}
 		if err == nil {
 			continue
@@ -172,7 +175,7 @@ func (e *Engine) confirmed(ctx context.Context, standbys []string, needed int) b
 		case <-ctx.Done():
 		}
 	}
-	return false
+	return ""
 }
 
 // ask runs statements as the superuser on a log sender's connection: clients cannot take
@@ -183,7 +186,8 @@ func (e *Engine) ask(ctx context.Context, statements string) ([]byte, error) {
 
 // haveLog looks for a second whether the standbys have the log up to its first look. That
 // a position was sent says that the standby follows this timeline: one that was ahead on
-// an older one says for a moment that it holds what it never saw.
+// an older one says for a moment that it holds what it never saw. The answer is yes, no,
+// or ahead if a standby has replayed more than the primary has written.
 func haveLog(standbys []string, needed int) string {
 	names := make([]string, len(standbys))
 	for i, name := range standbys {
@@ -191,13 +195,15 @@ func haveLog(standbys []string, needed int) string {
 	}
 	return fmt.Sprintf(`SET client_min_messages = error;
 DO $$
-DECLARE reached pg_lsn := pg_current_wal_flush_lsn();
+DECLARE reached pg_lsn := pg_current_wal_flush_lsn(); answer text;
 BEGIN
   FOR look IN 1..%d LOOP
     PERFORM pg_stat_clear_snapshot();
-    IF %d <= (SELECT count(DISTINCT application_name) FROM pg_stat_replication WHERE state = 'streaming' AND usename = '`+ReplicationUser+`'
-             AND sent_lsn >= reached AND flush_lsn >= reached AND application_name IN (%s)) THEN
-      PERFORM set_config('guard.confirmed', 'yes', false);
+    SELECT CASE WHEN max(replay_lsn) > pg_current_wal_flush_lsn() THEN 'ahead' WHEN count(DISTINCT application_name) >= %d THEN 'yes' END
+      INTO answer FROM pg_stat_replication WHERE state = 'streaming' AND usename = '`+ReplicationUser+`'
+      AND sent_lsn >= reached AND flush_lsn >= reached AND application_name IN (%s);
+    IF answer IS NOT NULL THEN
+      PERFORM set_config('guard.confirmed', answer, false);
       RETURN;
     END IF;
     PERFORM pg_sleep(%f);

@@ -45,7 +45,7 @@ func openAt(cfg Config, at guard.Place) (guard.Database, error) {
 			Engine: engine, Copier: copies, Probe: engine.Listening, Waits: engine, Gate: engine,
 			Gauge: NewGauge(engine), Tuner: Tuner{Engine: engine}, Vacant: copies.Vacant, Dialect: dialect{},
 			Verifier: verifier{engine.programs}, Cell: engine.cells, Unqueryable: &engine.unqueryable, TestWrite: engine.testWALVolume,
-			Certificates: engine.certificates, Stager: copies.newStagingArea(),
+			Certificates: engine.certificates, Stager: copies.newStagingArea(), LogComparer: copies,
 		},
 		Wait: engine.Wait,
 		Rehearse: func(ctx context.Context, source string, options map[string]string) (any, error) {

@@ -64,6 +64,9 @@ func (e *Copies) Measure(ctx context.Context, source *agentv1.SourceFacts) (*age
 	if err != nil {
 		return nil, err
 	}
+	if exists(e.data("pg_wal", overwroteFile)) {
+		return &agentv1.Divergence{}, nil
+	}
 	own, err := e.history(ctx, c)
 	if err != nil {
 		return nil, err
@@ -79,20 +82,21 @@ func (e *Copies) Measure(ctx context.Context, source *agentv1.SourceFacts) (*age
 	// On one timeline the copy may be behind the source and never ahead.
 	at = min(at, reached)
 	d := &agentv1.Divergence{Measured: true, ForkTimeline: timeline, ForkPosition: at.String(), EndTimeline: own.Current}
-	end := max(c.checkpoint, c.recovered)
-	switch stats, err := e.readLog(ctx, timeline, c.redo); {
-	case err != nil:
-		return nil, err
-	case stats != nil:
-		end = max(end, stats.end)
-	}
 	// The redo position may be on an earlier timeline than the log's end is.
-	switch stats, err := e.readLog(ctx, timeline, at); {
-	case err != nil:
-		return nil, err
-	case stats != nil:
-		end = max(end, stats.end)
+	var read wal.LSN
+	for _, from := range []wal.LSN{c.redo, at} {
+		stats, err := e.readLog(ctx, timeline, from)
+		if err != nil {
+			return nil, err
+		}
+		if stats != nil {
+			read = max(read, stats.end)
+		}
 	}
+	if d.SharedWal, d.SharedWalPosition, err = e.sampleWAL(timeline, min(read, at)); err != nil {
+		return nil, err
+	}
+	end := max(c.checkpoint, c.recovered, read)
 	if own.Current != timeline {
 		// The copy left the shared timeline too: all of its own one is past.
 		end = max(end, at+1)

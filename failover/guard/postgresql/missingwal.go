@@ -69,5 +69,5 @@ func (p *place) lacksWALFrom(source *agentv1.SourceFacts) bool {
 func unrecoverable(c control) *agentv1.Divergence {
 	backupStart, err := wal.ParseLSN(c.fields["Backup start location"])
 	unused := err == nil && backupStart > 0
-	return &agentv1.Divergence{Measured: unused, Empty: unused}
+	return &agentv1.Divergence{Measured: unused, Empty: unused, LacksWal: true}
 }

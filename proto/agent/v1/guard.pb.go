@@ -3050,8 +3050,14 @@ type Divergence struct {
 	// It is empty when the copy has that record no longer, or not yet.
 	Beginning         []byte `protobuf:"bytes,11,opt,name=beginning,proto3" json:"beginning,omitempty"`
 	BeginningPosition string `protobuf:"bytes,12,opt,name=beginning_position,json=beginningPosition,proto3" json:"beginning_position,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// shared_wal is the last WAL that this replica should share with the source, from shared_wal_position
+	// on fork_timeline. The source has other bytes there if one of them has lost WAL and then written new WAL.
+	SharedWal         []byte `protobuf:"bytes,22,opt,name=shared_wal,json=sharedWal,proto3" json:"shared_wal,omitempty"`
+	SharedWalPosition string `protobuf:"bytes,23,opt,name=shared_wal_position,json=sharedWalPosition,proto3" json:"shared_wal_position,omitempty"`
+	// lacks_wal is true if the replica needs WAL to become consistent, and the source cannot supply it.
+	LacksWal      bool `protobuf:"varint,24,opt,name=lacks_wal,json=lacksWal,proto3" json:"lacks_wal,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Divergence) Reset() {
@@ -3187,6 +3193,27 @@ func (x *Divergence) GetBeginningPosition() string {
 		return x.BeginningPosition
 	}
 	return ""
+}
+
+func (x *Divergence) GetSharedWal() []byte {
+	if x != nil {
+		return x.SharedWal
+	}
+	return nil
+}
+
+func (x *Divergence) GetSharedWalPosition() string {
+	if x != nil {
+		return x.SharedWalPosition
+	}
+	return ""
+}
+
+func (x *Divergence) GetLacksWal() bool {
+	if x != nil {
+		return x.LacksWal
+	}
+	return false
 }
 
 var File_agent_v1_guard_proto protoreflect.FileDescriptor
@@ -3447,7 +3474,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"divergence\x127\n" +
 	"\x06verify\x18\x06 \x01(\v2\x1f.tripod.agent.v1.VerifyResponseR\x06verify\x12\x12\n" +
 	"\x04cell\x18\a \x01(\fR\x04cell\x12%\n" +
-	"\x0epledged_millis\x18\b \x01(\x03R\rpledgedMillis\"\xd1\x03\n" +
+	"\x0epledged_millis\x18\b \x01(\x03R\rpledgedMillis\"\xbd\x04\n" +
 	"\n" +
 	"Divergence\x12\x1a\n" +
 	"\bmeasured\x18\x01 \x01(\bR\bmeasured\x12#\n" +
@@ -3467,7 +3494,11 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\rfork_timeline\x18\x02 \x01(\x03R\fforkTimeline\x12!\n" +
 	"\fend_timeline\x18\x05 \x01(\x03R\vendTimeline\x12\x1c\n" +
 	"\tbeginning\x18\v \x01(\fR\tbeginning\x12-\n" +
-	"\x12beginning_position\x18\f \x01(\tR\x11beginningPosition*~\n" +
+	"\x12beginning_position\x18\f \x01(\tR\x11beginningPosition\x12\x1d\n" +
+	"\n" +
+	"shared_wal\x18\x16 \x01(\fR\tsharedWal\x12.\n" +
+	"\x13shared_wal_position\x18\x17 \x01(\tR\x11sharedWalPosition\x12\x1b\n" +
+	"\tlacks_wal\x18\x18 \x01(\bR\blacksWal*~\n" +
 	"\fDatabaseMode\x12\x1d\n" +
 	"\x19DATABASE_MODE_UNSPECIFIED\x10\x00\x12\x19\n" +
 	"\x15DATABASE_MODE_STOPPED\x10\x01\x12\x19\n" +
