@@ -236,7 +236,7 @@ test-robustness-bugs: ## Plant bugs in the store one by one: each must be found 
 
 .PHONY: test-stalled-transfers
 test-stalled-transfers: toolbox module ## Stall a WAL replay, a base backup and a reader for 70 s under a real guard, which must kill none of them
-	$(GO_TEST) ./member-agent/effector -run Patience -count 1 -v -standstill 70s
+	TRIPOD_EXHAUSTIVE=1 $(GO_TEST) ./member-agent/effector -run Patience -count 1 -v -standstill 70s
 
 .PHONY: test-cells
 test-cells: toolbox module ## Move slots between real guards with standbys, through a switchover and failovers
