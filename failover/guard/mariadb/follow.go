@@ -47,6 +47,11 @@ func (f follower) OnDisk(ctx context.Context, primary *server.Client) (transacti
 	if may, err := f.mayReport(ctx, primary); err != nil || !may {
 		return 0, false, err
 	}
+	// The receiver seems to run for a moment before a primary that has lost transactions refuses it. A report would then
+	// acknowledge that primary's new commits, which have the same sequence numbers.
+	if source, err := primary.State(ctx); err != nil || r.Received != (gtid.ID{}) && !source.History.Holds(r.Received) {
+		return 0, false, err
+	}
 	state, err := f.replica.State(ctx)
 	if err == nil {
 		err = f.checkOtherDomains(ctx, state.History)
