@@ -30,10 +30,10 @@ test: toolbox build clients bin/testreport ## Run one lab scenario for each main
 test-unit: toolbox build clients bin/testreport ## Run the tests that need no lab
 	@$(REPORT) "$$TIMED_STAGES" "$$UNTIMED_STAGE"
 
-# make test-quick omits the packages whose tests import one of SERVERS, and the SLOW ones, which start databases or hubs.
+# make test-quick omits the packages whose tests import one of SERVERS, and the SLOW ones, which start databases, hubs or other programs.
 SERVERS := kubeapi|hubprocess|storefleet|multikind/lab
 SLOW := member-agent/effector|failover/(sim|controller|guard/postgresql/module)|cmd/tripodctl/internal/cli/takeover|deploy/hub/dashboards
-SLOW := $(SLOW)|hub/(apiserver|session|store|store/(clientcases|conformance|dbfile|etcdapi))|test/(multikind/traffic|released/goapi|robustness.*)
+SLOW := $(SLOW)|hub/(apiserver|session|store|store/(clientcases|conformance|dbfile|etcdapi))|test/(multikind/(storage|traffic)|released/goapi|robustness.*)
 
 .PHONY: test-quick
 test-quick: ## Unit tests that need no lab, no root and no other program
