@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -70,6 +71,54 @@ func TestMariaDBKeepsAcknowledgedXAStatementsThroughACrashOfTheStandby(t *testin
 			f.awaitValue("north-1", xaTransfers, want)
 			if clones := f.clones("north-1"); clones > 0 {
 				t.Errorf("the former primary needed %d clones", clones)
+			}
+		})
+	}
+}
+
+// A parallel SQL thread executes XA COMMIT without logging it if an earlier transaction fails. The table has no key, so it would show a second execution.
+func TestMariaDBPromotesAStandbyThatHasCommittedAnXATransactionOutOfOrder(t *testing.T) {
+	beyondCI(t)
+	for name, crashes := range map[string]bool{"running": false, "crashed": true} {
+		t.Run(name, func(t *testing.T) {
+			inParallel(t)
+			f, ctx := formedMariaDBs(t, "south-1"), t.Context()
+			const rows = "SELECT count(*) FROM ledger.journal"
+			session := f.client("north-1")
+			must(t, session.All(ctx, "CREATE TABLE ledger.journal (n int)", "XA START 'x'", "INSERT INTO ledger.journal VALUES (1)", "XA END 'x'", "XA PREPARE 'x'"))
+			for _, replica := range []string{"north-2", "south-1"} {
+				f.awaitValue(replica, "@@gtid_slave_pos", f.value("north-1", "@@gtid_binlog_pos"))
+			}
+			f.cutPower("south-1")
+			blocker := f.root("north-2")
+			must(t, blocker.All(ctx, "SET sql_log_bin = 0", "BEGIN", "INSERT INTO ledger.transfer VALUES (-1)"))
+			must(t, f.client("north-1").Exec(ctx, "INSERT INTO ledger.transfer VALUES (-1)"))
+			must(t, session.Exec(ctx, "XA COMMIT 'x'"))
+			f.awaitValue("north-2", "SELECT count(*) FROM information_schema.PROCESSLIST WHERE state = 'Waiting for prior transaction to commit'", "1")
+			f.signal("north-2", syscall.SIGSTOP, 0, 1) // the guard would have the standby cloned
+			f.cutPower("north-1")
+			must(t, blocker.Exec(ctx, "COMMIT"))
+			f.awaitValue("north-2", rows, "1")
+			must(t, blocker.Exec(ctx, "DELETE FROM ledger.transfer WHERE id = -1"))
+			if crashes {
+				f.cutPower("north-2")
+				f.comeBack("north-2")
+			} else {
+				f.signal("north-2", syscall.SIGCONT, 0, 1)
+			}
+
+			f.commit(func() { f.primary, f.epoch, f.syncSet = "north-2", 2, []string{"north-2"} })
+			wait(t, time.Minute, "north-2 is promoted", func() bool {
+				return f.direct("north-2", agentv1.Verb_VERB_PROMOTE, time.Minute, nil).GetOutcome() == agentv1.Outcome_OUTCOME_DONE
+			})
+			f.transfers("north-2", 1)
+			f.comeBack("south-1")
+			f.agree("north-2", "south-1")
+			for _, name := range []string{"north-2", "south-1"} {
+				f.requirePrepared(name)
+				if got := f.value(name, rows); got != "1" {
+					t.Errorf("%s has %s rows of the XA transaction, want 1", name, got)
+				}
 			}
 		})
 	}

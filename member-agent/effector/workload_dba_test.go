@@ -43,6 +43,8 @@ type dba struct {
 	interruptedReplication bool
 	// blockedApplier is true if an activity of this round holds locks on the standby.
 	blockedApplier bool
+	// stoppedFlushing names the last server on which an activity has set innodb_flush_log_at_trx_commit.
+	stoppedFlushing string
 	// restored has the rows of restoredTable after the last restore.
 	restored []string
 	// lossApproved is true from an approval until the next verification.
@@ -151,6 +153,9 @@ func (d *dba) hold(server string, statements ...string) {
 func (d *dba) runSome(server string, alternatives []string, count int) {
 	for _, statements := range shuffled(d.random, alternatives)[:count] {
 		d.t.Logf("%s: %s", server, statements)
+		if strings.Contains(statements, "innodb_flush_log_at_trx_commit") {
+			d.stoppedFlushing = server
+		}
 		d.execute(server, strings.Split(statements, "; ")...)
 	}
 }
@@ -238,7 +243,7 @@ func (d *dba) renewPreparedTransactions() {
 }
 
 // blockingFile matches the files that a refused promotion tells the operator to delete.
-var blockingFile = regexp.MustCompile(`/\S+/tripod\.(lost-transactions|unlogged-transactions|promotion-blocked)`)
+var blockingFile = regexp.MustCompile(`/\S+/tripod\.(lost-transactions|unlogged-transactions|unflushed-transactions|promotion-blocked)`)
 
 // approveLossIfAsked follows the instructions of a refused promotion.
 func (d *dba) approveLossIfAsked(server, refusal string) {

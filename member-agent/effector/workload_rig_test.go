@@ -211,6 +211,9 @@ func (r *workloadRig) awaitReplication() {
 		r.eventually(name+" streams from "+r.primary, func() bool {
 			o := r.observed(name)
 			obstacle := o.GetWaits()
+			if r.lostUnflushedCommits(r.primary) {
+				return true
+			}
 			if o.GetState() == "Diverged" && r.mayDiverge {
 				r.t.Logf("approving the re-clone of %s: %s", name, o.GetMessage())
 				obstacle = r.direct(name, agentv1.Verb_VERB_DISCARD, *workloadTimeout, nil).GetMessage()
@@ -223,9 +226,25 @@ func (r *workloadRig) awaitReplication() {
 				crashRecoveryCheck(o).GetProblem() == ""
 		})
 	}
+	if r.lostUnflushedCommits(r.primary) {
+		r.t.Logf("failing over, as the hub does: %s", r.observed(r.primary).GetMessage())
+		r.losePrimary()
+		r.promoteStandby()
+		r.awaitReplication()
+		return
+	}
 	set := []string{r.primary, r.standby}
 	r.order(r.primary, agentv1.Verb_VERB_SET_SYNC_SET, func(d *agentv1.Directive) { d.Role.SyncSet = set })
 	r.commit(func() { r.syncSet = set })
+}
+
+// lostUnflushedCommits reports the finding of a server's guard, and fails the test if the DBA has given no cause for it.
+func (r *workloadRig) lostUnflushedCommits(name string) bool {
+	finding, err := os.ReadFile(r.volume(name, "data", unflushedFile))
+	if err == nil && (r.dba == nil || r.dba.stoppedFlushing != name) {
+		r.t.Fatalf("%s has flushed every commit, but reports %s", name, finding)
+	}
+	return err == nil
 }
 
 // compare checks the primary against the acknowledged operations, and waits until each replica

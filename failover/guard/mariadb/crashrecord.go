@@ -45,8 +45,10 @@ type crashMarker struct {
 	// LastDDL is the sequence number of ownLog.lastDDL in the main domain, and OtherDDL has those in the other domains.
 	LastDDL  int64            `json:"lastDDL"`
 	OtherDDL map[uint32]int64 `json:"otherDDL,omitempty"`
-	// XABinlog names the first binlog file that reconcileXA must read. It is empty once that is done.
+	// XABinlog names the first binlog file that reconcileWithBinlog must read. It is empty once that is done.
 	XABinlog string `json:"xaBinlog,omitempty"`
+	// ReconciledUpTo names the file that the server was writing then. Another crash does not concern the files before it.
+	ReconciledUpTo string `json:"reconciledUpTo,omitempty"`
 }
 
 // readCrashMarker returns a marker without an ID if the file does not exist.
@@ -82,7 +84,7 @@ func (p *place) checkLastStop(ctx context.Context, promoting bool) (own ownLog, 
 	}
 	marker, err := p.readCrashMarker() // an earlier crash may not have been checked yet
 	if err == nil && marker.XABinlog == "" {
-		marker.XABinlog, err = p.firstSuspectBinlog()
+		marker.XABinlog, err = p.firstSuspectBinlog(marker)
 	}
 	if err != nil {
 		return own, err

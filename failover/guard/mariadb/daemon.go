@@ -1,20 +1,41 @@
 package mariadb
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 )
 
 // daemon is one mariadbd, and the guard's client of it.
-type daemon struct{ *mysqlfamily.Daemon }
+type daemon struct {
+	*mysqlfamily.Daemon
+	recovery recoveryReport
+}
 
 // launch returns when the server has recovered and answers. After an error it has ended.
 func (p *place) launch(ctx context.Context, args []string, setup ...string) (*daemon, error) {
-	d, err := mysqlfamily.Launch(ctx, p.Place, p.Tool("sbin/mariadbd", args...), setup...)
-	return &daemon{d}, err
+	reader, writer, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer writer.Close()
+	report := make(chan recoveryReport)
+	go func() { // until the server has exited
+		defer reader.Close()
+		log := bufio.NewReader(reader)
+		report <- readRecoveryReport(log, os.Stderr)
+		_, _ = io.Copy(os.Stderr, log)
+	}()
+	spec := p.Tool("sbin/mariadbd", args...)
+	spec.Files[2] = writer
+	d, err := mysqlfamily.Launch(ctx, p.Place, spec, setup...)
+	_, _ = writer.WriteString(endOfStart) // the reader is open until it has this line
+	return &daemon{Daemon: d, recovery: <-report}, err
 }
 
 // shutDown returns when the server has ended, after it has sent its log to every replica that is

@@ -53,6 +53,9 @@ func (e *engine) start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err == nil && !primary {
 		err = e.unblockRelayLog(ctx)
 	}
+	if err == nil && primary {
+		err = e.RefuseUnflushedPrimary()
+	}
 	if err := errors.Join(err, e.checkTrusted()); err != nil {
 		return err
 	}
@@ -83,14 +86,19 @@ func (e *engine) start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	}
 	l := e.Begin(d.Daemon, exited)
 	defer l.Run(l.EndBlockingSessions)() // Commits may be waiting for this start.
-	if err := e.reconcileXA(ctx, l.Client); err != nil {
-		return fmt.Errorf("cannot recover the XA transactions after a crash: %w", err)
+	if err := e.reconcileWithBinlog(ctx, d); err != nil {
+		return err
 	}
 	if err := e.prepareSystemTables(ctx, d, upgrade); err != nil {
 		return err
 	}
 	if err := e.recordCrash(ctx, l.Client, primary, applied); err != nil {
 		return fmt.Errorf("cannot record the state of the database after its crash: %w", err)
+	}
+	if primary {
+		if err := e.RefuseUnflushedPrimary(); err != nil {
+			return err
+		}
 	}
 	if !e.Apart {
 		l.Run((&passwordKeeper{place: e.place, db: l.Client, domain: e.domain}).run)
@@ -205,7 +213,7 @@ func (e *engine) Stop(ctx context.Context) error {
 		l.StopFollowing()
 		l.StopLogging()
 		e.stopBackups()
-		d := &daemon{l.Daemon}
+		d := &daemon{Daemon: l.Daemon}
 		if writable, _ := e.Writable(); writable {
 			release, err := e.quiesce(ctx, d)
 			defer release()

@@ -63,7 +63,7 @@ func (p *place) completeRecovery(ctx context.Context, fork gtid.History) error {
 		return err
 	}
 	defer d.Kill()
-	if err := p.reconcileXA(ctx, d.Client); err != nil {
+	if err := p.reconcileWithBinlog(ctx, d); err != nil {
 		return err
 	}
 	return errors.Join(p.recordCrash(ctx, d.Client, false, fork), d.shutDown(ctx))

@@ -120,6 +120,17 @@ func (p *place) recoverAsReplica(ctx context.Context) error {
 		if len(written) > 0 {
 			_ = p.distrust(errRecoveryWrote, written) // without the record the next measurement finds a divergence
 		}
-		return err
+		return errors.Join(err, p.checkFlushed(ctx, d))
 	})
+}
+
+// reconcileWithBinlog must run before a server that may have crashed applies or accepts any write, and may be repeated.
+func (p *place) reconcileWithBinlog(ctx context.Context, d *daemon) error {
+	if err := p.checkFlushed(ctx, d); err != nil {
+		return fmt.Errorf("cannot compare InnoDB with the binlog after a crash: %w", err)
+	}
+	if err := p.reconcileXA(ctx, d.Client); err != nil {
+		return fmt.Errorf("cannot recover the XA transactions after a crash: %w", err)
+	}
+	return nil
 }

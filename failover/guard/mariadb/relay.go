@@ -127,11 +127,14 @@ func (p *place) salvage(ctx context.Context, applied gtid.History) (gtid.History
 //
 // The restart has emptied every MEMORY table, and a crash can damage the tables of every other engine
 // than InnoDB, so the applier can fail on a change to their rows. A replica is then cloned again.
-// One that is about to be promoted has no source, and skips such rows.
+// One that is about to be promoted has no source, and skips such rows. It also passes the XA statements that it has already executed.
 func (p *place) applyRelayLog(ctx context.Context, d *server.Client, last gtid.History, promoting bool) error {
 	before, err := d.Row(ctx, "SELECT @@slave_parallel_threads AS threads, EXISTS (SELECT 1"+server.UserTables+" AND engine <> 'InnoDB') AS unprotected")
 	if err == nil && promoting && before.Int("unprotected") == 1 {
 		err = d.Exec(ctx, "SET GLOBAL slave_exec_mode = IDEMPOTENT")
+	}
+	if err == nil && promoting && p.checkPromotable() == nil { // otherwise a crash may have rolled the transaction back
+		err = p.prepareCompletedXA(ctx, d)
 	}
 	if err == nil {
 		err = d.All(ctx, "SET GLOBAL slave_parallel_threads = 0", "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos", fmt.Sprintf(

@@ -3,6 +3,7 @@ package mariadb
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/base64"
 	"fmt"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/mariadb/binlog"
 	"tripod.dev/tripod/internal/mysql/gtid"
 	"tripod.dev/tripod/internal/mysql/server"
@@ -75,8 +77,7 @@ func (l xaLog) prepare(ctx context.Context, login server.Login, xid string) erro
 		return err
 	}
 	execute := func(events []byte) string { return "BINLOG '" + base64.StdEncoding.EncodeToString(events) + "'" }
-	// In pseudo_slave_mode, XA PREPARE detaches the transaction from the session, so that any session can complete it.
-	statements := []string{"SET pseudo_slave_mode = 1", execute(l.format), "XA START " + xid}
+	statements := []string{execute(l.format), "XA START " + xid}
 	for _, change := range changes {
 		if change.Rows == nil {
 			statements = append(statements, change.Savepoint)
@@ -84,6 +85,11 @@ func (l xaLog) prepare(ctx context.Context, login server.Login, xid string) erro
 			statements = append(statements, execute(change.Rows))
 		}
 	}
+	return prepareDetached(ctx, login, xid, statements)
+}
+
+// prepareDetached runs statements that start the XA transaction, and prepares it.
+func prepareDetached(ctx context.Context, login server.Login, xid string, statements []string) error {
 	db := server.Open(login)
 	defer db.Close()
 	session, err := db.Session(ctx)
@@ -91,7 +97,8 @@ func (l xaLog) prepare(ctx context.Context, login server.Login, xid string) erro
 		return err
 	}
 	defer session.Close()
-	for _, statement := range append(statements, "XA END "+xid, "XA PREPARE "+xid) {
+	// In pseudo_slave_mode, XA PREPARE detaches the transaction from the session, so that any session can complete it.
+	for _, statement := range slices.Concat([]string{"SET pseudo_slave_mode = 1"}, statements, []string{"XA END " + xid, "XA PREPARE " + xid}) {
 		if _, err := session.ExecContext(ctx, statement); err != nil {
 			return err
 		}
@@ -99,17 +106,23 @@ func (l xaLog) prepare(ctx context.Context, login server.Login, xid string) erro
 	return nil
 }
 
-// firstSuspectBinlog names the oldest file that may have an XA statement which a crash has interrupted.
-// A statement rotates the binlog before InnoDB executes it, so that is the last file but one.
-func (p *place) firstSuspectBinlog() (string, error) {
+// firstSuspectBinlog names the oldest file that may have a statement which a crash has interrupted. A statement rotates
+// the binlog before InnoDB executes it, so that is the last file but one, unless an earlier recovery has covered that file.
+func (p *place) firstSuspectBinlog(marker crashMarker) (string, error) {
 	files, err := p.Series(binaryLogs)
 	if err != nil || len(files) == 0 {
 		return "", err
 	}
-	return filepath.Base(files[max(0, len(files)-2)]), nil
+	return filepath.Base(files[max(0, len(files)-2, slices.Index(files, p.Data(marker.ReconciledUpTo)))]), nil
 }
 
-// reconcileXA must run before a server that has crashed applies or accepts any write, and may be repeated.
+// suspectBinlogs returns the marker's first file and all later ones.
+func (p *place) suspectBinlogs(marker crashMarker) ([]string, error) {
+	files, err := p.Series(binaryLogs)
+	return files[max(0, slices.Index(files, p.Data(marker.XABinlog))):], err
+}
+
+// reconcileXA completes or prepares the transactions whose last logged step InnoDB has not executed.
 func (p *place) reconcileXA(ctx context.Context, db *server.Client) error {
 	marker, err := p.readCrashMarker()
 	if err != nil || marker.XABinlog == "" {
@@ -119,13 +132,13 @@ func (p *place) reconcileXA(ctx context.Context, db *server.Client) error {
 	if err != nil {
 		return err
 	}
-	files, err := p.Series(binaryLogs)
+	files, err := p.suspectBinlogs(marker)
 	if err != nil {
 		return err
 	}
-	last := map[string]binlog.XAStep{}
-	log, err := readXALog(ctx, files[max(0, slices.Index(files, p.Data(marker.XABinlog))):], func(_ gtid.ID, step binlog.XAStep, xid string) bool {
-		if prepared[xid] {
+	last, gtids := map[string]binlog.XAStep{}, map[string]gtid.ID{}
+	log, err := readXALog(ctx, files, func(id gtid.ID, step binlog.XAStep, xid string) bool {
+		if gtids[xid] = id; prepared[xid] {
 			last[xid] = step
 		}
 		return true
@@ -139,6 +152,13 @@ func (p *place) reconcileXA(ctx context.Context, db *server.Client) error {
 			return err
 		}
 	}
+	for xid := range log.open {
+		if interrupted, err := p.prepareWasInterrupted(ctx, db, gtids[xid], xid); err != nil {
+			return err
+		} else if !interrupted {
+			delete(log.open, xid)
+		}
+	}
 	if err := log.prepareAll(ctx, p.Local()); err != nil {
 		if ctx.Err() != nil {
 			return err
@@ -149,8 +169,55 @@ func (p *place) reconcileXA(ctx context.Context, db *server.Client) error {
 			return err
 		}
 	}
-	marker.XABinlog = ""
+	marker.XABinlog, marker.ReconciledUpTo = "", filepath.Base(files[len(files)-1])
 	return p.writeCrashMarker(marker)
+}
+
+// prepareWasInterrupted examines a transaction that InnoDB does not have as prepared, although its last logged step is the XA PREPARE
+// with the given GTID. A replica may also have completed it: when an earlier transaction fails, a parallel SQL thread still executes
+// XA COMMIT and XA ROLLBACK, but does not log them. Preparing that transaction again would apply it twice.
+//
+// The SQL thread adds a row to mysql.gtid_slave_pos after each XA PREPARE, and from time to time deletes all rows but the newest.
+func (p *place) prepareWasInterrupted(ctx context.Context, db *server.Client, id gtid.ID, xid string) (bool, error) {
+	if mysqlfamily.Exists(p.Data(writableFile)) {
+		return true, nil
+	}
+	row, err := db.Row(ctx, "SELECT max(seq_no = ?) AS recorded, min(seq_no) > ? AS deleted FROM mysql.gtid_slave_pos WHERE domain_id = ?",
+		id.Sequence, id.Sequence, id.Domain)
+	if err == nil && row.Int("deleted") == 1 {
+		return false, p.RecordUnflushedTransactions("it cannot tell after a crash whether it has committed the XA transaction " + xid)
+	}
+	return row.Int("recorded") == 0, err
+}
+
+// prepareCompletedXA prepares a placeholder for each XA COMMIT and XA ROLLBACK of the staged relay log that a failing
+// SQL thread has executed without logging it. The statement then succeeds and is logged, so that other replicas receive it.
+func (p *place) prepareCompletedXA(ctx context.Context, db *server.Client) error {
+	prepared, err := preparedXIDs(ctx, db)
+	if err != nil {
+		return err
+	}
+	var completed []string
+	_, err = readXALog(ctx, []string{p.Data(stagedRelayLog)}, func(_ gtid.ID, step binlog.XAStep, xid string) bool {
+		if step != binlog.XAPrepare && !prepared[xid] {
+			completed = append(completed, xid)
+		}
+		prepared[xid] = true
+		return false
+	})
+	if err != nil {
+		return err
+	}
+	for _, xid := range completed {
+		slog.Info("preparing a placeholder for an XA transaction that the replica has completed without logging it", "xid", xid)
+		// MariaDB refuses to commit a prepared transaction that has changed no row.
+		id := "'" + rand.Text() + "'"
+		if err := prepareDetached(ctx, p.Local(), xid, []string{createCrashTable, "XA START " + xid,
+			"INSERT INTO tripod.crashes VALUES (" + id + ", 0, '')", "DELETE FROM tripod.crashes WHERE id = " + id}); err != nil {
+			return fmt.Errorf("cannot prepare a placeholder for the XA transaction %s: %w", xid, err)
+		}
+	}
+	return nil
 }
 
 // completeXA executes the last logged step of a transaction that InnoDB has only prepared.

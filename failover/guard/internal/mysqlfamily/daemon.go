@@ -51,7 +51,7 @@ func Launch(ctx context.Context, p *Place, spec process.Spec, setup ...string) (
 		return nil, err
 	}
 	spec.Args = slices.Concat(spec.Args, fixed, initArguments)
-	spec.Files[1], spec.Files[2] = os.Stderr, os.Stderr
+	spec.Files[1], spec.Files[2] = os.Stderr, cmp.Or(spec.Files[2], os.Stderr)
 	child, err := p.Processes.Start(ctx, spec)
 	if err != nil {
 		return nil, err

@@ -1,8 +1,6 @@
 package mysqlfamily
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,25 +21,14 @@ func findFilter(status server.Row) string {
 	return ""
 }
 
-// checkFilters blocks the promotion of a replica that has had a filter, and has it re-cloned. Calls must not overlap.
-func (in *Instance) checkFilters(ctx context.Context) error {
-	p := in.lifecycle.place
-	status, err := in.Row(ctx, "SHOW REPLICA STATUS")
-	if err != nil {
-		return err
+// checkFilters blocks the promotion of a replica that has had a filter. Calls must not overlap.
+func (in *Instance) checkFilters(status server.Row) error {
+	filter := findFilter(status)
+	if filter == "" || in.filtered { // An operator may delete the file to accept the loss, although the filter is still set.
+		return nil
 	}
-	// An operator may delete the file to accept the loss, although the filter is still set.
-	if filter := findFilter(status); filter != "" && !in.filtered {
-		reason := fmt.Sprintf("an administrator has set the replication filter %s, so it may have skipped transactions", filter)
-		if err := p.writeGap(filteredTransactionsFile, gap{Reason: reason}); err != nil {
-			return err
-		}
-		in.filtered = true
-	}
-	found, err := p.readGap(filteredTransactionsFile)
-	if found == nil || status["Slave_IO_Running"] != "Yes" && status["Replica_IO_Running"] != "Yes" {
-		return err
-	}
-	return errors.Join(p.RememberApplyFailure(errors.New("the replica must be re-cloned, because "+found.Reason)),
-		in.Exec(context.WithoutCancel(ctx), "STOP REPLICA IO_THREAD"))
+	reason := fmt.Sprintf("an administrator has set the replication filter %s, so it may have skipped transactions", filter)
+	err := in.lifecycle.place.writeGap(filteredTransactionsFile, gap{Reason: reason})
+	in.filtered = err == nil
+	return err
 }

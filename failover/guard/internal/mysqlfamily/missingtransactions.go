@@ -12,6 +12,7 @@ import (
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/mysql/server"
 )
 
 // Each of these files in the data directory holds a gap, and blocks the replica's promotion. The guard deletes it when
@@ -23,6 +24,8 @@ const (
 	UnloggedTransactionsFile = "tripod.unlogged-transactions"
 	// filteredTransactionsFile exists from when the replica has had a replication filter until it is re-cloned.
 	filteredTransactionsFile = "tripod.filtered-transactions"
+	// unflushedTransactionsFile exists from when a crash has taken logged transactions from InnoDB until the replica is re-cloned.
+	unflushedTransactionsFile = "tripod.unflushed-transactions"
 )
 
 // hadGapFile stays when a gap is closed or accepted, until a clone replaces the data directory.
@@ -65,9 +68,42 @@ func (p *Place) RecordUnloggedTransactions(reason string) error {
 	return p.writeGap(UnloggedTransactionsFile, gap{Reason: reason})
 }
 
+// RecordUnflushedTransactions keeps the replica from being the primary, and has it re-cloned.
+func (p *Place) RecordUnflushedTransactions(reason string) error {
+	return p.writeGap(unflushedTransactionsFile, gap{Reason: reason})
+}
+
+// RefuseUnflushedPrimary fails after RecordUnflushedTransactions.
+func (p *Place) RefuseUnflushedPrimary() error {
+	found, err := p.readGap(unflushedTransactionsFile)
+	if found == nil {
+		return err
+	}
+	return fmt.Errorf("the primary cannot start, because %s. Fail over to keep that data. If no other replica can take over, "+
+		"accept the data loss: delete the file %s in the primary's pod", found.Reason, p.Data(unflushedTransactionsFile))
+}
+
+// requestClone stops the replication of a replica that only a clone can repair, as soon as it has a source for that clone.
+// status is its row of SHOW REPLICA STATUS.
+func (in *Instance) requestClone(ctx context.Context, status server.Row) error {
+	if status["Slave_IO_Running"] != "Yes" && status["Replica_IO_Running"] != "Yes" {
+		return nil
+	}
+	p := in.lifecycle.place
+	for _, file := range []string{filteredTransactionsFile, unflushedTransactionsFile} {
+		if found, err := p.readGap(file); err != nil {
+			return err
+		} else if found != nil {
+			return errors.Join(p.RememberApplyFailure(errors.New("the replica must be re-cloned, because "+found.Reason)),
+				in.Exec(context.WithoutCancel(ctx), "STOP REPLICA IO_THREAD"))
+		}
+	}
+	return nil
+}
+
 // checkComplete fails if the replica is known to lack transactions.
 func (p *Place) checkComplete() error {
-	for _, file := range []string{lostTransactionsFile, UnloggedTransactionsFile, filteredTransactionsFile} {
+	for _, file := range []string{lostTransactionsFile, UnloggedTransactionsFile, filteredTransactionsFile, unflushedTransactionsFile} {
 		found, err := p.readGap(file)
 		if err != nil {
 			return err
@@ -102,7 +138,11 @@ type highWaterMark struct {
 func (in *Instance) trackPosition(ctx context.Context) error {
 	p, mark := in.lifecycle.place, &in.received
 	defer func() { in.lifecycle.Checks.setRefusal(p.checkComplete()) }()
-	if err := in.checkFilters(ctx); err != nil {
+	status, err := in.Row(ctx, "SHOW REPLICA STATUS")
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(in.checkFilters(status), in.requestClone(ctx, status)); err != nil {
 		return err
 	}
 	position, err := in.lifecycle.flavor.CountReceived(ctx, in.Client)

@@ -43,6 +43,17 @@ func Statements(events []byte) (statements []string) {
 	return statements
 }
 
+// CommitEnd returns the offset at which a transaction ends in the binlog that has logged it, if it ends with the
+// two-phase commit of a storage engine. Otherwise it returns 0.
+func CommitEnd(events []byte) int64 {
+	for _, event := range eachEvent(events) {
+		if event[4] == xid {
+			return int64(binary.LittleEndian.Uint32(event[13:]))
+		}
+	}
+	return 0
+}
+
 // XAStep is a statement of an XA transaction that has a GTID of its own.
 type XAStep int
 
