@@ -40,6 +40,37 @@ func TestTheRTOOfASwitchoverIsItsWritePause(t *testing.T) {
 	d.wantRTO("one", 2500*time.Millisecond, 5*time.Second)
 }
 
+func TestTheWritePauseBeginsWhenTheSourceBeginsToShutDown(t *testing.T) {
+	pause := func(served time.Duration) time.Duration {
+		w := newWorld(t).steady()
+		w.plan("north-2", 0)
+		w.answer = unanswered(VerbClose)
+		w.at(v1alpha1.DatasetClosing, 1)
+		for decided := w.s.Now; w.s.Now.Sub(decided) < 4*time.Second; {
+			w.beats(1)
+		}
+		for _, c := range w.sent {
+			if result, _ := inOrder(c); c.Verb == VerbClose {
+				result.Served = served
+				w.s.Results[c.ID] = result
+			}
+		}
+		w.answer = inOrder
+		w.beats(20)
+		if st := w.planned().Status; st.Phase != v1alpha1.RunCompleted || st.Measured.PauseSeconds != st.Measured.RTOSeconds {
+			t.Fatalf("the run is %s (%s), and has measured %+v", st.Phase, st.Message, st.Measured)
+		}
+		return snapshot.ParseSeconds(w.planned().Status.Measured.PauseSeconds)
+	}
+	whole := pause(0)
+	if got := pause(3 * time.Second); got != whole-3*time.Second {
+		t.Errorf("the pause is %v, want %v less the 3 s of the checkpoint", got, whole)
+	}
+	if got := pause(time.Hour); got <= 0 || got > whole-4*time.Second {
+		t.Errorf("the pause is %v after an impossible report, want the part of %v that followed the report", got, whole)
+	}
+}
+
 func TestTheRTOIncludesTheOutageBeforeTheRequest(t *testing.T) {
 	d := newDay(t)
 	d.app().Spec.Failover.WithinRegion = v1alpha1.FailoverManual

@@ -127,7 +127,7 @@ func (s *sender) exchange(ctx context.Context, c failover.Command, d *agentv1.Di
 	result = failover.Result{Outcome: outcomes[r.GetOutcome()], Message: r.GetMessage(), Position: r.GetPosition(),
 		PositionBytes: r.GetObservation().GetPositionBytes(),
 		Timeline:      r.GetTimeline(), Proof: r.GetProof(), Elapsed: time.Duration(r.GetElapsedMillis()) * time.Millisecond,
-		Promotion: time.Duration(r.GetPromotionMillis()) * time.Millisecond}
+		Promotion: time.Duration(r.GetPromotionMillis()) * time.Millisecond, Served: time.Duration(r.GetServedMillis()) * time.Millisecond}
 	if c.Cell != nil && result.Outcome == failover.Done {
 		if err := json.Unmarshal(r.GetCell(), &result.Cell); err != nil {
 			return result, fmt.Errorf("cannot decode the response from the cell: %w", err)

@@ -106,6 +106,8 @@ type Observation struct {
 	// Behind is for storage whose standbys do not know their lag. The primary reports for each standby that it has every
 	// write that was acknowledged until this long ago.
 	Behind map[string]time.Duration
+	// Served is set only by Demote. It is the first part of that call, during which clients could still write, or 0 if that is unknown.
+	Served time.Duration
 	// Outdated names the change for which the replica must restart, or is empty.
 	Outdated string
 	// KnownSyncSet is the sync set of Epoch, as a standby has stored it.

@@ -86,7 +86,7 @@ func (g worker) run(ctx context.Context) {
 func (g worker) do(ctx context.Context, cmd *agentv1.GuardCommand) *agentv1.GuardResult {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	name := workName(cmd)
+	name, began := workName(cmd), g.cfg.Clock()
 	g.mu.Lock()
 	if done := g.results[cmd.GetId()]; done != nil {
 		g.mu.Unlock()
@@ -108,6 +108,10 @@ func (g worker) do(ctx context.Context, cmd *agentv1.GuardCommand) *agentv1.Guar
 	wake(g.rearm) // the command may have a newer epoch
 
 	saved := g.save()
+	var served time.Duration
+	if cmd.GetClose() != nil {
+		served = time.Duration(g.cfg.Clock() - began) // the save takes seconds on a slow disk
+	}
 	var divergence *agentv1.Divergence
 	// A full disk must not keep a primary alive: a fence needs no memory.
 	if err == nil && (saved == nil || isFence(cmd)) {
@@ -121,7 +125,7 @@ func (g worker) do(ctx context.Context, cmd *agentv1.GuardCommand) *agentv1.Guar
 		g.describe(ctx)
 	}
 	result := failed(cmd, err)
-	result.Status, result.Divergence = g.Status(), divergence
+	result.Status, result.Divergence, result.ServedMillis = g.Status(), divergence, served.Milliseconds()
 	g.keep(result)
 	g.notify()
 	log := g.cfg.Log.With("dataset", g.cfg.Identity.Key(), "step", name, "run", cmd.GetId(),

@@ -55,7 +55,7 @@ func (e *Effector) Carry(ctx context.Context, d *agentv1.Directive) *agentv1.Dir
 	}
 	if o != nil {
 		r.Observation = e.keep(e.replica(keyOf(d.GetDataset())), *o)
-		r.Position, r.Timeline = o.Position.Text, o.Position.Timeline
+		r.Position, r.Timeline, r.ServedMillis = o.Position.Text, o.Position.Timeline, o.Served.Milliseconds()
 	}
 	r.ElapsedMillis = time.Since(started).Milliseconds()
 	e.results.put(r)

@@ -46,8 +46,11 @@ type Copy struct {
 	Address string
 	// Options are the database's settings for a start.
 	Options map[string]string
+	// Served is how long a primary kept running between Begin and the shutdown that Close has begun.
+	Served time.Duration
 
-	host Host
+	host  Host
+	began time.Time
 }
 
 // Begin finds the guard, and refuses an older call before anything happens. The guard refuses
@@ -64,7 +67,7 @@ func Begin(hosts Hosts, c driver.Call) (*Copy, error) {
 	if c.Epoch < status.GetEpoch() {
 		return nil, fmt.Errorf("dataset %s: the hub reassigned the primary role in the meantime: %w", c.Dataset.Key(), driver.ErrOlder)
 	}
-	return &Copy{Call: c, Status: status, Address: address, host: host}, nil
+	return &Copy{Call: c, Status: status, Address: address, host: host, began: time.Now()}, nil
 }
 
 // BeginIdle is Begin, once the guard has ended the work of an earlier call. That work goes on
@@ -159,7 +162,12 @@ func (g *Copy) promote(ctx context.Context, s *agentv1.DatabaseSettings) error {
 
 // Close stops the primary in order; Status then tells where its log ends.
 func (g *Copy) Close(ctx context.Context) error {
-	return g.order(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Close{Close: &agentv1.CloseDatabase{}}})
+	running, waited := g.Status.GetMode() == Primary && g.Status.GetBusy() == "", time.Since(g.began)
+	r, err := g.Do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Close{Close: &agentv1.CloseDatabase{}}})
+	if running {
+		g.Served = waited + time.Duration(r.GetServedMillis())*time.Millisecond
+	}
+	return err
 }
 
 // Fence kills the database.

@@ -104,14 +104,14 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 	}
 	d.sessions.drop(c.Dataset.Key())
 	o := fromStatus(g.Status)
-	if o.State != driver.StateClosed || o.Position.Bytes <= 0 {
+	if o.Served = g.Served; o.State != driver.StateClosed || o.Position.Bytes <= 0 {
 		return o, fmt.Errorf("dataset %s: the database pod did not report a clean shutdown with a final WAL position (state %s)", c.Dataset.Key(), o.State)
 	}
 	return o, nil
 }
 
-// checkpointWait bounds the error of a switchover's measured pause. The hub counts the wait for the checkpoint,
-// although clients still write during it. The checkpoint itself continues.
+// checkpointWait bounds the wait for the checkpoint, which uses up the pause limit until the hub learns that clients
+// could still write during it. The checkpoint itself continues.
 const checkpointWait = 3 * time.Second
 
 // checkpoint writes most of what the checkpoint of the stop would have to write

@@ -75,6 +75,7 @@ func (x closing) close(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 				rd.PreviousPrimary, snapshot.Key(d), cmp.Or(result.Message, "no final position was reported")))
 		return
 	}
+	x.RecordServed(rd, result.Served)
 	c := x.Next.Dataset(d.Name).Status.CatchUp
 	c.FinalPosition, c.FinalBytes = result.Position, result.PositionBytes
 	text := fmt.Sprintf("the old primary shut down cleanly; its WAL or binlog ends at %s, timeline %d", result.Position, result.Timeline)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -65,6 +67,18 @@ func (x *Step) Open(d *v1alpha1.Dataset, cluster, name string, c snapshot.Comman
 	case done && result.Outcome == snapshot.Refused:
 		x.Fail(name, d.Name, result.Message)
 	}
+}
+
+// RecordServed moves the start of the write pause by the time for which every source kept accepting writes after the hub's
+// decision. It changes nothing if poolers have held the clients' transactions since before that decision.
+func (x *Step) RecordServed(rd *v1alpha1.RunDataset, served time.Duration) {
+	st := x.Status()
+	if rd.ServedMillis > 0 || st.Timeline.ClosingAt == nil || snapshot.FindStep(st, snapshot.StepDrain, "") != nil {
+		return
+	}
+	rd.ServedMillis = min(served, writesClosedFor(x.Case)).Milliseconds()
+	first := slices.MinFunc(st.Datasets, func(a, b v1alpha1.RunDataset) int { return cmp.Compare(a.ServedMillis, b.ServedMillis) })
+	st.Timeline.ClosingAt = new(metav1.NewMicroTime(st.Timeline.ClosingAt.Add(time.Duration(first.ServedMillis) * time.Millisecond)))
 }
 
 // RecordPauseEnd records the end of the write pause.

@@ -147,6 +147,8 @@ type Result struct {
 	Elapsed       time.Duration
 	// Promotion is the part of a drill's Elapsed that promoted the clone, or 0 if it is unknown.
 	Promotion time.Duration
+	// Served is the part of a CLOSE during which clients could still write, or 0 if it is unknown.
+	Served time.Duration `json:",omitempty"`
 	// Proof describes what a driver without a test write has observed of a primary. It is empty after a
 	// test write.
 	Proof string

@@ -816,7 +816,8 @@ spec:
                     servedMillis:
                       description: |-
                         ServedMillis is how much later the outage began than that renewal and failedMillis suggest, because the standbys
-                        kept receiving the old primary's commits. The RTO excludes it.
+                        kept receiving the old primary's commits. In a switchover, it is how long the old primary kept accepting writes
+                        after the hub had decided to close it. The RTO excludes it.
                       format: int64
                       type: integer
                     target:

@@ -152,7 +152,8 @@ type RunDataset struct {
 	// old primary's cluster. The RTO includes it.
 	FailedMillis int64 `json:"failedMillis,omitempty"`
 	// ServedMillis is how much later the outage began than that renewal and failedMillis suggest, because the standbys
-	// kept receiving the old primary's commits. The RTO excludes it.
+	// kept receiving the old primary's commits. In a switchover, it is how long the old primary kept accepting writes
+	// after the hub had decided to close it. The RTO excludes it.
 	ServedMillis int64 `json:"servedMillis,omitempty"`
 	// ResumedRefusals counts how often users have resumed the run after the target refused the promotion. A restore
 	// continues without refused objects only after such an approval.

@@ -2930,6 +2930,8 @@ type GuardResult struct {
 	Cell []byte `protobuf:"bytes,7,opt,name=cell,proto3" json:"cell,omitempty"`
 	// pledged_millis answers WithholdPledges: how much longer a primary may rely on an earlier pledge.
 	PledgedMillis int64 `protobuf:"varint,8,opt,name=pledged_millis,json=pledgedMillis,proto3" json:"pledged_millis,omitempty"`
+	// served_millis answers Close: how long the primary kept running after the guard had begun the command.
+	ServedMillis  int64 `protobuf:"varint,9,opt,name=served_millis,json=servedMillis,proto3" json:"served_millis,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3016,6 +3018,13 @@ func (x *GuardResult) GetCell() []byte {
 func (x *GuardResult) GetPledgedMillis() int64 {
 	if x != nil {
 		return x.PledgedMillis
+	}
+	return 0
+}
+
+func (x *GuardResult) GetServedMillis() int64 {
+	if x != nil {
+		return x.ServedMillis
 	}
 	return 0
 }
@@ -3463,7 +3472,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"alternates\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd2\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf7\x02\n" +
 	"\vGuardResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x122\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x18.tripod.agent.v1.OutcomeR\aoutcome\x12\x18\n" +
@@ -3474,7 +3483,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"divergence\x127\n" +
 	"\x06verify\x18\x06 \x01(\v2\x1f.tripod.agent.v1.VerifyResponseR\x06verify\x12\x12\n" +
 	"\x04cell\x18\a \x01(\fR\x04cell\x12%\n" +
-	"\x0epledged_millis\x18\b \x01(\x03R\rpledgedMillis\"\xbd\x04\n" +
+	"\x0epledged_millis\x18\b \x01(\x03R\rpledgedMillis\x12#\n" +
+	"\rserved_millis\x18\t \x01(\x03R\fservedMillis\"\xbd\x04\n" +
 	"\n" +
 	"Divergence\x12\x1a\n" +
 	"\bmeasured\x18\x01 \x01(\bR\bmeasured\x12#\n" +

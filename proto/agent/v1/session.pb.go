@@ -3138,8 +3138,10 @@ type DirectiveResult struct {
 	Cell []byte `protobuf:"bytes,11,opt,name=cell,proto3" json:"cell,omitempty"`
 	// application_drill is the response to Directive.application_drill, as the JSON of an ApplicationDrillStatus.
 	ApplicationDrill []byte `protobuf:"bytes,12,opt,name=application_drill,json=applicationDrill,proto3" json:"application_drill,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// served_millis is the part of a CLOSE during which the primary had not begun to shut down; 0 if it is not known.
+	ServedMillis  int64 `protobuf:"varint,13,opt,name=served_millis,json=servedMillis,proto3" json:"served_millis,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DirectiveResult) Reset() {
@@ -3254,6 +3256,13 @@ func (x *DirectiveResult) GetApplicationDrill() []byte {
 		return x.ApplicationDrill
 	}
 	return nil
+}
+
+func (x *DirectiveResult) GetServedMillis() int64 {
+	if x != nil {
+		return x.ServedMillis
+	}
+	return 0
 }
 
 // DesiredState carries rendered objects and tombstones, never an instruction by
@@ -5134,7 +5143,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x04peer\x18\x11 \x01(\tR\x04peer\x12+\n" +
 	"\x11application_drill\x18\x12 \x01(\fR\x10applicationDrill\x12B\n" +
 	"\rstage_restore\x18\x13 \x01(\v2\x1d.tripod.agent.v1.StageRestoreR\fstageRestore\x12*\n" +
-	"\x11staged_restore_id\x18\x14 \x01(\tR\x0fstagedRestoreId\"\xd0\x03\n" +
+	"\x11staged_restore_id\x18\x14 \x01(\tR\x0fstagedRestoreId\"\xf5\x03\n" +
 	"\x0fDirectiveResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x122\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x18.tripod.agent.v1.OutcomeR\aoutcome\x12\x18\n" +
@@ -5148,7 +5157,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x10promotion_millis\x18\n" +
 	" \x01(\x03R\x0fpromotionMillis\x12\x12\n" +
 	"\x04cell\x18\v \x01(\fR\x04cell\x12+\n" +
-	"\x11application_drill\x18\f \x01(\fR\x10applicationDrill\"\x9d\x02\n" +
+	"\x11application_drill\x18\f \x01(\fR\x10applicationDrill\x12#\n" +
+	"\rserved_millis\x18\r \x01(\x03R\fservedMillis\"\x9d\x02\n" +
 	"\fDesiredState\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x128\n" +

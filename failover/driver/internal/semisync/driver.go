@@ -110,7 +110,7 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 		return driver.Observation{}, err
 	}
 	o := d.flavor.fromStatus(g.Status)
-	if o.State != driver.StateClosed || o.Position.Bytes <= 0 {
+	if o.Served = g.Served; o.State != driver.StateClosed || o.Position.Bytes <= 0 {
 		return o, fmt.Errorf("dataset %s: the database pod did not report a clean shutdown with a final binlog position (state %s)", c.Dataset.Key(), o.State)
 	}
 	return o, nil
