@@ -5,6 +5,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -61,8 +62,18 @@ func TestMariaDBPromotesAStandbyThatHasLostUnflushedCommitsOnlyOnRequest(t *test
 }
 
 func TestMariaDBDoesNotRestartAPrimaryThatHasLostUnflushedCommits(t *testing.T) {
+	inParallel(t)
+	for name, write := range map[string]func(*mariadbs){
+		"row":      func(f *mariadbs) { f.transfers("north-1", 1) },
+		"sequence": func(f *mariadbs) { must(f.t, f.client("north-1").Exec(f.t.Context(), "CREATE SEQUENCE ledger.numbers")) },
+	} {
+		t.Run(name, func(t *testing.T) { testUnflushedPrimary(t, write) })
+	}
+}
+
+func testUnflushedPrimary(t *testing.T, write func(*mariadbs)) {
 	f := newAdministeredPair(t, server.Name)
-	f.crashUnflushed("north-1", func() { f.transfers("north-1", 1) })
+	f.crashUnflushed("north-1", func() { write(f) })
 	for range 2 { // the refusal survives a restart of the guard
 		f.comeBack("north-1")
 		f.hasFault("north-1", v1alpha1.FaultCannotStart)
@@ -86,4 +97,36 @@ func TestMariaDBReclonesAFormerPrimaryThatHasLostUnflushedCommits(t *testing.T) 
 	f.awaitClone("north-1")
 	f.transfers("north-2", 1)
 	f.agree("north-2", "north-1")
+}
+
+// InnoDB stores the binlog position on several paths, and a commit that takes none of them would look lost.
+func TestMariaDBRestartsAPrimaryThatHasFlushedItsLastCommit(t *testing.T) {
+	f := newAdministeredPair(t, server.Name)
+	for _, last := range []string{
+		"CREATE SEQUENCE numbers NOCACHE; CREATE TABLE copy AS SELECT * FROM transfer",
+		"CREATE TABLE nothing AS SELECT * FROM transfer WHERE false",
+		"SET unique_checks = 0, foreign_key_checks = 0; INSERT INTO nothing SELECT seq FROM seq_1_to_1000",
+		"XA START 'x'; INSERT INTO copy VALUES (-1); XA END 'x'; XA COMMIT 'x' ONE PHASE",
+		"XA START 'y'; INSERT INTO copy VALUES (-2); XA END 'y'; XA PREPARE 'y'; XA COMMIT 'y'",
+		"BEGIN; DO nextval(numbers); COMMIT",
+		"BEGIN; SAVEPOINT s; INSERT INTO copy VALUES (nextval(numbers)); ROLLBACK TO s; COMMIT",
+		"CREATE TEMPORARY TABLE scratch (id int); BEGIN; SAVEPOINT s; INSERT INTO copy VALUES (-3); CREATE TEMPORARY TABLE more (id int); ROLLBACK TO s; COMMIT",
+		"SET binlog_format = STATEMENT; UPDATE copy SET id = id",
+		"SET binlog_format = STATEMENT; INSERT IGNORE INTO transfer SELECT * FROM transfer",
+		"INSERT INTO copy VALUES (-4); ALTER TABLE copy ADD note text, ADD FULLTEXT (note)",
+		"INSERT INTO copy VALUES (-5, 'flushed'); FLUSH BINARY LOGS",
+	} {
+		root := f.root("north-1")
+		must(t, root.All(t.Context(), strings.Split("USE ledger; "+last, "; ")...))
+		f.crashServer("north-1")
+		root.Close()
+		wait(t, time.Minute, "the primary admits clients", func() bool {
+			if finding, err := os.ReadFile(f.volume("north-1", "data", unflushedFile)); err == nil {
+				t.Errorf("after %q, the guard reports %s", last, finding)
+				must(t, os.Remove(f.volume("north-1", "data", unflushedFile)))
+			}
+			_, err := f.shown("north-1")
+			return err == nil
+		})
+	}
 }

@@ -27,6 +27,9 @@ func (p *place) checkFlushed(ctx context.Context, d *daemon) error {
 	}
 	var lost int
 	if files = files[:max(0, len(files)-1)]; mysqlfamily.Exists(p.Data(writableFile)) { // the running server has begun the last file
+		if err := p.checkSequences(ctx, d.Client); err != nil {
+			return err
+		}
 		lost, err = lostByPrimary(ctx, d, files)
 	} else {
 		lost, err = lostByReplica(ctx, d.Client, files)
@@ -99,4 +102,24 @@ func lostByPrimary(ctx context.Context, d *daemon, files []string) (int, error) 
 	}
 	xa, err := preparedXIDs(ctx, d.Client)
 	return max(0, later-(d.recovery.prepared-len(xa))), err
+}
+
+// checkSequences records a sequence that has lost its only row. A primary acknowledges CREATE SEQUENCE before InnoDB has flushed
+// that row, whatever the settings are. On a replica, the update of gtid_slave_pos flushes it.
+func (p *place) checkSequences(ctx context.Context, db *server.Client) error {
+	const errKeyNotFound = 1032
+	sequences, err := db.Rows(ctx, "SELECT table_schema AS db, table_name AS name FROM information_schema.TABLES WHERE table_type = 'SEQUENCE'")
+	if err != nil {
+		return err
+	}
+	for _, sequence := range sequences {
+		name := tableReference(sequence["db"], sequence["name"], "")
+		switch _, err := db.Row(ctx, "SELECT 1 FROM "+name); {
+		case server.ErrorNumber(err) == errKeyNotFound:
+			return p.RecordUnflushedTransactions("InnoDB has lost the new sequence " + name + " in a crash")
+		case err != nil && server.ErrorNumber(err) == 0:
+			return err
+		}
+	}
+	return nil
 }
