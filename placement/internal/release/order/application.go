@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/release/releaseorder"
@@ -163,12 +164,16 @@ func (a *application) syncClusters() {
 			continue
 		}
 		// The order's own revision may not be approved yet, so the cluster starts with the oldest compatible one.
-		oldest := max(a.status.StableRevision, a.status.MinRevision, a.Placement.Status.Release.MinRevision)
-		a.status.Initial = append(a.status.Initial, v1alpha1.ClusterRevision{Cluster: c.Name, Revision: oldest})
+		a.status.Initial = append(a.status.Initial, v1alpha1.ClusterRevision{Cluster: c.Name, Revision: a.oldestCompatible()})
 		if a.order.Status.Phase != v1alpha1.ReleaseRollingBack {
 			a.addToSteps(c)
 		}
 	}
+}
+
+// oldestCompatible prefers the order's record of the minimum, because the Placement may still show one that the order has withdrawn.
+func (a *application) oldestCompatible() int64 {
+	return max(a.status.StableRevision, a.status.MinRevision, ptr.Deref(a.status.InitialMinRevision, a.Placement.Status.Release.MinRevision))
 }
 
 // describeClusters writes the assignments and the clusters' progress to the status.

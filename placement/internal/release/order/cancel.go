@@ -36,7 +36,8 @@ func (e *evaluation) continueCancellation(step *v1alpha1.ReleaseStep) {
 	case outcome.Result == v1alpha1.MeasurementFailed:
 	case outcome.Result == v1alpha1.MeasurementPassed:
 		if a := e.apps.named(step.Application); e.status.PointOfNoReturn == step.Name && step.Attempt == 1 && a.status.InitialMinRevision != nil {
-			e.status.PointOfNoReturn, a.status.MinRevision = "", 0
+			e.status.PointOfNoReturn = ""
+			a.withdrawMinimum()
 		}
 	case rest > 0:
 		step.Message = cmp.Or(outcome.Message, step.Message)
@@ -48,4 +49,15 @@ func (e *evaluation) continueCancellation(step *v1alpha1.ReleaseStep) {
 	}
 	step.Message, e.status.Message = truncate(outcome.Message), truncate(e.status.Message+detail(outcome.Message))
 	e.setStep(step, v1alpha1.ReleaseAborted, outcome.Message)
+}
+
+// withdrawMinimum also takes the order's revision from the clusters that have joined with it, because its migration has not run.
+func (a *application) withdrawMinimum() {
+	withdrawn := a.status.MinRevision
+	a.status.MinRevision = 0
+	for i := range a.status.Initial {
+		if initial := &a.status.Initial[i]; initial.Revision == withdrawn {
+			initial.Revision = a.oldestCompatible()
+		}
+	}
 }

@@ -183,6 +183,15 @@ func TestRandomFaults(t *testing.T) {
 	}
 }
 
+// In these seeds, a cluster joins during a point of no return that an abort then withdraws.
+func TestAClusterThatJoinsDuringAWithdrawnPointOfNoReturnIsRolledBack(t *testing.T) {
+	for _, seed := range []uint64{1927, 4077} {
+		if violations := randomWorld(seed).finish(); violations != "" {
+			t.Errorf("seed %d: %s", seed, violations)
+		}
+	}
+}
+
 func TestTheSimulationFindsPlantedBugs(t *testing.T) {
 	for invariant, bug := range map[string]func(*v1alpha1.ReleaseOrder, *Input){
 		"R1": func(o *v1alpha1.ReleaseOrder, _ *Input) {
