@@ -102,8 +102,15 @@ func TestMariaDBReclonesAFormerPrimaryThatHasLostUnflushedCommits(t *testing.T) 
 // InnoDB stores the binlog position on several paths, and a commit that takes none of them would look lost.
 func TestMariaDBRestartsAPrimaryThatHasFlushedItsLastCommit(t *testing.T) {
 	f := newAdministeredPair(t, server.Name)
+	f.transfers("north-1", 3)
 	for _, last := range []string{
 		"CREATE SEQUENCE numbers NOCACHE; CREATE TABLE copy AS SELECT * FROM transfer",
+		"CREATE OR REPLACE TABLE copy AS SELECT * FROM transfer",
+		"SET binlog_format = STATEMENT; CREATE TEMPORARY TABLE scratch AS SELECT * FROM transfer",
+		"SET binlog_format = STATEMENT; CREATE TEMPORARY TABLE scratch (id int); INSERT INTO scratch VALUES (1)",
+		"CREATE TABLE notes (id int) ENGINE = Aria; BEGIN; INSERT INTO copy VALUES (-6); INSERT INTO notes VALUES (1); ROLLBACK",
+		"BEGIN; SAVEPOINT s; INSERT INTO copy VALUES (-7); INSERT INTO notes VALUES (2); ROLLBACK TO s; COMMIT",
+		"DROP TABLE notes; BEGIN; DELETE FROM copy; INSERT INTO copy SELECT * FROM transfer; COMMIT",
 		"CREATE TABLE nothing AS SELECT * FROM transfer WHERE false",
 		"SET unique_checks = 0, foreign_key_checks = 0; INSERT INTO nothing SELECT seq FROM seq_1_to_1000",
 		"XA START 'x'; INSERT INTO copy VALUES (-1); XA END 'x'; XA COMMIT 'x' ONE PHASE",

@@ -42,7 +42,7 @@ func (p *place) checkFlushed(ctx context.Context, d *daemon) error {
 }
 
 // lostByReplica counts the replicated commits beyond gtid_slave_pos. The SQL thread updates that position inside each
-// InnoDB transaction, and for an XA transaction before it logs the XA COMMIT.
+// InnoDB transaction, and for an XA transaction before it logs the XA COMMIT. The crash check covers DDL.
 func lostByReplica(ctx context.Context, db *server.Client, files []string) (lost int, err error) {
 	row, err := db.Row(ctx, "SELECT @@gtid_slave_pos AS completed")
 	if err != nil {
@@ -56,7 +56,7 @@ func lostByReplica(ctx context.Context, db *server.Client, files []string) (lost
 	for _, file := range files {
 		var log binlog.Log
 		log.Whole = func(id gtid.ID, events []byte) error {
-			if id.Server == log.Server() || id.Sequence <= completed.In(id.Domain).End().Sequence {
+			if id.Server == log.Server() || id == log.LastDDL || id.Sequence <= completed.In(id.Domain).End().Sequence {
 				return nil
 			}
 			step, xid := binlog.ReadXA(events)
@@ -74,7 +74,8 @@ func lostByReplica(ctx context.Context, db *server.Client, files []string) (lost
 }
 
 // lostByPrimary counts the commits that the crashed server has logged after InnoDB's last one, less those that InnoDB had prepared.
-// InnoDB stores no position for an XA transaction, and a clone inherits its source's position. Both can only lower the count.
+// InnoDB stores no position for an XA transaction, for CREATE TABLE ... SELECT, or for a statement that has changed no row. So only
+// other transactions with row events are counted. A clone inherits its source's position, which can only lower the count.
 func lostByPrimary(ctx context.Context, d *daemon, files []string) (int, error) {
 	if d.recovery.file == "" {
 		return 0, nil
@@ -83,12 +84,15 @@ func lostByPrimary(ctx context.Context, d *daemon, files []string) (int, error) 
 	var crashed uint32
 	for _, file := range slices.Backward(files) {
 		order, commits := compareBinlogNames(filepath.Base(file), d.recovery.file), 0
-		log := binlog.Log{Whole: func(_ gtid.ID, events []byte) error {
-			if end := binlog.CommitEnd(events); end > 0 && (order > 0 || order == 0 && end > d.recovery.offset) {
+		var log binlog.Log
+		log.Whole = func(id gtid.ID, events []byte) error {
+			end := binlog.CommitEnd(events)
+			isLater := end > 0 && (order > 0 || order == 0 && end > d.recovery.offset)
+			if isLater && id != log.LastDDL && slices.Contains(binlog.Statements(events), "") {
 				commits++
 			}
 			return nil
-		}}
+		}
 		if err := log.Read(ctx, file); err != nil {
 			return 0, err
 		}
