@@ -47,7 +47,7 @@ func TestAnAccountStatementThatAShutdownKillsChangesNothing(t *testing.T) {
 	if err := db.Exec(ctx, "CREATE USER kept"); err != nil {
 		t.Fatal(err)
 	}
-	d := &daemon{&mysqlfamily.Daemon{Client: db}}
+	d := &daemon{Daemon: &mysqlfamily.Daemon{Client: db}}
 	releaseAccounts, accountsErr := d.blockAccountStatements(ctx)
 	releaseCommits, err := d.blockCommits(ctx)
 	if err := errors.Join(accountsErr, err); err != nil {
