@@ -81,9 +81,9 @@ func (m *member) runAgent(t *testing.T, h *running, token jointoken.Token) {
 	if err := os.WriteFile(file, []byte(token.String()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	hour := int64(3600)
+	day := int64(24 * 3600) // nothing renews the token, and make test-access can run for hours
 	review, err := kubernetes.NewForConfigOrDie(m.admin).CoreV1().ServiceAccounts(agent.Namespace).CreateToken(t.Context(), "tripod-agent",
-		&authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{ExpirationSeconds: &hour}}, metav1.CreateOptions{})
+		&authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{ExpirationSeconds: &day}}, metav1.CreateOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
