@@ -224,8 +224,10 @@ func (f *fleet) callNorthThroughSouth(t *testing.T) grpc_health_v1.HealthClient 
 func (f *fleet) testEveryPod(t *testing.T) {
 	defer f.north.setReadyPods(t, 1, 2)
 	f.north.setReadyPods(t, 1, 2, 3)
-	report := f.await(t, "api", f.north, "Pending NotServed")
-	must(t, equal(report.GatewayPods-report.ProvenPods, 1))
+	eventually(t, func() error { // the first such report may be left from the previous step
+		report := f.await(t, "api", f.north, "Pending NotServed")
+		return equal(report.GatewayPods-report.ProvenPods, 1)
+	})
 	f.north.startPod(t, 3)
 	must(t, equal(f.north.get(3).outcome, "north"))
 	must(t, equal(f.await(t, "api", f.north, proven).ProvenPods, 3))
