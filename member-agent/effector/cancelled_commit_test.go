@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -63,10 +64,12 @@ func (f *fleet) repeats(sql string) (answered bool) {
 	conn, err := f.connect("north-1")
 	must(f.t, err)
 	defer conn.Close(context.Background())
+	var statement sync.WaitGroup
+	defer statement.Wait()
 	ctx, cancel := context.WithCancel(f.t.Context())
 	defer cancel()
 	done := make(chan error, 1)
-	go func() { _, err := conn.Exec(ctx, sql); done <- err }()
+	statement.Go(func() { _, err := conn.Exec(ctx, sql); done <- err })
 	wait(f.t, 10*time.Second, "an answer, or a wait for the first transaction", func() bool {
 		select {
 		case err := <-done:
@@ -80,8 +83,5 @@ func (f *fleet) repeats(sql string) (answered bool) {
 		})
 		return blocked
 	})
-	if !answered {
-		cancel()
-	}
 	return answered
 }
