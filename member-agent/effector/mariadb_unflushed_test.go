@@ -64,8 +64,10 @@ func TestMariaDBPromotesAStandbyThatHasLostUnflushedCommitsOnlyOnRequest(t *test
 func TestMariaDBDoesNotRestartAPrimaryThatHasLostUnflushedCommits(t *testing.T) {
 	inParallel(t)
 	for name, write := range map[string]func(*mariadbs){
-		"row":      func(f *mariadbs) { f.transfers("north-1", 1) },
-		"sequence": func(f *mariadbs) { must(f.t, f.client("north-1").Exec(f.t.Context(), "CREATE SEQUENCE ledger.numbers")) },
+		"row": func(f *mariadbs) { f.transfers("north-1", 1) },
+		"sequence": func(f *mariadbs) {
+			must(f.t, f.client("north-1").Exec(f.t.Context(), "CREATE SEQUENCE ledger.numbers"))
+		},
 	} {
 		t.Run(name, func(t *testing.T) { testUnflushedPrimary(t, write) })
 	}
