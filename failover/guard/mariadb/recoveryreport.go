@@ -2,7 +2,6 @@ package mariadb
 
 import (
 	"bufio"
-	"cmp"
 	"io"
 	"path/filepath"
 	"regexp"
@@ -43,9 +42,4 @@ func readRecoveryReport(log *bufio.Reader, to io.Writer) (report recoveryReport)
 			return report
 		}
 	}
-}
-
-// compareBinlogNames orders files by their numbers, which can outgrow six digits.
-func compareBinlogNames(a, b string) int {
-	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
 }

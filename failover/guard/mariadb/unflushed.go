@@ -83,7 +83,7 @@ func lostByPrimary(ctx context.Context, d *daemon, files []string) (int, error) 
 	var later int
 	var crashed uint32
 	for _, file := range slices.Backward(files) {
-		order, commits := compareBinlogNames(filepath.Base(file), d.recovery.file), 0
+		order, commits := mysqlfamily.CompareInSeries(filepath.Base(file), d.recovery.file), 0
 		var log binlog.Log
 		log.Whole = func(id gtid.ID, events []byte) error {
 			end := binlog.CommitEnd(events)

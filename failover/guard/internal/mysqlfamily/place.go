@@ -143,9 +143,12 @@ func SeriesIn(directory, name string) ([]string, error) {
 			files = append(files, filepath.Join(directory, entry.Name()))
 		}
 	}
-	slices.SortFunc(files, func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) })
+	slices.SortFunc(files, CompareInSeries)
 	return files, err
 }
+
+// CompareInSeries orders the files of a series by their numbers, which can outgrow six digits.
+func CompareInSeries(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) }
 
 // ConnectToSource logs in to another copy as the replication user, with the Secret's password or
 // else with the last one that was accepted. A new Secret does not reach all clusters at once.
