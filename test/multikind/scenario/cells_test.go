@@ -33,6 +33,7 @@ func fleetForCells(t *testing.T) *Fleet {
 	tell, _ := narrate(os.Stdout)
 	f, err := Boot(t.Context(), lab.Config{Name: labName(), BinDir: binDir(t), Nodes: lab.NodesReal}, tell)
 	noError(t, err)
+	t.Cleanup(func() { f.explainRuns(t) })
 	return f
 }
 

@@ -106,7 +106,8 @@ func (o *Operators) AwaitSilence(ctx context.Context) error {
 	})
 }
 
-// Approve has bob give each approval that the evacuation asks for, until stop is called.
+// Approve has bob give each approval that the evacuation asks for, until stop is called. He first lets the lab settle:
+// while the north boots on two cores, a switchover can exceed its pause limit and roll back.
 func (o *Operators) Approve(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
@@ -115,14 +116,22 @@ func (o *Operators) Approve(ctx context.Context) (stop func()) {
 			shown, _ := o.Status(ctx) // the next round asks again
 			for _, blocker := range shown.GetBlockers() {
 				if run, asks := strings.CutPrefix(blocker.GetCommand(), "tripodctl approve "); asks && strings.HasPrefix(blocker.GetObject(), "RecoveryRun ") {
-					if _, err := o.fleet.Tripodctl(ctx, "approve", run, "--kubeconfig", o.kubeconfig("bob"), "--hub", o.fleet.address(remoteCenter)); err == nil {
-						o.fleet.tell("bob approves " + run)
-					}
+					o.approveWhenSettled(ctx, run)
 				}
 			}
 		}, 2*time.Second)
 	})
 	return func() { cancel(); running.Wait() }
+}
+
+func (o *Operators) approveWhenSettled(ctx context.Context, run string) {
+	if err := o.fleet.awaitSettled(ctx, nil); err != nil {
+		o.fleet.tell(fmt.Sprintf("bob does not approve %s yet: %v", run, err))
+		return
+	}
+	if _, err := o.fleet.Tripodctl(ctx, "approve", run, "--kubeconfig", o.kubeconfig("bob"), "--hub", o.fleet.address(remoteCenter)); err == nil {
+		o.fleet.tell("bob approves " + run)
+	}
 }
 
 // Return brings the north back into service, and then skips its holds.
