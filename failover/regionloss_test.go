@@ -145,6 +145,37 @@ func TestZeroLossReturnsWithTheRegion(t *testing.T) {
 	}
 }
 
+func TestAReturnThatExceedsItsPauseLimitOffersALongerOne(t *testing.T) {
+	w := recoveredHub(t, "a")
+	w.declareNorthLost("", "ben")
+	w.until("loss", v1alpha1.RunDrained, north...)
+	w.poweredOff = nil
+	w.beat(200)
+
+	w.answer = func(c Command) (Result, bool) {
+		result, answered := inOrder(c)
+		if c.Verb == VerbCatchUp && c.Run != "longer" {
+			result.PositionBytes--
+		}
+		return result, answered
+	}
+	w.say("loss", v1alpha1.StepEnd, v1alpha1.DecisionApprove, "bob")
+	w.until("loss.switch-back", v1alpha1.RunAwaitingApproval)
+	w.say("loss.switch-back", v1alpha1.StepApprove, v1alpha1.DecisionApprove, "ann")
+	back := w.until("loss.switch-back", v1alpha1.RunPaused).Status.Applications[0]
+	if back.Reason != ReasonPauseLimit || !strings.Contains(back.Message, "tripodctl switchover pay/a --to north-1 --pause-limit 20s") {
+		t.Fatalf("the application's switch back is %+v", back)
+	}
+
+	w.start("longer", v1alpha1.RecoveryRunSpec{Action: v1alpha1.ActionSwitchover, Application: v1alpha1.ApplicationReference{Namespace: "pay", Name: "a"},
+		From: v1alpha1.Place{Cluster: "south-1"}, To: v1alpha1.Place{Cluster: "north-1"}, PauseLimitSeconds: 20})
+	w.until("longer", v1alpha1.RunAwaitingApproval)
+	w.say("longer", v1alpha1.StepApprove, v1alpha1.DecisionApprove, "ben")
+	if w.until("loss", v1alpha1.RunCompleted); w.dbOf("a").Status.Primary != "north-1" {
+		t.Errorf("after the return, the dataset is %+v", w.dbOf("a").Status)
+	}
+}
+
 func TestTheRisksOfLosingARegion(t *testing.T) {
 	for want, change := range map[string]func(*world, region.Operators){
 		"":             func(*world, region.Operators) {},

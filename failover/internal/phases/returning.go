@@ -2,6 +2,7 @@ package phases
 
 import (
 	"fmt"
+	"time"
 
 	"tripod.dev/tripod/failover/internal/fence"
 	"tripod.dev/tripod/failover/internal/replicas"
@@ -69,6 +70,11 @@ func (x returning) advance() {
 	reason, message := st.Reason, st.Message
 	if len(st.Datasets) > 0 {
 		message += fmt.Sprintf(". The run was rolled back, and cluster %s is the primary as before", st.Datasets[0].PreviousPrimary)
+		// The parent's retry keeps the limit, which the commands for a region do not let a user choose.
+		if spec := x.Committed.Run.Spec; reason == snapshot.ReasonPauseLimit && spec.Parent != "" {
+			message += fmt.Sprintf(". To allow a longer pause: tripodctl switchover %s --to %s --pause-limit %v",
+				snapshot.ApplicationKey(spec.Application), st.Datasets[0].Target, min(2*spec.PauseLimit(), time.Hour))
+		}
 	}
 	x.Abort(reason, message)
 }
