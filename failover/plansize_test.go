@@ -70,3 +70,30 @@ func TestTheApplicationsOfAnOversizedAutomaticPlanFailOverOnTheirOwn(t *testing.
 		t.Error("the plan has a run")
 	}
 }
+
+// Long messages stand in for thousands of applications, whose usual messages double the size of their entries.
+func TestAPlanRunCanRecordThatAllItsApplicationsHaveFailed(t *testing.T) {
+	const applications, storeLimit = 100, 1536 << 10
+	w := newPlanWorld(t)
+	w.answer = func(c Command) (Result, bool) {
+		result, answered := inOrder(c)
+		if c.Verb == VerbClose {
+			result.PositionBytes, result.Message = 0, strings.Repeat("x", storeLimit/applications)
+		}
+		return result, answered
+	}
+	for i := range applications {
+		w.add(fmt.Sprintf("app-%03d", i))
+	}
+	w.start("r", v1alpha1.RecoveryRunSpec{Action: v1alpha1.ActionSwitchover, From: v1alpha1.Place{Center: "north-1"}, To: v1alpha1.Place{Cluster: "north-2"}})
+	run := w.until("r", v1alpha1.RunPaused)
+
+	if stored, err := json.Marshal(run); err != nil || len(stored) > storeLimit {
+		t.Errorf("the run has %d bytes, and the store accepts %d: %v", len(stored), storeLimit, err)
+	}
+	for i, a := range run.Status.Applications {
+		if a.Reason != ReasonNotClosed || a.Run == "" || i < 10 && a.Message == "" {
+			t.Errorf("application %s has the reason %q, the run %q and a message of %d bytes", a.Name, a.Reason, a.Run, len(a.Message))
+		}
+	}
+}

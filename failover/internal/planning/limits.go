@@ -27,14 +27,31 @@ const maxJournalBytes = 1536<<10 - 96<<10
 
 // JournalBytes estimates the largest size of the applications' entries in a plan run, with their approvals, losses and evidence.
 func JournalBytes(apps []*v1alpha1.Application) (size int) {
-	const textBytes, mentionsOfName = 480, 6
 	for _, app := range apps {
-		size += textBytes + mentionsOfName*(len(app.Namespace)+len(app.Name))
+		size += entryBytes(app.Namespace, app.Name)
 		for _, dependency := range app.Spec.DependsOn {
 			size += len(`"/",`) + len(dependency.Namespace) + len(dependency.Name)
 		}
 	}
 	return size
+}
+
+func entryBytes(namespace, name string) int {
+	const textBytes, mentionsOfName = 480, 6
+	return textBytes + mentionsOfName*(len(namespace)+len(name))
+}
+
+// MessageBytes is the total length of the messages that the entries of a plan run can have. The evidence repeats each
+// message, and the largest run takes the space for them from the reserve.
+func MessageBytes(entries []v1alpha1.RunApplication) int {
+	free := maxJournalBytes + 32<<10
+	for i := range entries {
+		free -= entryBytes(entries[i].Namespace, entries[i].Name)
+		for _, dependency := range entries[i].After {
+			free -= len(`"",`) + len(dependency)
+		}
+	}
+	return free / 2
 }
 
 // WhyTooLarge explains why one run cannot hold the applications, or is empty. Such a run could never save its progress.

@@ -56,8 +56,7 @@ func (x progressTracker) summary() string {
 		if x.Status().Waves[a.Wave].Name == planning.CycleWave {
 			cycle = append(cycle, a.Key())
 		}
-		switch s.RunApplicationState {
-		case v1alpha1.ApplicationFailed, v1alpha1.ApplicationHeld, v1alpha1.ApplicationStuck:
+		if s.obstructed() {
 			not = append(not, fmt.Sprintf("application %s %s with the reason %s (%s)", a.Key(), describeObstacle(s.RunApplicationState), s.reason, s.message))
 		}
 	}
@@ -90,6 +89,7 @@ func (x progressTracker) record() {
 	if paced && !snapshot.Differ(was, st) {
 		return
 	}
+	x.dropExcessMessages()
 	moves := map[string][]string{}
 	for i := range st.Applications {
 		a, s := &st.Applications[i], &x.states[i]
@@ -136,6 +136,21 @@ func orWaiting(s v1alpha1.RunApplicationState) string {
 		return "Waiting"
 	}
 	return string(s)
+}
+
+// dropExcessMessages keeps the run small enough to be stored. Obstructed applications keep their messages first.
+// An application without one still has its reason, and its own run has the message.
+func (x progressTracker) dropExcessMessages() {
+	free := planning.MessageBytes(x.Status().Applications)
+	for _, obstructed := range []bool{true, false} {
+		for i := range x.states {
+			if s := &x.states[i]; s.obstructed() == obstructed {
+				if free -= len(s.message); free < 0 {
+					s.message = ""
+				}
+			}
+		}
+	}
 }
 
 // describeObstacle continues a sentence about an application that is failed, held or stuck.

@@ -21,6 +21,12 @@ type state struct {
 	ready           bool // waits only for its wave
 }
 
+// obstructed is true if the application has failed, is blocked or is stuck.
+func (s state) obstructed() bool {
+	return s.RunApplicationState == v1alpha1.ApplicationFailed || s.RunApplicationState == v1alpha1.ApplicationHeld ||
+		s.RunApplicationState == v1alpha1.ApplicationStuck
+}
+
 // progressTracker derives and records the progress of each application in a plan run.
 type progressTracker struct{ *Run }
 
