@@ -183,7 +183,7 @@ func (s *server) kubectlRedeploys(t *testing.T) {
 	s.fails(t, "kubectl -n kubectl rollout restart statefulset/postgres", byWebhook)
 	s.fails(t, "kubectl -n kubectl scale statefulset/postgres --replicas=0", byDependencies)
 	s.fails(t, "kubectl -n kubectl scale statefulset/postgres --replicas=2", byDependencies)
-	p.checkUnchanged(t, "5", "statefulset", "service")
+	p.checkUnchanged(t, "6", "statefulset", "service")
 }
 
 func (s *server) helmRedeploys(t *testing.T) {
