@@ -208,6 +208,9 @@ func (p *play) settled(t *testing.T, kinds []string) map[placed]string {
 	return all
 }
 
+// permanentRefusals follow an object's name in the failures that no retry removes.
+const permanentRefusals = "the agent may not change this object|but an override cannot change|the role binding refers to"
+
 // followed fails until each placement is decided for its templates of now, each object is in its
 // clusters as it is rendered or is refused there, and no tombstone is left.
 func (p *play) followed(ctx context.Context) error {
@@ -236,7 +239,7 @@ func (p *play) followed(ctx context.Context) error {
 		}
 		for _, c := range one.Status.Clusters {
 			for _, template := range selected {
-				refusal := regexp.MustCompile(`\b` + template.GetName() + `: (the agent may not change this object|an override cannot change|the role binding refers to)`)
+				refusal := regexp.MustCompile(`\b` + template.GetName() + `[:,] (` + permanentRefusals + `)`)
 				there, _ := map[string]*actor{"north-1": p.north, "south-1": p.south}[c.Cluster].read(ctx, template.GetKind()+" "+p.name+"/"+template.GetName())
 				entry := one.Status.Placed[slices.IndexFunc(one.Status.Placed, func(e v1alpha1.PlacedTemplate) bool { return e.Name == template.GetName() })]
 				current := strings.Contains(there, fmt.Sprintf(`revision":"%d"`, one.Status.RevisionOf(entry, c.Cluster))) &&

@@ -168,14 +168,17 @@ func Eventually(tb testing.TB, limit time.Duration, what string, check func(ctx 
 	defer cancel()
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
-	for {
+	for cause := error(nil); ; {
 		err := check(ctx)
 		if err == nil {
 			return
 		}
+		if cause == nil || ctx.Err() == nil { // The error of an attempt that the limit has interrupted would hide the cause.
+			cause = err
+		}
 		select {
 		case <-ctx.Done():
-			tb.Fatalf("%s: still %v", what, err)
+			tb.Fatalf("%s: still %v", what, cause)
 		case <-tick.C:
 		}
 	}
