@@ -208,9 +208,6 @@ func (p *play) settled(t *testing.T, kinds []string) map[placed]string {
 	return all
 }
 
-// permanentRefusals follow an object's name in the failures that no retry removes.
-const permanentRefusals = "the agent may not change this object|but an override cannot change|the role binding refers to"
-
 // followed fails until each placement is decided for its templates of now, each object is in its
 // clusters as it is rendered or is refused there, and no tombstone is left.
 func (p *play) followed(ctx context.Context) error {
@@ -239,7 +236,8 @@ func (p *play) followed(ctx context.Context) error {
 		}
 		for _, c := range one.Status.Clusters {
 			for _, template := range selected {
-				refusal := regexp.MustCompile(`\b` + template.GetName() + `[:,] (` + permanentRefusals + `)`)
+				refusal := regexp.MustCompile(`\b` + template.GetName() +
+					`[:,] (the agent may not change this object|but an override cannot change|the role binding refers to)`)
 				there, _ := map[string]*actor{"north-1": p.north, "south-1": p.south}[c.Cluster].read(ctx, template.GetKind()+" "+p.name+"/"+template.GetName())
 				entry := one.Status.Placed[slices.IndexFunc(one.Status.Placed, func(e v1alpha1.PlacedTemplate) bool { return e.Name == template.GetName() })]
 				current := strings.Contains(there, fmt.Sprintf(`revision":"%d"`, one.Status.RevisionOf(entry, c.Cluster))) &&
