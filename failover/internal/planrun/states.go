@@ -111,9 +111,9 @@ func (x progressTracker) waiting(a *v1alpha1.RunApplication, at map[string]int) 
 		if !known {
 			continue
 		}
-		switch d := x.states[i]; d.RunApplicationState {
-		case v1alpha1.ApplicationCompleted:
-		case v1alpha1.ApplicationStuck, v1alpha1.ApplicationHeld, v1alpha1.ApplicationFailed:
+		switch d := x.states[i]; {
+		case d.RunApplicationState == v1alpha1.ApplicationCompleted:
+		case d.obstructed():
 			return state{RunApplicationState: v1alpha1.ApplicationHeld, reason: snapshot.ReasonDependency,
 				message: fmt.Sprintf("this application cannot move, because it depends on %s, which %s (reason %s)",
 					dep, describeObstacle(d.RunApplicationState), d.reason)}
