@@ -27,7 +27,7 @@ func (m *Maintenance) Size() (size, used int64) {
 func (m *Maintenance) Quota() int64 { return m.store.cfg.Quota }
 
 // Hashes gives the hashes by which members are compared.
-func (m *Maintenance) Hashes() mvcc.HashStorage { return m.store.machine.KV.HashStorage() }
+func (m *Maintenance) Hashes() mvcc.HashStorage { return m.store.machine.Hashes() }
 
 // Copy pins the present state of the file: size bytes that write gives out. The
 // caller must call release. Until then the file is not defragmented.

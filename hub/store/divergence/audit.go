@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
 	"tripod.dev/tripod/hub/store/fsm"
@@ -25,9 +26,11 @@ import (
 )
 
 const (
-	// auditPatience bounds one comparison, and how long a member that has just
-	// started keeps clients waiting for its first.
+	// auditPatience bounds how long a member that has just started keeps clients waiting for its first
+	// comparison, and how long the others may take for the hash of a small database.
 	auditPatience = 3 * time.Second
+	// slowestHash is the rate, in bytes per second, of a hash that reads every page from the disk.
+	slowestHash = 10 << 20
 	// auditPause spaces comparisons within that time: each reads the whole state.
 	auditPause = 100 * time.Millisecond
 	// auditRetry is the pause after one that decided nothing; it grows.
@@ -124,15 +127,17 @@ func describeChecksums(members map[held][]string) string {
 
 // audit is true when it was decided whether this member holds what a majority does.
 func (a *Auditor) audit(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, auditPatience)
-	defer cancel()
 	if !a.machine.Admission.Whole() {
 		return false
 	}
-	hash, _, err := a.machine.KV.HashStorage().HashByRev(a.machine.KV.Rev())
+	hash, _, err := a.machine.Hashes().HashByRev(a.machine.KV.Rev())
 	if err != nil {
 		return false // compacted meanwhile
 	}
+	var size int64
+	a.machine.Use(func(b backend.Backend) { size = b.SizeInUse() })
+	ctx, cancel := context.WithTimeout(ctx, auditPatience+time.Duration(size/slowestHash)*time.Second)
+	defer cancel()
 	own := held{KeyValueHash: hash}
 	voters := a.Voters()
 	members := map[held][]string{own: {a.self}}

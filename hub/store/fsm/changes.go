@@ -32,13 +32,10 @@ func (s *State) Changes(prefix string, since int64) (events []mvccpb.Event, revi
 
 // readHistory is false unless every revision in (since, until] has an entry. A backend that a snapshot is about to replace lacks some.
 func readHistory(be backend.Backend, prefix []byte, since, until int64) (events []mvccpb.Event, complete bool) {
-	tx := be.ConcurrentReadTx()
+	tx := newConcurrentTx(be)
 	tx.RLock()
 	defer tx.RUnlock()
-	after := func(revision int64) []byte {
-		return mvcc.RevToBytes(mvcc.Revision{Main: revision + 1}, mvcc.NewRevBytes())
-	}
-	keys, values := tx.UnsafeRange(schema.Key, after(since), after(until), 0)
+	keys, values := tx.UnsafeRange(schema.Key, revisionKey(since+1), revisionKey(until+1), 0)
 	last := since
 	for i, key := range keys {
 		revision := mvcc.BytesToRev(key).Main

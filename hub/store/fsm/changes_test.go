@@ -22,3 +22,20 @@ func TestAHistoryThatEndsEarlyIsIncomplete(t *testing.T) {
 		t.Error("the history counts as complete although its first revision is missing")
 	}
 }
+
+func TestACommitRepeatsNoChange(t *testing.T) {
+	m := testMachine(t, t.TempDir())
+	defer m.Close()
+	for writes := 1; writes <= 2; writes++ {
+		since := m.KV.Rev()
+		for range writes {
+			applyNext(t, m, put("a"))
+		}
+		for _, when := range []string{"before", "after"} {
+			if events, _, complete := m.State().Changes("k", since); !complete || len(events) != writes {
+				t.Errorf("%s the commit of %d writes, the changes are %v, complete: %t", when, writes, events, complete)
+			}
+			m.KV.Commit()
+		}
+	}
+}

@@ -65,6 +65,7 @@ type Machine struct {
 	Index  cindex.ConsistentIndexer
 	hooks  backend.Hooks
 	KV     mvcc.WatchableKV
+	scans  scans
 	Lessor lease.Lessor
 	// Alarms are the committed ones; Full is true while one says NOSPACE.
 	Alarms atomic.Pointer[v3alarm.AlarmStore]
@@ -140,7 +141,7 @@ func (s *Machine) open(cfg settings.Config) error {
 		CheckpointInterval: cfg.LeaseCheckpoint,
 		CheckpointPersist:  true,
 	})
-	s.KV = mvcc.New(s.zap, s.be, s.Lessor, mvcc.StoreConfig{})
+	s.KV = mvcc.New(s.zap, s.scans.wrap(s.be), s.Lessor, mvcc.StoreConfig{})
 	s.be.SetTxPostLockInsideApplyHook(s.entering)
 	return s.loadAlarms(s.be)
 }

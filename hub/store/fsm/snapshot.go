@@ -134,7 +134,7 @@ func (s *Machine) Restore(source io.ReadCloser) error {
 	// The index first: recovering the lessor commits, and would write the old one.
 	s.Index.SetBackend(fresh)
 	s.Lessor.Recover(fresh, func() lease.TxnDelete { return s.KV.Write(traceutil.TODO()) })
-	if err := s.KV.Restore(fresh); err != nil {
+	if err := s.KV.Restore(s.scans.wrap(fresh)); err != nil {
 		err = fmt.Errorf("cannot read snapshot into memory: %w", err)
 		s.Halt(err)
 		return err
