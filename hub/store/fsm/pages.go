@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -116,3 +118,19 @@ func mappingsOf(path string, maps io.Reader) ([]mapping, error) {
 
 // ReleasePages lets go of the mapped pages now and then, until ctx ends.
 func (s *Machine) ReleasePages(ctx context.Context) { (&pages{s, s.log}).run(ctx) }
+
+// readAheadBytes is the kernel's default read-ahead window. The kernel shortens a larger request.
+const readAheadBytes = 128 << 10
+
+// readAhead asks the kernel to read a large value of the database in few requests. bbolt disables read-ahead, so
+// every page that has left the page cache would otherwise cost one disk read.
+func readAhead(value []byte) {
+	page := os.Getpagesize()
+	if len(value) < 2*page {
+		return
+	}
+	unaligned := -int(reflect.ValueOf(value).Pointer()) & (page - 1)
+	for chunk := range slices.Chunk(value[unaligned:], readAheadBytes) {
+		_ = unix.Madvise(chunk, unix.MADV_WILLNEED) // Without the advice, the value is only read more slowly.
+	}
+}

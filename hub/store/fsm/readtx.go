@@ -40,6 +40,7 @@ func (tx concurrentTx) UnsafeForEach(bucket backend.Bucket, visit func(key, valu
 	}
 	keys, values := tx.UnsafeRange(bucket, revisionKey(0), revisionKey(math.MaxInt64), 0)
 	for i, key := range keys {
+		readAhead(values[i])
 		if err := visit(key, values[i]); err != nil {
 			return err
 		}

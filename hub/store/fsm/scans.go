@@ -12,9 +12,8 @@ import (
 
 // scans keeps mvcc's two scans of all revisions, the hash and the compaction, from blocking writes.
 //
-// mvcc reads for both while it holds a lock that every write needs. bbolt disables read-ahead, so a value that has
-// left the page cache costs one disk read for every page. All members scan at the same time, and the clusters'
-// leases are renewed by writes, so a long scan would stop the databases.
+// mvcc reads for both, from the disk if necessary, while it holds a lock that every write needs. All members scan at
+// the same time, and writes renew the clusters' leases, so a long scan would stop the databases.
 type scans struct {
 	// hashes counts the hashes that are being computed.
 	hashes atomic.Int32
@@ -87,6 +86,7 @@ func prefetch(be backend.Backend, key, end []byte, limit int64) {
 	_, values := tx.UnsafeRange(schema.Key, key, end, limit)
 	var sum byte
 	for _, value := range values {
+		readAhead(value)
 		for i := len(value) - 1; i >= 0; i -= os.Getpagesize() {
 			sum += value[i]
 		}
