@@ -21,6 +21,9 @@ import (
 )
 
 func startPrometheus(t *testing.T) int32 {
+	if testing.Short() {
+		t.Skip("starts Prometheus")
+	}
 	ports, err := freeport.Find(1)
 	if err != nil {
 		t.Fatal(err)
