@@ -66,7 +66,13 @@ func (a Record) Contradiction(k Known) string {
 type Acquaintances struct {
 	path string
 	log  *slog.Logger
+	// write replaces the file durably.
+	write func(path string, data []byte, mode os.FileMode) error
 
+	// meeting makes a second call of Met wait until the first has saved the start, and saving orders the writes.
+	meeting, saving sync.Mutex
+
+	// mu is never held during a write, because every Raft heartbeat needs it.
 	mu    sync.Mutex
 	known map[string]Known
 	saved bool
@@ -77,7 +83,7 @@ const AcquaintancesFile = "acquaintances"
 // OpenAcquaintances reads them. What cannot be read is forgotten: it is the others' disks
 // that it tells about.
 func OpenAcquaintances(dataDir string, log *slog.Logger) *Acquaintances {
-	a := &Acquaintances{path: filepath.Join(dataDir, AcquaintancesFile), log: log, known: map[string]Known{}, saved: true}
+	a := &Acquaintances{path: filepath.Join(dataDir, AcquaintancesFile), log: log, write: durable.WriteFile, known: map[string]Known{}, saved: true}
 	text, err := os.ReadFile(a.path)
 	if err == nil {
 		err = json.Unmarshal(text, &a.known)
@@ -108,6 +114,8 @@ func (a *Acquaintances) Of(name string) Known {
 
 // Met notes which start of a member this is, and returns when that is on disk.
 func (a *Acquaintances) Met(name string, life Known) error {
+	a.meeting.Lock()
+	defer a.meeting.Unlock()
 	a.mu.Lock()
 	k := a.known[name]
 	again := k.Disk == life.Disk && k.Start == life.Start && k.Mark == life.Mark
@@ -122,16 +130,21 @@ func (a *Acquaintances) Met(name string, life Known) error {
 }
 
 func (a *Acquaintances) save() error {
+	a.saving.Lock()
+	defer a.saving.Unlock()
 	a.mu.Lock()
-	defer a.mu.Unlock()
 	text, err := json.Marshal(a.known)
+	a.saved = true
+	a.mu.Unlock()
 	if err == nil {
-		err = durable.WriteFile(a.path, text, 0o600)
+		err = a.write(a.path, text, 0o600)
 	}
 	if err != nil {
+		a.mu.Lock()
+		a.saved = false
+		a.mu.Unlock()
 		return fmt.Errorf("cannot save the last known state of the other hub members: %w", err)
 	}
-	a.saved = true
 	return nil
 }
 
