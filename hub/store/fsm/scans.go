@@ -13,7 +13,7 @@ import (
 // scans keeps mvcc's two scans of all revisions, the hash and the compaction, from blocking writes.
 //
 // mvcc reads for both, from the disk if necessary, while it holds a lock that every write needs. All members scan at
-// the same time, and writes renew the clusters' leases, so a long scan would stop the databases.
+// the same time, and writes renew the clusters' leases, so a long scan would let the leases expire.
 type scans struct {
 	// hashes counts the hashes that are being computed.
 	hashes atomic.Int32
@@ -24,13 +24,10 @@ func (s *scans) wrap(be backend.Backend) backend.Backend {
 	return &scannedBackend{Backend: be, scans: s, batch: &prefetchingBatchTx{BatchTx: be.BatchTx(), backend: be}}
 }
 
-// hashesOf returns the hashes of a store whose backend comes from wrap.
-func (s *scans) hashesOf(kv mvcc.KV) mvcc.HashStorage {
-	return concurrentHashes{HashStorage: kv.HashStorage(), scans: s}
-}
-
 // Hashes returns etcd's hashes of the key-value state. Entries are applied while a hash is computed.
-func (s *Machine) Hashes() mvcc.HashStorage { return s.scans.hashesOf(s.KV) }
+func (s *Machine) Hashes() mvcc.HashStorage {
+	return concurrentHashes{HashStorage: s.KV.HashStorage(), scans: &s.scans}
+}
 
 type concurrentHashes struct {
 	mvcc.HashStorage
