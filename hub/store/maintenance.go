@@ -18,10 +18,7 @@ import (
 type Maintenance struct{ store *Store }
 
 // Size returns the size of the file and the part of it in use, in bytes.
-func (m *Maintenance) Size() (size, used int64) {
-	m.store.machine.Use(func(b backend.Backend) { size, used = b.Size(), b.SizeInUse() })
-	return size, used
-}
+func (m *Maintenance) Size() (size, used int64) { return m.store.machine.Size() }
 
 // Quota bounds the part in use, in bytes.
 func (m *Maintenance) Quota() int64 { return m.store.cfg.Quota }

@@ -14,7 +14,6 @@ import (
 	"github.com/hashicorp/raft"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
 	"tripod.dev/tripod/hub/store/fsm"
@@ -134,9 +133,8 @@ func (a *Auditor) audit(ctx context.Context) bool {
 	if err != nil {
 		return false // compacted meanwhile
 	}
-	var size int64
-	a.machine.Use(func(b backend.Backend) { size = b.SizeInUse() })
-	ctx, cancel := context.WithTimeout(ctx, auditPatience+time.Duration(size/slowestHash)*time.Second)
+	_, used := a.machine.Size()
+	ctx, cancel := context.WithTimeout(ctx, auditPatience+time.Duration(used/slowestHash)*time.Second)
 	defer cancel()
 	own := held{KeyValueHash: hash}
 	voters := a.Voters()

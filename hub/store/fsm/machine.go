@@ -257,6 +257,12 @@ func (s *Machine) Use(f func(backend.Backend)) {
 	f(s.be)
 }
 
+// Size returns the size of the file and the part of it in use, in bytes.
+func (s *Machine) Size() (size, used int64) {
+	s.Use(func(b backend.Backend) { size, used = b.Size(), b.SizeInUse() })
+	return size, used
+}
+
 // Close flushes the state to disk. Nothing may be applied any more.
 func (s *Machine) Close() error {
 	s.Readers.Close()

@@ -42,7 +42,7 @@ func JumpAhead(path string) (err error) {
 		if last == nil {
 			return nil // nobody can remember anything
 		}
-		ahead := mvcc.RevToBytes(mvcc.Revision{Main: mvcc.BytesToBucketKey(last).Main + restoredAhead}, mvcc.NewRevBytes())
+		ahead := revisionKey(mvcc.BytesToBucketKey(last).Main + restoredAhead)
 		main := mvcc.BytesToRev(ahead).Main
 		// A revision must be of something: the record tells of the jump.
 		record, err := (&mvccpb.KeyValue{
