@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"tripod.dev/tripod/failover"
@@ -22,7 +23,15 @@ func (w *world) scheduleAPIOutage() {
 	w.after(from, func() {
 		w.trace("FAULT the API server of %s stops", s.name())
 		s.apiDown = true
+		if c := s.lane.check; c.steadfast != nil && c.steadfast.hasPledgerWithoutAPI() {
+			c.steadfast = nil
+		}
 	})
+}
+
+// hasPledgerWithoutAPI is true if the primary needs a pledge from a cluster that cannot give one. I9 then does not apply.
+func (s *site) hasPledgerWithoutAPI() bool {
+	return slices.ContainsFunc(s.pledgers(), func(name string) bool { return s.lane.sites[siteOf(name)].apiDown })
 }
 
 // unattended is true while no replica of the agent manages the site's database.

@@ -46,6 +46,8 @@ type checker struct {
 	lapsed  map[string]time.Duration
 	highest [centers]int64 // epoch that each effector has seen
 	lastAck time.Duration
+	// durable lists when writes reached all standbys that they waited for, whether or not the primary learned of it.
+	durable []acknowledged
 	// steadfast is the primary that must not stop: I9.
 	steadfast *site
 }

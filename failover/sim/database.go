@@ -39,8 +39,10 @@ type database struct {
 
 	// of a primary, by standby
 	flushed [centers]int
-	heard   [centers]time.Duration
-	pending []pending
+	// delivered is what the standbys have, including what the primary has not heard of. Only the checker reads it.
+	delivered [centers]int
+	heard     [centers]time.Duration
+	pending   []pending
 
 	// of a replica
 	follows    int
@@ -64,7 +66,7 @@ func (d *database) stop() {
 func (d *database) start() {
 	d.running, d.closing, d.orderly = true, false, false
 	d.boot++
-	d.heard, d.flushed = [centers]time.Duration{}, [centers]int{}
+	d.heard, d.flushed, d.delivered = [centers]time.Duration{}, [centers]int{}, [centers]int{}
 }
 
 // serves is true for a primary that answers reads and writes.
@@ -118,6 +120,7 @@ func (s *site) ship() {
 			}
 			if len(log) > len(r.log) {
 				r.log = log
+				s.lane.check.received(db, t.id, len(log), epoch)
 			}
 			r.receivedAt, r.caughtUpAt = s.w.now, s.w.now
 			n := len(r.log)

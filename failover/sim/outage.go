@@ -172,7 +172,7 @@ func (w *world) expectNoStop() {
 	s := w.lanes[0].sites[siteOf(d.Primary)]
 	pledgers := s.pledgers()
 	if d.Phase == v1alpha1.DatasetSteady && s.db.running && s.db.primary && s.role.primary && s.role.epoch == d.Epoch &&
-		s.holder.Holds(s.now()) && len(pledgers) > 0 {
+		s.holder.Holds(s.now()) && len(pledgers) > 0 && !s.hasPledgerWithoutAPI() {
 		if (d.Quorum != nil && !d.Quorum.Ending || !slices.Contains(pledgers, places[2])) && w.chance(0.5) { // it is not needed
 			w.after(w.between(0, 3*time.Second), func() { w.trace("FAULT south-1 loses power"); w.powerOff(2) })
 		}
@@ -183,7 +183,7 @@ func (w *world) expectNoStop() {
 
 // expectWrites looks whether clients are answered for as long as no hub is there.
 func (w *world) expectWrites() {
-	if w.leader >= 0 {
+	if w.leader >= 0 || w.lanes[0].check.steadfast == nil {
 		return
 	}
 	if w.now-w.lanes[0].check.lastAck > 3*time.Second {

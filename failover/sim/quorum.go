@@ -46,13 +46,16 @@ func (w *world) quorums() bool {
 }
 
 // acknowledgedUpTo is how much of a primary's log has the acknowledgements that it waits for.
-func (d *database) acknowledgedUpTo() int {
+func (d *database) acknowledgedUpTo() int { return d.committableUpTo(d.flushed) }
+
+// committableUpTo is how much of a primary's log is committed if the standbys confirm these positions.
+func (d *database) committableUpTo(positions [centers]int) int {
 	have := len(d.log)
 	for _, name := range d.waits {
-		have = min(have, d.flushed[siteOf(name)])
+		have = min(have, positions[siteOf(name)])
 	}
 	for _, name := range d.alternates {
-		have = max(have, d.flushed[siteOf(name)])
+		have = max(have, positions[siteOf(name)])
 	}
 	return have
 }

@@ -26,9 +26,21 @@ const (
 // proofAge is how old the standbys' proof of a commit can be under constant load.
 const proofAge = 4 * time.Second
 
-// lastAckBefore returns when a client last saw a write of an earlier epoch acknowledged.
-func (c *checker) lastAckBefore(epoch int64) time.Duration {
-	for _, a := range slices.Backward(c.acked) {
+// received is called when a standby has received a primary's log up to a position.
+func (c *checker) received(primary *database, standby, position int, epoch int64) {
+	if !primary.primary || primary.epoch != epoch {
+		return
+	}
+	before := primary.committableUpTo(primary.delivered)
+	primary.delivered[standby] = position
+	if primary.committableUpTo(primary.delivered) > before {
+		c.durable = append(c.durable, acknowledged{write{epoch: epoch}, c.w.now})
+	}
+}
+
+// lastBefore returns the time of the last write of an earlier epoch.
+func lastBefore(writes []acknowledged, epoch int64) time.Duration {
+	for _, a := range slices.Backward(writes) {
 		if a.epoch < epoch {
 			return a.at
 		}
@@ -37,18 +49,21 @@ func (c *checker) lastAckBefore(epoch int64) time.Duration {
 }
 
 // reportedRTO checks a failover when it records its RTO. The standbys' reports must never move the start of the outage past
-// the last acknowledged write. If only the hub lost contact with the primary, the outage must not start much earlier either.
+// the last write that was acknowledged or that reached its standbys: a standby cannot know whether its confirmation arrived.
+// If only the hub lost contact with the primary, the outage must not start much earlier either.
 func (c *checker) reportedRTO(o, n *v1alpha1.RecoveryRun) {
 	if o == nil || n.Spec.Action != v1alpha1.ActionFailover || o.Status.Measured.RTO() != "" || n.Status.Measured.RTO() == "" {
 		return
 	}
 	seconds, _ := strconv.ParseFloat(n.Status.Measured.RTO(), 64)
 	rto, rd := time.Duration(seconds*float64(time.Second)), n.Status.Datasets[0]
-	outage := n.Status.Timeline.RoutedAt.Sub(epochZero) - c.lastAckBefore(rd.Epoch)
+	routed := n.Status.Timeline.RoutedAt.Sub(epochZero)
+	outage := routed - lastBefore(c.acked, rd.Epoch)
 	if rd.ServedMillis > 0 {
 		c.result.LateOutages++
-		if rto < outage-2*c.w.longestDelay { // The hub cannot know how long a report was in transit to a member, and from there to the leader.
-			c.violate("RTO", "run %s reports %v, but no write was acknowledged for %v", n.Name, rto, outage)
+		// The hub cannot know how long a report was in transit to a member, and from there to the leader.
+		if provable := min(outage, routed-lastBefore(c.durable, rd.Epoch)); rto < provable-2*c.w.longestDelay {
+			c.violate("RTO", "run %s reports %v, but no write was committed for %v", n.Name, rto, provable)
 		}
 	}
 	if c.w.onlyDeaf && n.Spec.InsteadOf == "" && rto > outage+proofAge { // A replacement run does not ask the standbys.

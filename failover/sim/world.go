@@ -168,7 +168,7 @@ type world struct {
 	slow  bool                   // the network delays by seconds
 	// onlyDeaf is true in a schedule whose only fault is that the primary's cluster does not reach the hub.
 	onlyDeaf bool
-	// longestDelay is the longest delay of a message on the slow network so far.
+	// longestDelay is the longest delay of a message so far.
 	longestDelay time.Duration
 	loss         float64
 	heard        [centers]time.Duration // when a leader last had a heartbeat of the cluster
@@ -251,8 +251,8 @@ func (w *world) send(from, to int, do func()) {
 		delay = w.between(100*time.Microsecond, 2*time.Millisecond)
 	} else if w.slow && w.chance(0.3) {
 		delay = w.between(100*time.Millisecond, 4*time.Second)
-		w.longestDelay = max(w.longestDelay, delay)
 	}
+	w.longestDelay = max(w.longestDelay, delay)
 	w.after(delay, func() {
 		if w.linked(from, to) {
 			do()
