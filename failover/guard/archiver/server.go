@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -39,10 +38,17 @@ type RestoreServer struct {
 func (s *RestoreServer) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	guards := make(chan *staging.Channel)
-	var listening sync.Once
+	var listener net.Listener
 	ready := func(lastCommit time.Time) {
+		if listener == nil { // A guard may connect as soon as the restore is reported ready.
+			var err error
+			if listener, err = new(net.ListenConfig).Listen(ctx, "tcp", s.Address); err != nil {
+				group.Go(func() error { return fmt.Errorf("cannot listen for readiness probes: %w", err) })
+				return
+			}
+			group.Go(func() error { return s.accept(ctx, listener, lastCommit, guards) })
+		}
 		s.Ready(lastCommit)
-		listening.Do(func() { group.Go(func() error { return s.listen(ctx, lastCommit, guards) }) })
 	}
 	group.Go(func() error {
 		for {
@@ -84,17 +90,13 @@ func (s *RestoreServer) send(ctx context.Context, recipient *staging.Channel) {
 	}
 }
 
-// listen passes on the guards that have accepted the offer.
-func (s *RestoreServer) listen(ctx context.Context, lastCommit time.Time, guards chan<- *staging.Channel) error {
+// accept passes on the guards that have accepted the offer.
+func (s *RestoreServer) accept(ctx context.Context, listener net.Listener, lastCommit time.Time, guards chan<- *staging.Channel) error {
+	context.AfterFunc(ctx, func() { _ = listener.Close() })
 	acceptor, err := staging.NewAcceptor(staging.Identity{Secrets: s.Place.Secrets, Dataset: s.Dataset, Restore: s.UID})
 	if err != nil {
 		return err
 	}
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", s.Address)
-	if err != nil {
-		return fmt.Errorf("cannot listen for readiness probes: %w", err)
-	}
-	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
 	var handshakes errgroup.Group
 	handshakes.SetLimit(maxHandshakes)
 	defer func() { _ = handshakes.Wait() }()
