@@ -32,7 +32,7 @@ func TestWALArchiveEndsAnIntervalAtAMissingSegment(t *testing.T) {
 	exhaustive.Only(t)
 	t.Parallel()
 	a := newWALArchive(newFleet(t, "north-1"), s3store.Start(t, "north", false))
-	a.formPrimary(nil)
+	a.formPrimary(map[string]string{"autovacuum": "off"}) // An automatic ANALYZE is a transaction too.
 	a.backUp("north-1")
 	early := a.fillSegments("north-1", 7)
 	a.insert("north-1", 1)
@@ -40,7 +40,7 @@ func TestWALArchiveEndsAnIntervalAtAMissingSegment(t *testing.T) {
 	late := a.fillSegments("north-1", 2)
 	a.ship("north-1")
 	if listed := a.transactions(early, late); len(listed) != 11 {
-		t.Errorf("%d transactions are listed between two commits that are 11 apart", len(listed))
+		t.Errorf("%d transactions are listed between two commits that are 11 apart: %+v", len(listed), listed)
 	}
 	a.onlyInterval()
 
@@ -136,6 +136,7 @@ func TestWALArchiveRestoresExactlyItsTargetOrFails(t *testing.T) {
 	own := filepath.Join(a.dir, "own-archive")
 	succeeds(t, exec.Command("install", "-d", "-o", "postgres", own))
 	a.formPrimary(map[string]string{"archive_mode": "on", "archive_command": "cp %p " + own + "/%f", "max_prepared_transactions": "2", "timezone": "Asia/Shanghai",
+		"autovacuum":  "off", // An automatic ANALYZE would be listed too.
 		"pg_hba.conf": "hostssl all outsider all reject\nhostssl all all all scram-sha-256"})
 	a.rootDoes("north-1", "postgres", "CREATE DATABASE reports", "ALTER SYSTEM SET archive_command = 'cp %p "+own+"/%f'")
 	a.backUp("north-1")
