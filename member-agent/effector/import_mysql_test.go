@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -83,6 +84,63 @@ func TestMySQLImportUnderLoad(t *testing.T) {
 	r.target.awaitValue("north-2", "SELECT audited = (SELECT count(*) FROM ledger.transfer) FROM ledger.total", "1")
 	r.fails(r.container.root.Exec(t.Context(), "INSERT INTO ledger.x VALUES (2)"), "read only")
 	r.fails(r.abort(), "cannot be aborted")
+}
+
+// A source sends a transaction to its replicas before it adds the GTID to gtid_executed.
+func TestMySQLImportContinuesWhileTheSourceIsCommitting(t *testing.T) {
+	r := newMySQLImportRig(t)
+	r.onSource("CREATE DATABASE other", "CREATE TABLE other.t (id int PRIMARY KEY)")
+	must(t, r.start())
+
+	// No replica is semi-synchronous, so a commit waits until the plugin is disabled.
+	r.onSource("INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so'",
+		"SET GLOBAL rpl_semi_sync_source_timeout = 600000, GLOBAL rpl_semi_sync_source_enabled = ON")
+	source, err := r.container.root.Row(t.Context(), "SELECT @@server_uuid AS uuid")
+	must(t, err)
+	gtid := "'" + source["uuid"] + ":1000000'"
+	client := r.source.open(server.Login{Address: r.source.centers["north-1"].address, User: "root", Password: originalRootPassword, Logged: true})
+	defer client.Close()
+	session, err := client.Session(t.Context())
+	must(t, err)
+	defer session.Close()
+	_, err = session.ExecContext(t.Context(), "SET gtid_next = "+gtid)
+	must(t, err)
+	committed := make(chan error, 1)
+	go func() {
+		_, err := session.ExecContext(t.Context(), "INSERT INTO other.t VALUES (1)")
+		committed <- err
+	}()
+	release := sync.OnceFunc(func() {
+		r.onSource("SET GLOBAL rpl_semi_sync_source_enabled = OFF")
+		must(t, <-committed)
+	})
+	defer release()
+	r.target.awaitValue("north-1", "SELECT GTID_SUBSET("+gtid+", @@GLOBAL.gtid_executed)", "1")
+	r.onOutput["Waiting for the Dataset"] = release
+	r.finish("north-2")
+}
+
+func TestMySQLImportRefusesASourceThatWouldReuseGTIDs(t *testing.T) {
+	r := newMySQLImportRig(t)
+	resetSource := func() {
+		if r.container.root.Exec(t.Context(), "RESET BINARY LOGS AND GTIDS") != nil {
+			r.onSource("RESET MASTER") // MySQL 8.0
+		}
+	}
+	t.Log("the Dataset has the transactions from the dump alone")
+	must(t, r.start())
+	resetSource()
+	r.fails(r.cutoverWith(workflow.CutoverOptions{SkipVerify: true}), "reuse")
+	r.requireWritable("source")
+
+	t.Log("the Dataset has replicated a transaction")
+	must(t, r.abort())
+	must(t, r.start())
+	r.onSource("CREATE TABLE ledger.x (id int)")
+	must(t, r.start())
+	resetSource()
+	r.fails(r.cutoverWith(workflow.CutoverOptions{SkipVerify: true}), "reuse")
+	r.requireWritable("source")
 }
 
 // inSourceSession runs statements in one session of the source. end rolls back and releases the session.

@@ -140,24 +140,30 @@ func (c checker) compatibility(ctx context.Context) (problems []string, err erro
 	}
 	// The applier would skip a new transaction whose GTID the target already has.
 	received, receivedErr := gtidset.Parse(target["executed"])
-	kept, err := gtidset.Parse(source["executed"])
+	logged, loggedErr := c.source.loggedGTIDs(ctx)
+	kept, err := gtidset.Parse(logged)
 	if !kept.Contains(received.OfServer(source["uuid"])) {
 		problems = append(problems, "the source has lost transactions that the Dataset received from it, and would reuse their GTIDs. Import into a new Dataset")
 	}
-	return problems, cmp.Or(targetErr, sourceErr, receivedErr, err)
+	return problems, cmp.Or(targetErr, sourceErr, receivedErr, loggedErr, err)
 }
 
 func (c checker) continuity(ctx context.Context) ([]string, error) {
 	problems, err := c.compatibility(ctx)
 	same, sourceErr := c.source.isTrue(ctx, "@@server_uuid = "+sqlquote.MySQLLiteral(c.Snapshot.ServerUUID))
+	// The cutover does not wait for the GTIDs of the snapshot, so it would lose a transaction that reuses one.
+	logged, loggedErr := c.source.loggedGTIDs(ctx)
+	kept, keptErr := c.source.isTrue(ctx, "GTID_SUBSET("+sqlquote.MySQLLiteral(c.Snapshot.GTIDs)+", "+sqlquote.MySQLLiteral(logged)+")")
 	if !same {
 		problems = append(problems, "the source is not the server that was copied, for example after a failover. "+startOver)
+	} else if !kept {
+		problems = append(problems, "the source has lost transactions that were copied, or its binlog was reset, and it would reuse their GTIDs. "+startOver)
 	}
 	closed, targetErr := c.target.isReadOnly(ctx)
 	if !closed {
 		problems = append(problems, "the database in the Dataset was dropped or made writable. "+startOver)
 	}
-	return problems, cmp.Or(err, sourceErr, targetErr)
+	return problems, cmp.Or(err, sourceErr, loggedErr, keptErr, targetErr)
 }
 
 func (c checker) emptyTarget(ctx context.Context) (problems []string, err error) {

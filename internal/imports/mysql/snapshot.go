@@ -45,13 +45,19 @@ func (s *server) binlogStatus(ctx context.Context) (row, error) {
 // position requires that the database's tables are locked.
 func (s *server) position(ctx context.Context) (position, error) {
 	status, statusErr := s.binlogStatus(ctx)
-	// A logged transaction of another database moves from gtid_owned to gtid_executed, so this order misses none.
-	owned, ownedErr := s.value(ctx, "@@GLOBAL.gtid_owned")
-	state, stateErr := s.row(ctx, "SELECT @@server_uuid AS uuid, @@GLOBAL.gtid_executed AS executed")
-	committing, parseErr := gtidset.ParseOwned(owned)
+	logged, loggedErr := s.loggedGTIDs(ctx)
+	uuid, uuidErr := s.value(ctx, "@@server_uuid")
 	offset, err := strconv.ParseUint(status["Position"], 10, 64)
-	return position{ServerUUID: state["uuid"], File: status["File"], Offset: offset, GTIDs: state["executed"] + "," + committing.String()},
-		cmp.Or(statusErr, ownedErr, stateErr, parseErr, err)
+	return position{ServerUUID: uuid, File: status["File"], Offset: offset, GTIDs: logged}, cmp.Or(statusErr, loggedErr, uuidErr, err)
+}
+
+// loggedGTIDs includes the transactions that are committing. The binlog, and so a replica, can have them before gtid_executed does.
+func (s *server) loggedGTIDs(ctx context.Context) (string, error) {
+	// A transaction moves from gtid_owned to gtid_executed, so this order misses none.
+	owned, ownedErr := s.value(ctx, "@@GLOBAL.gtid_owned")
+	executed, executedErr := s.value(ctx, "@@GLOBAL.gtid_executed")
+	committing, err := gtidset.ParseOwned(owned)
+	return executed + "," + committing.String(), cmp.Or(ownedErr, executedErr, err)
 }
 
 // withTablesLocked runs work at most once. If it returns nil, no client has changed the source's tables during work.
