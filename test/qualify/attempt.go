@@ -28,9 +28,9 @@ const (
 	maxNamedTests = 5
 )
 
-// limitingVariables are removed from the environment, because a target that they have shortened must not count as passed.
-var limitingVariables = strings.Fields("MAKEFLAGS MAKELEVEL MAKEOVERRIDES CASES DAMAGE DURATION FLEETS FOLDER IN MOVES ONLY ORDERS PLATFORMS ROUNDS SEEDS " +
-	"TRIPOD_GUARD TRIPOD_KEEP_LAB TRIPOD_PROGRAMS")
+// limitingVariables are removed from the environment, because a target that they have shortened or changed must not count as passed.
+var limitingVariables = strings.Fields("MAKEFLAGS MAKELEVEL MAKEOVERRIDES CASES CEPH DAMAGE DURATION FIRST FLEETS FOLDER IN MOVES ONLY ORDERS PLATFORMS " +
+	"PROFILE ROUNDS SCHEDULES SCHEMAS SEED SEEDS SEQUENCES SHORT TRIPOD_GUARD TRIPOD_KEEP_LAB TRIPOD_PROGRAMS")
 
 var errTimeout = errors.New("it took four times as long as expected, and was stopped")
 
@@ -54,7 +54,7 @@ type attempt struct {
 // makeArguments returns what make needs to run a batch.
 func makeArguments(batch []check) []string {
 	if batch[0].scenario == nil {
-		return []string{batch[0].name, "TEST_FLAGS=-json -count=1"}
+		return append([]string{batch[0].target, "TEST_FLAGS=-json -count=1"}, batch[0].variables...)
 	}
 	var tests, programs []string
 	for _, c := range batch {

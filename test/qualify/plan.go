@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -11,11 +12,14 @@ import (
 	"tripod.dev/tripod/test/multikind/scenario"
 )
 
-// check is one unit of the qualification: a make target, or one test of a lab scenario.
+// check is one unit of the qualification: a make target, a part of one, or one test of a lab scenario.
 type check struct {
-	// name is the target, or the name of the scenario's test.
-	name     string
-	features []string
+	// name is the key of its result. For a scenario, it is the name of the test.
+	name string
+	// target is empty for a scenario, and variables select a part of the target.
+	target    string
+	variables []string
+	features  []string
 	// estimate is its duration on two cores, until a result has the real one.
 	estimate time.Duration
 	// scenario is nil for a target.
@@ -27,19 +31,33 @@ const (
 	wholeSuite       = "test"
 	scenarioPackage  = "test/multikind/scenario"
 	scenarioEstimate = 3 * time.Minute
+	// simulationSeeds is the default of `make simulate`, which takes hours. An interrupted run repeats only one part.
+	simulationSeeds = 100_000
+	seedsPerPart    = 10_000
 )
 
 func target(name string, minutes time.Duration, features ...string) check {
-	return check{name: name, features: features, estimate: minutes * time.Minute}
+	return check{name: name, target: name, features: features, estimate: minutes * time.Minute}
+}
+
+// simulationParts divides the seeds of `make simulate` among checks.
+func simulationParts() []check {
+	var parts []check
+	for i := range simulationSeeds / seedsPerPart {
+		part := target("simulate", 25, "failover", "region")
+		part.name = fmt.Sprintf("simulate-%02d", i+1)
+		part.variables = []string{fmt.Sprint("FIRST=", i*seedsPerPart+1), fmt.Sprint("SEEDS=", seedsPerPart)}
+		parts = append(parts, part)
+	}
+	return parts
 }
 
 // targets lists the make targets of the qualification. A test compares it with the Makefile.
 func targets() []check {
-	return []check{
+	return append([]check{
 		target("test-exhaustive", 30, "failover", "hub", "placement", "postgresql", "access"),
 		target("test-race", 45, "race"),
 		target("test-race-scenarios", 20, "race"),
-		target("simulate", 180, "failover", "region"),
 		target("simulate-cells", 5, "cells"),
 		target("simulate-cronjobs", 1, "placement", "failover"),
 		target("simulate-orders", 15, "releases"),
@@ -78,7 +96,7 @@ func targets() []check {
 		target("test-stalled-transfers", 5, "postgresql"),
 		target("test-verify", 15, "postgresql", "mariadb"),
 		target("test-workload", 60, "postgresql", "mariadb", "mysql"),
-	}
+	}, simulationParts()...)
 }
 
 // subsetTargets only select tests that the plan has anyway: the first is a part of `make test`, and the others run scenarios.
@@ -108,7 +126,15 @@ func featuresOf(plan []check) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// selectChecks limits the plan to a feature, and to the checks whose name or scenario number matches a pattern. Both may be empty.
+// aliases returns the names by which a user can select the check.
+func (c check) aliases() []string {
+	if c.scenario != nil {
+		return []string{c.name, cmp.Or(c.scenario.ID, c.name)}
+	}
+	return []string{c.name, c.target}
+}
+
+// selectChecks limits the plan to a feature, and to the checks whose name, target or scenario number matches a pattern. Both may be empty.
 func selectChecks(plan []check, feature, only string) ([]check, error) {
 	feature = strings.ToLower(strings.TrimSpace(feature))
 	if known := featuresOf(plan); feature != "" && !slices.Contains(known, feature) {
@@ -119,7 +145,7 @@ func selectChecks(plan []check, feature, only string) ([]check, error) {
 	}
 	pattern := regexp.MustCompile("(?i)^(" + only + ")$")
 	selected := slices.DeleteFunc(slices.Clone(plan), func(c check) bool {
-		named := only == "" || pattern.MatchString(c.name) || c.scenario != nil && c.scenario.ID != "" && pattern.MatchString(c.scenario.ID)
+		named := only == "" || slices.ContainsFunc(c.aliases(), pattern.MatchString)
 		return !named || feature != "" && !slices.Contains(c.features, feature)
 	})
 	if len(selected) == 0 {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -28,17 +29,50 @@ func readFiles(t *testing.T, pattern string) string {
 	return all.String()
 }
 
+// testTargets matches the name and the help text of each test target.
+var testTargets = regexp.MustCompile(`(?m)^((?:test-|simulate|fuzz)[a-z-]*):.*## (.*)`)
+
 func TestThePlanHasEveryTestTargetOfTheMakefile(t *testing.T) {
 	var written []string
-	for _, found := range regexp.MustCompile(`(?m)^((?:test-|simulate|fuzz)[a-z-]*):.*## `).FindAllStringSubmatch(readFiles(t, "make/*.mk"), -1) {
+	for _, found := range testTargets.FindAllStringSubmatch(readFiles(t, "make/*.mk"), -1) {
 		written = append(written, found[1])
 	}
 	planned := slices.Clone(subsetTargets)
 	for _, c := range targets() {
-		planned = append(planned, c.name)
+		planned = append(planned, c.target)
 	}
-	if diff := cmp.Diff(slices.Sorted(slices.Values(written)), slices.Sorted(slices.Values(planned))); diff != "" {
+	if diff := cmp.Diff(slices.Sorted(slices.Values(written)), slices.Compact(slices.Sorted(slices.Values(planned)))); diff != "" {
 		t.Errorf("plan.go differs from the Makefile (-Makefile +plan):\n%s", diff)
+	}
+}
+
+func TestNoDocumentedVariableReachesATargetFromTheEnvironment(t *testing.T) {
+	assignment := regexp.MustCompile(`\b([A-Z_]+)=`)
+	for _, found := range testTargets.FindAllStringSubmatch(readFiles(t, "make/*.mk"), -1) {
+		for _, variable := range assignment.FindAllStringSubmatch(found[2], -1) {
+			if !slices.Contains(limitingVariables, variable[1]) {
+				t.Errorf("%s changes what %s tests, so add it to limitingVariables", variable[1], found[1])
+			}
+		}
+	}
+}
+
+func TestThePartsOfTheSimulationCoverItsDefaultSeeds(t *testing.T) {
+	parts, err := selectChecks(fullPlan(), "", "simulate")
+	if err != nil {
+		t.Fatal(err)
+	}
+	covered := 0
+	for _, part := range parts {
+		var first, seeds int
+		command := strings.Join(makeArguments([]check{part}), " ")
+		if _, err := fmt.Sscanf(command, "simulate TEST_FLAGS=-json -count=1 FIRST=%d SEEDS=%d", &first, &seeds); err != nil || first != covered+1 {
+			t.Fatalf("after seed %d, the plan runs make %s: %v", covered, command, err)
+		}
+		covered += seeds
+	}
+	if !strings.Contains(readFiles(t, "Makefile"), fmt.Sprintf("\nSEEDS ?= %d\n", covered)) {
+		t.Errorf("the parts cover %d seeds, which is not the Makefile's default", covered)
 	}
 }
 
