@@ -34,7 +34,7 @@ func tagTransactions(tag string) string {
 	return "SET gtid_next = 'AUTOMATIC' /*!80400 ':" + tag + "' */"
 }
 
-func (f *mariadbs) guardLog(name string) string {
+func (f *fleet) guardLog(name string) string {
 	log, _ := os.ReadFile(filepath.Join(f.centers[name].dir, "log"))
 	return string(log)
 }

@@ -156,8 +156,14 @@ func (r *workloadRig) killServer(name string) {
 func (r *workloadRig) makeStandbyLag() {
 	admin := r.family.admin(r.standby)
 	r.t.Cleanup(func() { admin.Close() })
-	_, err := admin.ExecContext(r.t.Context(), r.family.pauseApply)
-	must(r.t, err)
+	crashes := r.createSelectCrashes(r.standby)
+	r.poll("the standby pauses", func() error {
+		_, err := admin.ExecContext(r.t.Context(), r.family.pauseApply)
+		if r.createSelectCrashes(r.standby) == crashes { // After that crash of MySQL, the standby must return.
+			must(r.t, err)
+		}
+		return err
+	})
 	r.writeMore(2 * r.load.Cycle())
 }
 
