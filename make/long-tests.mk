@@ -177,7 +177,8 @@ test-mcs: toolbox build mcs-conformance ## Multi-cluster Services in a lab: fail
 
 .PHONY: test-no-false-failover
 test-no-false-failover: toolbox build ## Disturb a healthy fleet, in which no primary may move and nothing may be isolated; DURATION=2h SEED=7 PROFILE=Fast
-	@$(MULTIKIND) --name noise --profile '$(PROFILE)' noise --duration $(DURATION) --seed $(SEED); code=$$?; $(MULTIKIND) --name noise down >/dev/null; exit $$code
+	@lab=$(TRIPOD_LAB_NAME:%=%-)noise; $(MULTIKIND) --name $$lab --profile '$(PROFILE)' noise --duration $(DURATION) --seed $(SEED); code=$$?; \
+		$(MULTIKIND) --name $$lab down >/dev/null; exit $$code
 
 .PHONY: test-oldest-kubernetes
 test-oldest-kubernetes: toolbox build ## Agent, placement, gateway and switchover in a lab of the oldest supported Kubernetes

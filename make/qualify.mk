@@ -1,6 +1,8 @@
 ##@ Qualify a commit
 
-QUALIFY = bin/qualify -feature '$(FEATURE)' -only '$(ONLY)' $(if $(RESULTS),-results '$(RESULTS)')
+# Each checkout has a lab of its own, so that a qualification never removes the lab of a developer or of another checkout.
+QUALIFY_LAB = qualify-$(shell pwd -P | git hash-object --stdin | cut -c 1-6)
+QUALIFY = bin/qualify -lab $(QUALIFY_LAB) -feature '$(FEATURE)' -only '$(ONLY)' $(if $(RESULTS),-results '$(RESULTS)')
 
 .PHONY: qualify
 qualify: check bin/qualify ## Run every test, the stalest first, and record the results; BUDGET=2h FEATURE=cells ONLY='S1|test-mysql' AGAIN=1
@@ -17,4 +19,4 @@ bin/qualify:
 # The qualification calls this after a failure, because a test that was killed leaves its lab behind.
 .PHONY: qualify-down
 qualify-down:
-	@[ ! -x bin/multikind ] || for lab in qualify noise; do $(MULTIKIND) --name $$lab down >/dev/null || exit; done
+	@[ ! -x bin/multikind ] || for lab in $(QUALIFY_LAB){,-install,-noise,-store}; do $(MULTIKIND) --name $$lab down >/dev/null || exit; done

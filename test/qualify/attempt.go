@@ -18,8 +18,6 @@ import (
 )
 
 const (
-	// labName keeps the qualification's lab apart from a developer's.
-	labName = "qualify"
 	// cleanupTime is how long an interrupted command may take to remove its lab.
 	cleanupTime = 90 * time.Second
 	// setUpTime is added to every timeout, because the first command compiles Kubernetes and other programs.
@@ -103,7 +101,7 @@ func (r *run) command(ctx context.Context, arguments []string) *exec.Cmd {
 		name, _, _ := strings.Cut(variable, "=")
 		return slices.Contains(limitingVariables, name)
 	})
-	command.Env = append(command.Env, "TRIPOD_LAB_NAME="+labName)
+	command.Env = append(command.Env, "TRIPOD_LAB_NAME="+r.lab)
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	command.Cancel = func() error { return syscall.Kill(-command.Process.Pid, syscall.SIGTERM) }
 	command.WaitDelay = cleanupTime

@@ -25,7 +25,7 @@ var (
 type config struct {
 	// directory is the root of the checkout.
 	directory, results string
-	feature, only      string
+	lab, feature, only string
 	budget             time.Duration
 	again, statusOnly  bool
 }
@@ -33,6 +33,7 @@ type config struct {
 func main() {
 	c := config{directory: "."}
 	flag.StringVar(&c.results, "results", "docs/data/qualification.csv", "the `file` of the results")
+	flag.StringVar(&c.lab, "lab", "qualify", "the `name` of the lab")
 	flag.StringVar(&c.feature, "feature", "", "run only the checks of this feature")
 	flag.StringVar(&c.only, "only", "", "run only the checks whose name or scenario number matches this regular `expression`")
 	flag.DurationVar(&c.budget, "budget", 0, "stop after this time, such as 90m or 5h; 0 sets no limit")
@@ -53,7 +54,7 @@ func qualify(ctx context.Context, out io.Writer, c config, plan []check) error {
 	if err != nil {
 		return err
 	}
-	r := &run{out: out, checkout: checkout{c.directory}, path: c.results, logs: filepath.Join(c.directory, "_qualify")}
+	r := &run{out: out, checkout: checkout{c.directory}, lab: c.lab, path: c.results, logs: filepath.Join(c.directory, "_qualify")}
 	if !c.statusOnly {
 		unlock, err := lock(r.logs)
 		if err != nil {

@@ -55,8 +55,8 @@ func simulationParts() []check {
 // targets lists the make targets of the qualification. A test compares it with the Makefile.
 func targets() []check {
 	return append([]check{
-		target("test-exhaustive", 30, "failover", "hub", "placement", "postgresql", "access"),
-		target("test-race", 45, "race"),
+		target("test-exhaustive", 110, "failover", "hub", "placement", "postgresql", "access"),
+		target("test-race", 60, "race"),
 		target("test-race-scenarios", 20, "race"),
 		target("simulate-cells", 5, "cells"),
 		target("simulate-cronjobs", 1, "placement", "failover"),

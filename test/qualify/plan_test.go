@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -82,6 +83,25 @@ func TestEveryTestTargetReportsItsSkips(t *testing.T) {
 		if call.MatchString(line) && !strings.Contains(line, "$(TEST_FLAGS)") && !strings.Contains(line, " test -c ") {
 			t.Errorf("this command ignores TEST_FLAGS, so use $(GO_TEST) or $(HOST_TEST):\n%s", line)
 		}
+	}
+}
+
+func TestTwoCheckoutsShareNoLab(t *testing.T) {
+	makefile, err := filepath.Abs("../../make/qualify.mk")
+	if err != nil {
+		t.Fatal(err)
+	}
+	labs := map[string]bool{}
+	for range 2 {
+		commands, err := exec.Command("make", "-C", t.TempDir(), "-f", makefile, "--dry-run", "qualify-status", "qualify-down").CombinedOutput()
+		names := regexp.MustCompile(`(?:-lab|for lab in) ([a-z0-9-]+)`).FindAllStringSubmatch(string(commands), -1)
+		if err != nil || len(names) != 2 || names[0][1] != names[1][1] {
+			t.Fatalf("the qualification does not remove the lab that it uses: %v\n%s", err, commands)
+		}
+		labs[names[0][1]] = true
+	}
+	if len(labs) != 2 {
+		t.Errorf("both checkouts use the lab %v", labs)
 	}
 }
 

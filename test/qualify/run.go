@@ -17,6 +17,7 @@ import (
 type run struct {
 	out      io.Writer
 	checkout checkout
+	lab      string
 	// commit is what the checkout had when the run started.
 	commit string
 	// path is the file of the results, and logs is the directory for the commands' output.
