@@ -313,5 +313,5 @@ func TestAMajorUpgradeLosesNothing(t *testing.T) {
 	next.answers("north-2", "SELECT concat_ws(' ', count(*) = count(DISTINCT n), max(id), left(current_setting('server_version'), "+
 		"2), current_setting('work_mem'), to_regrole('auditor')) FROM transfer",
 		fmt.Sprint("t ", l.sent+1, " 17 3MB auditor"))
-	next.mustHold("north-2", l.acked)
+	next.mustHold("north-2", l.acknowledged())
 }

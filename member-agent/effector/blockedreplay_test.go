@@ -87,7 +87,7 @@ func TestBlockedReplayDoesNotStopAFailover(t *testing.T) {
 			<-l.done
 			f.commit(func() { f.primary, f.epoch, f.fencing = "", 2, true })
 			f.compareAndPromote()
-			f.mustHold("north-2", l.acked)
+			f.mustHold("north-2", l.acknowledged())
 		})
 	}
 }
@@ -115,7 +115,7 @@ func TestBlockedReplayDoesNotStopASwitchover(t *testing.T) {
 			f.rootSees("south-1", "SELECT status FROM pg_stat_wal_receiver", "streaming")
 			f.takeOver("north-1", "north-2")
 			f.openAlone("north-2")
-			f.mustHold("north-2", l.acked)
+			f.mustHold("north-2", l.acknowledged())
 			f.rootSees("south-1", "SELECT received_tli FROM pg_stat_wal_receiver", "2")
 			if _, err := bystander.Exec(t.Context(), "COMMIT"); err != nil {
 				t.Errorf("a session that did not block the replay was terminated: %v", err)

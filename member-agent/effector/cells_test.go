@@ -138,7 +138,7 @@ func TestCellsKeepOneOwnerAcrossChangesOfPrimary(t *testing.T) {
 	b.until(cellcommand.Sync, cellcommand.Done)
 	t.Logf("writes paused for %v", time.Since(began))
 	<-l.done
-	b.mustHold("north-1", l.acked)
+	b.mustHold("north-1", l.acknowledged())
 
 	t.Log("A frozen target does not delay a switchover of the source, and neither new primary continues the copy.")
 	b.start(&l, "north-1")
@@ -192,7 +192,7 @@ func TestCellsKeepOneOwnerAcrossChangesOfPrimary(t *testing.T) {
 	b.until(cellcommand.Delete, cellcommand.Done)
 	close(a.start(&l, "south-1"))
 	<-l.done
-	a.mustHold("south-1", l.acked)
+	a.mustHold("south-1", l.acknowledged())
 	b.awaitTrue("south-1", "count(*) = 0 FROM transfer")
 }
 

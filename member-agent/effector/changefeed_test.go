@@ -117,11 +117,11 @@ func TestAChangeFeedSurvivesFailoversInAQuorum(t *testing.T) {
 	stop := f.start(l, f.primary)
 	close(stop)
 	<-l.done
-	wait(t, time.Minute, "the consumer has the last transfer", func() bool { return slices.Contains(received(file), l.acked[len(l.acked)-1]) })
+	wait(t, time.Minute, "the consumer has the last transfer", func() bool { return slices.Contains(received(file), slices.Max(l.acknowledged())) })
 	events := received(file)
-	for name, count := range map[string]int{"missing": countAbsent(l.acked, events), "phantom": countAbsent(events, f.present(f.primary))} {
+	for name, count := range map[string]int{"missing": countAbsent(l.acknowledged(), events), "phantom": countAbsent(events, f.present(f.primary))} {
 		must(t, report.Row{Bench: "feed/postgresql/" + name, Ours: float64(count), Unit: "events", Better: report.Lower, Rounds: *feedFailovers,
-			Goal: new(0.0), Counts: map[string]int{"acknowledged": len(l.acked)}}.Print(os.Stdout))
+			Goal: new(0.0), Counts: map[string]int{"acknowledged": l.count()}}.Print(os.Stdout))
 		if count > 0 {
 			t.Errorf("the feed has %d %s events", count, name)
 		}

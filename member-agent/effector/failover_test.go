@@ -80,6 +80,13 @@ func (l *ledger) count() int {
 	return len(l.acked)
 }
 
+// acknowledged returns the transfers that have been acknowledged so far. The session may still be writing.
+func (l *ledger) acknowledged() []int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.acked)
+}
+
 func (f *fleet) start(l *ledger, name string) (stop chan struct{}) {
 	f.t.Helper()
 	conn := f.enter(name)
@@ -221,7 +228,7 @@ func TestPowerLossOfThePrimaryLosesNoAcknowledgedTransfer(t *testing.T) {
 	<-l.done
 	r := f.failOver("north-2")
 	t.Logf("promotion took %d ms, timeline %d", r.GetElapsedMillis(), r.GetTimeline())
-	f.mustHold("north-2", l.acked)
+	f.mustHold("north-2", l.acknowledged())
 	stop = f.start(l, "north-2")
 
 	t.Run("the old primary returns as replica and its unacknowledged tail is kept aside", func(t *testing.T) {
@@ -264,7 +271,7 @@ func TestPowerLossOfThePrimaryLosesNoAcknowledgedTransfer(t *testing.T) {
 			return err
 		})
 		f.waitState("north-1", "Streaming")
-		f.mustHold("north-2", l.acked)
+		f.mustHold("north-2", l.acknowledged())
 	})
 	t.Run("an older epoch is refused, a fence kills and proves it", func(t *testing.T) { f.mustFence("north-2") })
 	close(stop)

@@ -57,7 +57,7 @@ func TestADatabaseOutlivesTheHubOnPledges(t *testing.T) {
 		f.waitState("north-1", "Running")
 		l.done = make(chan struct{})
 		stop = f.start(l, "north-1")
-		f.mustHold("north-1", l.acked)
+		f.mustHold("north-1", l.acknowledged())
 	})
 	t.Run("south-1 takes over when north-2 has acknowledged the epoch", func(t *testing.T) {
 		for _, name := range []string{"north-2", "south-1"} {
@@ -101,7 +101,7 @@ func TestAPledgerIsNotPromotedBeforeItsLastPledgeIsOver(t *testing.T) {
 		t.Errorf("promoted after %v while the old primary still acknowledged", time.Since(started))
 	}
 	close(stop)
-	f.mustHold("north-2", l.acked)
+	f.mustHold("north-2", l.acknowledged())
 	times := lease.LAN()
 	times.TTL = ttl
 	if took := time.Since(started); took > times.OverAfter()+5*time.Second {

@@ -109,5 +109,5 @@ func TestARemoteReplicaTakesThePlaceOfAFrozenStandby(t *testing.T) {
 	close(stop)
 	<-l.done
 	f.failOver("south-1")
-	f.mustHold("south-1", l.acked)
+	f.mustHold("south-1", l.acknowledged())
 }

@@ -52,7 +52,7 @@ func TestPostgreSQLFailsOverWhenAStoppedSessionHoldsTheWALLock(t *testing.T) {
 	close(stop)
 	<-l.done
 	f.failOver("north-2")
-	f.mustHold("north-2", l.acked)
+	f.mustHold("north-2", l.acknowledged())
 	must(t, f.writes("north-2"))
 }
 

@@ -84,7 +84,7 @@ func (r *importRig) finish(l *ledger, sourcePrimary string) {
 	r.target.rootSees("north-2", "SELECT datconnlimit FROM pg_database WHERE datname = 'ledger'", "-1")
 	r.target.answers("north-2", "SELECT concat_ws(' ', count(*) = count(DISTINCT n), max(id), current_setting('work_mem'), to_regrole('auditor')) FROM transfer",
 		fmt.Sprint("t ", l.sent+1, " 3MB auditor"))
-	r.target.mustHold("north-2", l.acked)
+	r.target.mustHold("north-2", l.acknowledged())
 	r.source.rootSees(sourcePrimary, "SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'logical'", "0")
 }
 

@@ -146,7 +146,7 @@ func TestPostgreSQLChangesOverAndFailsOverWithoutRoot(t *testing.T) {
 	f.freeze("north-2", syscall.SIGCONT)
 	<-l.done
 	f.failOver("north-2")
-	f.mustHold("north-2", l.acked)
+	f.mustHold("north-2", l.acknowledged())
 	f.changeOver("north-1")
 	f.waitState("north-1", "Streaming")
 	f.grow("north-2", "north-2", "north-1")

@@ -77,7 +77,7 @@ func TestAQuorumWritesWithEitherStandbyAndEndsWithTheOneThatAnswers(t *testing.T
 	<-l.done
 	f.freeze("north-2", syscall.SIGCONT)
 	f.failOver("south-1")
-	f.mustHold("south-1", l.acked)
+	f.mustHold("south-1", l.acknowledged())
 }
 
 // PostgreSQL lists a frozen standby as streaming until its sender times out.
@@ -131,7 +131,7 @@ func TestTheStandbyOfAQuorumFetchesWhatOnlyTheRemoteOneHas(t *testing.T) {
 	t.Logf("fetched %d bytes in %d ms", remote-near, fetched.GetElapsedMillis())
 	f.commit(func() { f.primary, f.fencing, f.syncSet = "north-2", false, []string{"north-2"} })
 	f.must("north-2", agentv1.Verb_VERB_PROMOTE, nil)
-	f.mustHold("north-2", l.acked)
+	f.mustHold("north-2", l.acknowledged())
 	f.waitState("south-1", "Streaming")
 
 	// The old primary does not know which standby had its last writes, so it needs the hub's word.
@@ -157,5 +157,5 @@ func TestADetachedStandbyAcknowledgesNothingOfAPrimaryThatStillRuns(t *testing.T
 		ahead = "north-2"
 	}
 	f.failOver(ahead)
-	f.mustHold(ahead, l.acked)
+	f.mustHold(ahead, l.acknowledged())
 }

@@ -88,7 +88,7 @@ func TestAHangingArchiveCommandDoesNotStopASwitchover(t *testing.T) {
 			a.must("north-2", agentv1.Verb_VERB_CATCH_UP, func(d *agentv1.Directive) { d.PositionBytes = closed.GetObservation().GetPositionBytes() })
 			a.takeOver("north-1", "north-2")
 			a.openAlone("north-2")
-			a.mustHold("north-2", l.acked)
+			a.mustHold("north-2", l.acknowledged())
 			a.grow("north-2", "north-2", "south-1") // south-1 is restarted for that, which its archiver must not prevent
 			a.mustCatchUp(segments)
 		})

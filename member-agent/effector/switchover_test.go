@@ -43,7 +43,7 @@ func (f *fleet) closeDown(source, target string, l *ledger) {
 	}); r.GetOutcome() != failed {
 		f.t.Errorf("%s says that it holds what was never written: %v %s", target, r.GetOutcome(), r.GetMessage())
 	}
-	f.mustHold(target, l.acked)
+	f.mustHold(target, l.acknowledged())
 }
 
 // takeOver fences the source and promotes the target, which waits for the source.
@@ -87,7 +87,7 @@ func TestAPlannedSwitchoverLosesNothingWhetherItReturnsOrNot(t *testing.T) {
 		if o := f.observed("north-1"); o.GetEpoch() != 1 || !slices.Equal(o.GetAcknowledges(), []string{"north-2"}) {
 			t.Errorf("it runs at epoch %d and waits for %v", o.GetEpoch(), o.GetAcknowledges())
 		}
-		f.mustHold("north-1", l.acked)
+		f.mustHold("north-1", l.acknowledged())
 		f.start(l, "north-1")
 	})
 	t.Run("a return after the promotion loses nothing, because nothing was acknowledged", func(t *testing.T) {
@@ -101,7 +101,7 @@ func TestAPlannedSwitchoverLosesNothingWhetherItReturnsOrNot(t *testing.T) {
 		f.commit(func() { f.syncSet, f.mayReturnTo = []string{"north-1"}, "" })
 		f.waitState("north-2", "Streaming") // taken back without a person
 		f.waitState("south-1", "Streaming")
-		f.mustHold("north-1", l.acked)
+		f.mustHold("north-1", l.acknowledged())
 		f.grow("north-1", "north-1", "north-2")
 	})
 	t.Run("done, the target has everything and the source follows", func(t *testing.T) {
@@ -117,7 +117,7 @@ func TestAPlannedSwitchoverLosesNothingWhetherItReturnsOrNot(t *testing.T) {
 		f.grow("north-2", "north-2", "north-1")
 		close(stop)
 		<-l.done
-		f.mustHold("north-2", l.acked)
+		f.mustHold("north-2", l.acknowledged())
 	})
 }
 
@@ -142,7 +142,7 @@ func TestAReplicaThatReceivesUntilItIsStoppedIsNotAhead(t *testing.T) {
 	f.grow("north-2", "north-2", "south-1")
 	close(stop)
 	<-l.done
-	f.mustHold("south-1", l.acked)
+	f.mustHold("south-1", l.acknowledged())
 }
 
 // writeInVain shows that a primary that is not open acknowledges nothing.

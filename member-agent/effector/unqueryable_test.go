@@ -82,7 +82,7 @@ func TestAStandbyThatAcceptsNoConnectionsIsReportedAndPromoted(t *testing.T) {
 	f.powerOff("north-1")
 	<-l.done
 	f.failOver("north-2")
-	f.mustHold("north-2", l.acked)
+	f.mustHold("north-2", l.acknowledged())
 	f.answers("north-2", "SELECT count(*)::text FROM bulk", "0")
 }
 
@@ -145,7 +145,7 @@ func TestAQuorumFailsOverAfterABlackoutDuringABatchJob(t *testing.T) {
 	f.must("south-1", agentv1.Verb_VERB_DETACH, nil)
 	f.mustRefuseConnections("south-1")
 	f.compareAndPromote()
-	f.mustHold("north-2", l.acked)
+	f.mustHold("north-2", l.acknowledged())
 	f.answers("north-2", "SELECT count(*)::text FROM bulk", "8000")
 	f.answers("south-1", "SELECT count(*)::text FROM bulk", "8000")
 	f.reportsPosition("south-1", "north-2")
@@ -171,5 +171,5 @@ func TestAStandbyThatAcceptsNoConnectionsFetchesAnIncompleteRecord(t *testing.T)
 	f.must("north-2", agentv1.Verb_VERB_DETACH, nil)
 	f.mustRefuseConnections("north-2")
 	f.compareAndPromote()
-	f.mustHold("north-2", l.acked)
+	f.mustHold("north-2", l.acknowledged())
 }
