@@ -94,11 +94,11 @@ func TestTwoCheckoutsShareNoLab(t *testing.T) {
 	labs := map[string]bool{}
 	for range 2 {
 		commands, err := exec.Command("make", "-C", t.TempDir(), "-f", makefile, "--dry-run", "qualify-status", "qualify-down").CombinedOutput()
-		names := regexp.MustCompile(`(?:-lab|for lab in) ([a-z0-9-]+)`).FindAllStringSubmatch(string(commands), -1)
-		if err != nil || len(names) != 2 || names[0][1] != names[1][1] {
+		names := regexp.MustCompile(`qualify-[0-9a-f]{6}`).FindAllString(string(commands), -1)
+		if err != nil || len(names) != 2 || names[0] != names[1] {
 			t.Fatalf("the qualification does not remove the lab that it uses: %v\n%s", err, commands)
 		}
-		labs[names[0][1]] = true
+		labs[names[0]] = true
 	}
 	if len(labs) != 2 {
 		t.Errorf("both checkouts use the lab %v", labs)
