@@ -155,8 +155,7 @@ func TestMariaDBClonesTablesWithoutTransactionsThatAreWrittenTo(t *testing.T) {
 	must(t, c.Exec(t.Context(), "UPDATE ledger.cache SET n = n + 1"))
 	f.awaitValue("north-2", "SELECT n FROM ledger.cache", "2")
 	f.awaitValue("north-2", "SELECT count(*) FROM ledger.visits", f.value("north-1", "SELECT count(*) FROM ledger.visits"))
-	log, _ := os.ReadFile(filepath.Join(f.centers["north-2"].dir, "log"))
-	if clones := strings.Count(string(log), "Copy"); clones != 2 {
+	if clones := strings.Count(f.guardLog("north-2"), "Copy"); clones != 2 {
 		t.Errorf("north-2 was cloned %d times, want once at first and once again", clones)
 	}
 }

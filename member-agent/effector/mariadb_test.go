@@ -282,8 +282,7 @@ func TestMariaDBCopiesAReplicaWhoseLogIsGoneAndKillsOneThatWrites(t *testing.T) 
 
 	must(t, f.root("north-2").Exec(t.Context(), "SET GLOBAL read_only = OFF"))
 	wait(t, 10*time.Second, "the guard kills the writer", func() bool {
-		log, _ := os.ReadFile(filepath.Join(f.centers["north-2"].dir, "log"))
-		return strings.Contains(string(log), "it became writable although the hub had not promoted it")
+		return strings.Contains(f.guardLog("north-2"), "it became writable although the hub had not promoted it")
 	})
 }
 

@@ -34,11 +34,6 @@ func tagTransactions(tag string) string {
 	return "SET gtid_next = 'AUTOMATIC' /*!80400 ':" + tag + "' */"
 }
 
-func (f *fleet) guardLog(name string) string {
-	log, _ := os.ReadFile(filepath.Join(f.centers[name].dir, "log"))
-	return string(log)
-}
-
 // awaitWrites returns when a client's transfer is acknowledged.
 func (f *mariadbs) awaitWrites(name string) {
 	f.t.Helper()

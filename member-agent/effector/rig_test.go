@@ -312,9 +312,13 @@ func (f *fleet) powerOff(name string) {
 	_ = c.guard.Wait()
 	c.guard = nil
 	if f.t.Failed() {
-		log, _ := os.ReadFile(filepath.Join(c.dir, "log"))
-		f.t.Logf("log of %s:\n%s", name, log)
+		f.t.Logf("log of %s:\n%s", name, f.guardLog(name))
 	}
+}
+
+func (f *fleet) guardLog(name string) string {
+	log, _ := os.ReadFile(filepath.Join(f.centers[name].dir, "log"))
+	return string(log)
 }
 
 // freeze stops or continues every process of a center.

@@ -57,8 +57,7 @@ func newPostgreSQLTLSFamily(f *fleet) tlsFamily {
 			return strings.Contains(connection, "sslmode=verify-full")
 		},
 		refusedSource: func(name string) bool {
-			log, _ := os.ReadFile(filepath.Join(f.centers[name].dir, "log"))
-			return strings.Contains(string(log), "certificate")
+			return strings.Contains(f.guardLog(name), "certificate")
 		},
 		switchOver: func(from, to string) {
 			closed := f.must(from, agentv1.Verb_VERB_CLOSE, f.decide(func() {}))
