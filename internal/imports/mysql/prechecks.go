@@ -27,10 +27,13 @@ func checkVersion(version string) error {
 		"Upgrade an older MySQL first. For MariaDB, stop the writes and load a dump instead", version)
 }
 
-// checker has the checks, each of which returns the problems that it has found.
+// check returns the problems that it has found.
+type check func(context.Context) ([]string, error)
+
+// checker has the checks.
 type checker struct{ *operation }
 
-func requireAll(ctx context.Context, summary string, checks ...func(context.Context) ([]string, error)) error {
+func requireAll(ctx context.Context, summary string, checks ...check) error {
 	var problems []string
 	for _, check := range checks {
 		found, err := check(ctx)
@@ -49,7 +52,7 @@ func (o *operation) precheck(ctx context.Context) error {
 	if err := cmp.Or(runScript(ctx, o.pod, &scriptLog{}, "check"), requireAll(ctx, summary, c.permissions)); err != nil {
 		return err
 	}
-	if err := requireAll(ctx, summary, c.sourceState, c.compatibility, c.emptyTarget, c.events, c.definers, c.references,
+	if err := requireAll(ctx, summary, c.sourceState, c.compatibility, c.history(position{}), c.emptyTarget, c.events, c.definers, c.references,
 		c.timeZone, c.dumpedValues, c.generatedValues); err != nil {
 		return err
 	}
@@ -74,7 +77,7 @@ func (c checker) warnAboutSQLMode(ctx context.Context) error {
 // checkServers fails unless an import in the phase Following can continue.
 func (o *operation) checkServers(ctx context.Context) error {
 	c := checker{o}
-	return requireAll(ctx, "the import cannot continue", c.permissions, c.sourceState, c.continuity)
+	return requireAll(ctx, "the import cannot continue", c.permissions, c.sourceState, c.compatibility, c.history(o.Snapshot), c.readOnlyTarget)
 }
 
 func (c checker) permissions(ctx context.Context) ([]string, error) {
@@ -128,7 +131,7 @@ func (c checker) sourceState(ctx context.Context) ([]string, error) {
 }
 
 func (c checker) compatibility(ctx context.Context) (problems []string, err error) {
-	const query = "SELECT left(@@version, 3) AS series, @@lower_case_table_names AS lowercase, @@server_uuid AS uuid, @@GLOBAL.gtid_executed AS executed"
+	const query = "SELECT left(@@version, 3) AS series, @@lower_case_table_names AS lowercase"
 	target, targetErr := c.target.row(ctx, query)
 	source, sourceErr := c.source.row(ctx, query)
 	if source["series"] > target["series"] {
@@ -138,32 +141,38 @@ func (c checker) compatibility(ctx context.Context) (problems []string, err erro
 		problems = append(problems, fmt.Sprintf("the source has lower_case_table_names = %s. Create the Dataset with that value in its parameter my.cnf",
 			source["lowercase"]))
 	}
-	// The applier would skip a new transaction whose GTID the target already has.
-	received, receivedErr := gtidset.Parse(target["executed"])
-	logged, loggedErr := c.source.loggedGTIDs(ctx)
-	kept, err := gtidset.Parse(logged)
-	if !kept.Contains(received.OfServer(source["uuid"])) {
-		problems = append(problems, "the source has lost transactions that the Dataset received from it, and would reuse their GTIDs. Import into a new Dataset")
-	}
-	return problems, cmp.Or(targetErr, sourceErr, receivedErr, loggedErr, err)
+	return problems, cmp.Or(targetErr, sourceErr)
 }
 
-func (c checker) continuity(ctx context.Context) ([]string, error) {
-	problems, err := c.compatibility(ctx)
-	same, sourceErr := c.source.isTrue(ctx, "@@server_uuid = "+sqlquote.MySQLLiteral(c.Snapshot.ServerUUID))
-	// The cutover does not wait for the GTIDs of the snapshot, so it would lose a transaction that reuses one.
-	logged, loggedErr := c.source.loggedGTIDs(ctx)
-	kept, keptErr := c.source.isTrue(ctx, "GTID_SUBSET("+sqlquote.MySQLLiteral(c.Snapshot.GTIDs)+", "+sqlquote.MySQLLiteral(logged)+")")
-	if !same {
-		problems = append(problems, "the source is not the server that was copied, for example after a failover. "+startOver)
-	} else if !kept {
-		problems = append(problems, "the source has lost transactions that were copied, or its binlog was reset, and it would reuse their GTIDs. "+startOver)
+// history returns a check that the source will not reuse a GTID that the target has applied, or one of the snapshot, which is
+// the zero value before the copy. The applier would skip the former, and the cutover would not wait for the latter.
+func (c checker) history(snapshot position) check {
+	return func(ctx context.Context) (problems []string, err error) {
+		// The target is read first, because it continues to receive transactions.
+		executed, executedErr := c.target.value(ctx, "@@GLOBAL.gtid_executed")
+		logged, loggedErr := c.source.loggedGTIDs(ctx)
+		uuid, uuidErr := c.source.value(ctx, "@@server_uuid")
+		received, receivedErr := gtidset.Parse(executed)
+		copied, copiedErr := gtidset.Parse(snapshot.GTIDs)
+		kept, err := gtidset.Parse(logged)
+		switch {
+		case !kept.Contains(received.OfServer(uuid)):
+			problems = append(problems, "the source has lost transactions that the Dataset received from it, and would reuse their GTIDs. Import into a new Dataset")
+		case snapshot.ServerUUID != "" && snapshot.ServerUUID != uuid:
+			problems = append(problems, "the source is not the server that was copied, for example after a failover. "+startOver)
+		case !kept.Contains(copied):
+			problems = append(problems, "the source has lost transactions that were copied, or its binlog was reset, and it would reuse their GTIDs. "+startOver)
+		}
+		return problems, cmp.Or(executedErr, loggedErr, uuidErr, receivedErr, copiedErr, err)
 	}
-	closed, targetErr := c.target.isReadOnly(ctx)
+}
+
+func (c checker) readOnlyTarget(ctx context.Context) (problems []string, err error) {
+	closed, err := c.target.isReadOnly(ctx)
 	if !closed {
 		problems = append(problems, "the database in the Dataset was dropped or made writable. "+startOver)
 	}
-	return problems, cmp.Or(err, sourceErr, loggedErr, keptErr, targetErr)
+	return problems, err
 }
 
 func (c checker) emptyTarget(ctx context.Context) (problems []string, err error) {
