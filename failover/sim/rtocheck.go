@@ -61,8 +61,10 @@ func (c *checker) reportedRTO(o, n *v1alpha1.RecoveryRun) {
 	outage := routed - lastBefore(c.acked, rd.Epoch)
 	if rd.ServedMillis > 0 {
 		c.result.LateOutages++
-		// The hub cannot know how long a report was in transit to a member, and from there to the leader.
-		if provable := min(outage, routed-lastBefore(c.durable, rd.Epoch)); rto < provable-2*c.w.longestDelay {
+		// The hub cannot know how long a report was in transit to a member, and from there to the leader. It measures the age of
+		// the last commit with the leader's monotonic clock, which the simulation slows by up to the lease's drift.
+		provable := min(outage, routed-lastBefore(c.durable, rd.Epoch))
+		if rto < (clock{rate: 1 - c.w.lease.Drift}).at(provable)-2*c.w.longestDelay {
 			c.violate("RTO", "run %s reports %v, but no write was committed for %v", n.Name, rto, provable)
 		}
 	}
