@@ -11,6 +11,7 @@ import (
 
 	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -201,6 +202,19 @@ func TestTheRTOOfASilentPrimaryIsNotTooShort(t *testing.T) {
 			d.failOver()
 			d.wantRTO("one", 30*time.Second, 32*time.Second+proofAge)
 		})
+	}
+}
+
+// The primary may have missed that the hub removed its standby, and a stopped primary does not report its standbys.
+func TestOnlyAllStandbysProveTheCommitsOfAStoppedPrimary(t *testing.T) {
+	for _, receiving := range [][]string{{"south-1"}, {"north-2", "south-1"}} {
+		d := newSilence(t, v1alpha1.FailoverManual)
+		d.db().Spec.Protection, d.db().Status.SyncSet, d.db().Status.SyncTarget = v1alpha1.Asynchronous, []string{"north-1"}, nil
+		d.receive(10*time.Second, receiving...)
+		d.report("north-1", func(o *Observed) { o.State, o.Acknowledges = v1alpha1.StateStopped, nil })
+		if _, known := replicas.SinceLastCommit(&d.s, d.db(), "north-1", 0); known != (len(receiving) == 2) {
+			t.Errorf("with WAL in %v, the time of the last commit is known: %t", receiving, known)
+		}
 	}
 }
 

@@ -54,6 +54,11 @@ func possiblyAwaited(s *snapshot.Snapshot, d *v1alpha1.Dataset, primary string) 
 		last.Acknowledges = ms.Acknowledges
 	}
 	allOf = slices.Concat(d.Status.SyncSet, last.Acknowledges)
+	if observed && last.State != v1alpha1.StateRunning { // Only a running primary reports its standbys, so it may have waited for any.
+		for _, m := range d.Spec.Members {
+			allOf = append(allOf, m.Cluster)
+		}
+	}
 	if q := d.Status.Quorum; q != nil && !q.Ending {
 		return Without(allOf, primary), q.Standbys
 	}
