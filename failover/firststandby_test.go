@@ -80,6 +80,20 @@ func TestWritesContinueOnOneReplicaUnlessTheDatasetDemandsTwo(t *testing.T) {
 	}
 }
 
+func TestARunThatWaitsForADivergedStandbyNamesTheReclone(t *testing.T) {
+	w := newWorld(t).steady()
+	w.s.Traits = map[string]traits.Set{w.db().Spec.Driver: {StreamsLog: true}}
+	w.order("north-2")
+	w.beats(20)
+	for range 100 {
+		w.alter("south-1", func(o *Observed) { o.State = v1alpha1.StateDiverged })
+		w.beats(1)
+	}
+	if st := w.run().Status; st.Phase != v1alpha1.RunRouting || !strings.Contains(st.Message, w.db().RecloneSubject("south-1")) {
+		t.Errorf("the run is %s: %s", st.Phase, st.Message)
+	}
+}
+
 // Without a quorum, the first standby follows only after the promotion, and commits wait for it meanwhile.
 func TestTheRTOLastsUntilAnUncomparedFirstStandbyReplicates(t *testing.T) {
 	w := newWorld(t).steady()

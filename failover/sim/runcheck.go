@@ -98,6 +98,9 @@ func (c *checker) finished(r *v1alpha1.RecoveryRun) {
 		}
 	}
 	points := hookPoints[3:]
+	if strings.HasSuffix(r.Name, ".rest") { // BeforeFence was checked when the run that it continues revoked the role
+		points = points[1:]
+	}
 	if r.Status.Reason == failover.ReasonTargetLost || r.Status.Reason == failover.ReasonReplaced { // its last hooks give way
 		points = points[:len(points)-2]
 	}
@@ -131,6 +134,8 @@ func (c *checker) atEnd() {
 		case asks, c.w.until-begun(r).Sub(epochZero) < 15*time.Second: // it has just begun
 			return
 		case r.Status.Reason == failover.ReasonNoTarget && c.othersDiverged(d.Status.Primary):
+		case r.Status.Phase == v1alpha1.RunRouting && c.othersDiverged(d.Status.Primary) &&
+			slices.ContainsFunc(places[:], func(name string) bool { return strings.Contains(r.Status.Message, d.RecloneSubject(name)) }):
 		case !failover.Finished(r.Status.Phase):
 			c.violate("liveness", "run %s is still %s at the end: %s %s", name, r.Status.Phase, r.Status.Reason, r.Status.Message)
 			return

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+
 	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -69,8 +71,12 @@ func (x routing) awaitsStandby(d *v1alpha1.Dataset) bool {
 	}
 	// A standby normally connects within a few seconds, and a message would only add a write to the outage.
 	if promoted := x.Status().Timeline.PromotedAt; promoted != nil && x.Now.Sub(promoted.Time) >= x.Config.Detach {
-		x.Wait("", fmt.Sprintf("writes to dataset %s are blocked until a standby replicates from the new primary. "+
-			"To continue without a standby until one has caught up: %s", snapshot.Key(d), snapshot.WaiveStandby(d)))
+		message := fmt.Sprintf("writes to dataset %s are blocked until a standby replicates from the new primary. "+
+			"To continue without a standby until one has caught up: %s", snapshot.Key(d), snapshot.WaiveStandby(d))
+		if diverged := meta.FindStatusCondition(d.Status.Conditions, snapshot.ConditionDiverged); diverged != nil {
+			message += ". In addition, " + diverged.Message
+		}
+		x.Wait("", message)
 	}
 	return true
 }

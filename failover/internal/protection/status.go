@@ -118,12 +118,12 @@ func (p *reconciler) conditions() {
 	waitReporter{p}.upToDate()
 	verification{p}.report()
 	if names := p.diverged(); len(names) > 0 {
-		p.condition("Diverged", true, "NeedsApproval",
+		p.condition(snapshot.ConditionDiverged, true, "NeedsApproval",
 			fmt.Sprintf("the replica in cluster %s cannot replicate, because it holds writes that the primary does not have. "+
 				"To set its data aside and re-clone it from the primary: tripodctl approve %s",
 				names[0], DiscardSubject(p.committed, names[0])))
 	} else {
-		meta.RemoveStatusCondition(&p.next.Status.Conditions, "Diverged")
+		meta.RemoveStatusCondition(&p.next.Status.Conditions, snapshot.ConditionDiverged)
 	}
 }
 

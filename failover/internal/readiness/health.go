@@ -218,7 +218,7 @@ func (h *healthCheck) checkDisk(d *v1alpha1.Dataset) {
 // checkProtection examines whether the application would survive a failure.
 func (h *healthCheck) checkProtection(datasets []*v1alpha1.Dataset, recovery v1alpha1.RecoveryMode) {
 	for _, d := range datasets {
-		if c := meta.FindStatusCondition(d.Status.Conditions, "Diverged"); c != nil {
+		if c := meta.FindStatusCondition(d.Status.Conditions, snapshot.ConditionDiverged); c != nil {
 			h.add(v1alpha1.HealthDegraded, "ReplicaDiverged", "Dataset", d.Name, "dataset "+d.Name+": "+c.Message)
 		}
 	}

@@ -6,6 +6,9 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
+// ConditionDiverged is the condition of a dataset with a replica that cannot replicate until a user approves its re-clone.
+const ConditionDiverged = "Diverged"
+
 // Reasons of a run's status.
 const (
 	ReasonRejected      = "Rejected"
