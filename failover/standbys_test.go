@@ -14,15 +14,20 @@ import (
 // without lets ten seconds pass in which some replicas do not stream, and returns the sync set.
 // Replicas remember what grants tell them, unless deaf is set.
 func (w *world) without(deaf bool, absent ...string) string {
+	return w.withoutReporting(func(o *Observed, st v1alpha1.DatasetStatus) {
+		if o.KnownSyncSet = st.LastingSyncSet(); deaf {
+			o.KnownSyncSet = st.SyncSet
+		}
+	}, absent...)
+}
+
+// withoutReporting is without, with a function that sets what each replica remembers.
+func (w *world) withoutReporting(remember func(*Observed, v1alpha1.DatasetStatus), absent ...string) string {
 	for range 100 {
 		st := w.db().Status
 		w.replicate()
 		for _, m := range w.db().Spec.Members {
-			w.alter(m.Cluster, func(o *Observed) {
-				if o.KnownSyncSet = st.LastingSyncSet(); deaf {
-					o.KnownSyncSet = st.SyncSet
-				}
-			})
+			w.alter(m.Cluster, func(o *Observed) { remember(o, st) })
 		}
 		for _, name := range absent {
 			w.away(name)
@@ -67,6 +72,23 @@ func TestAStandbyTakesItsPlaceBackFromALostStandIn(t *testing.T) {
 			t.Errorf("the sync set is %s", got)
 		}
 	})
+}
+
+func TestOnlyAReportOfTheCommittedVersionLetsAStandbyLeave(t *testing.T) {
+	w := newWorld(t).steady()
+	w.without(false)
+	w.db().Status.SyncSetVersion = 7
+	reporting := func(version int64) string {
+		return w.withoutReporting(func(o *Observed, st v1alpha1.DatasetStatus) {
+			o.KnownSyncSet, o.KnownSyncSetVersion = st.LastingSyncSet(), version
+		}, "north-2")
+	}
+	if got := reporting(7); got != "north-1 north-2 south-1" || w.db().Status.SyncSetVersion != 8 {
+		t.Fatalf("after reports of an earlier version, the sync set is %s at version %d", got, w.db().Status.SyncSetVersion)
+	}
+	if got := reporting(8); got != "north-1 south-1" {
+		t.Errorf("after a report of the committed version, the sync set is %s", got)
+	}
 }
 
 func TestALostStandbyStaysInTheSyncSet(t *testing.T) {

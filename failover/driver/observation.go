@@ -110,8 +110,9 @@ type Observation struct {
 	Served time.Duration
 	// Outdated names the change for which the replica must restart, or is empty.
 	Outdated string
-	// KnownSyncSet is the sync set of Epoch, as a standby has stored it.
-	KnownSyncSet []string
+	// KnownSyncSet is the sync set of Epoch, as a standby has stored it. KnownSyncSetVersion is its version in the grant.
+	KnownSyncSet        []string
+	KnownSyncSetVersion int64
 	// CopyID changes whenever the replica is cloned. The agent sets it from the guard, if there is one.
 	CopyID string
 	// Crashes counts a primary's crashes within the last minute. GuardSilent is true if Guarded is false only because the

@@ -130,9 +130,9 @@ func (c *Core) hear(role *agentv1.RoleGrant) bool {
 	if role.GetRole() != agentv1.Role_ROLE_REPLICA || !c.memory.Standby || role.GetPrimary() == "" || len(role.GetSyncSet()) == 0 {
 		return false
 	}
-	k := Known{Epoch: role.GetEpoch(), Primary: role.GetPrimary(), SyncSet: role.GetSyncSet(), Protection: role.GetProtection()}
+	k := knownFrom(role)
 	if k.Epoch < c.memory.Known.Epoch || (k.Epoch == c.memory.Known.Epoch && k.Primary == c.memory.Known.Primary &&
-		k.Protection == c.memory.Known.Protection && slices.Equal(k.SyncSet, c.memory.Known.SyncSet)) {
+		k.Protection == c.memory.Known.Protection && k.Version == c.memory.Known.Version && slices.Equal(k.SyncSet, c.memory.Known.SyncSet)) {
 		return false
 	}
 	// What a copy holds came from the primary it followed: another epoch's

@@ -314,7 +314,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 		WaitsFor: m.WaitsFor, Follows: m.Follows, Busy: g.busy,
 		Init: os.Getpid() == 1, Enforcing: g.enforcing, LastStop: g.lastStop,
 		Known: &agentv1.KnownSyncSet{Epoch: m.Known.Epoch, Primary: m.Known.Primary,
-			SyncSet: m.Known.SyncSet, Protection: m.Known.Protection},
+			SyncSet: m.Known.SyncSet, Protection: m.Known.Protection, Version: m.Known.Version},
 		Position: g.position, Timeline: g.branch, Standby: m.Standby, Closed: m.Closed != 0, Lineage: m.Lineage,
 		Commits:      m.Commits.facts(reason),
 		ClientsAwait: awaits, Progress: g.progress, Settings: settings, VolumeBytes: g.size, FreeBytes: g.free,

@@ -41,6 +41,18 @@ func TestRecoveredHubRevokesThePrimaryRoleAtAnyEpoch(t *testing.T) {
 	}
 }
 
+// The hub waits for the version, also if the standby has missed the sets in between.
+func TestStandbyStoresANewVersionOfTheSameSyncSet(t *testing.T) {
+	c := NewCore(Memory{Standby: true}, margin)
+	for _, version := range []int64{1, 3} {
+		proof := recoveredProof(asReplica, 2)
+		proof.Role.SyncSetVersion = version
+		if changed, err := c.Learn(0, proof); !changed || err != nil || c.Memory().Known.Version != version {
+			t.Errorf("after version %d, the memory has %+v (changed: %t, error: %v)", version, c.Memory().Known, changed, err)
+		}
+	}
+}
+
 // With the southern sync set, the driver would take the standby's commits for unacknowledged ones and rewind them.
 func TestStandbyIgnoresTheSyncSetOfAnotherPrimaryAtItsEpoch(t *testing.T) {
 	for _, known := range []Known{{}, {Epoch: 2, Primary: "north-1"}} {

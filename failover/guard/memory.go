@@ -78,6 +78,12 @@ type Known struct {
 	Primary    string             `json:"primary,omitempty"`
 	SyncSet    []string           `json:"syncSet,omitempty"`
 	Protection agentv1.Protection `json:"protection,omitempty"`
+	Version    int64              `json:"version,omitempty"`
+}
+
+func knownFrom(role *agentv1.RoleGrant) Known {
+	return Known{Epoch: role.GetEpoch(), Primary: role.GetPrimary(), SyncSet: role.GetSyncSet(), Protection: role.GetProtection(),
+		Version: role.GetSyncSetVersion()}
 }
 
 // MayRun refuses the copy of another driver, whose files this one would take for damaged.
@@ -118,7 +124,7 @@ func (m *Memory) becameReplica(address string, lineage []byte, role *agentv1.Rol
 		m.Lineage = lineage
 	}
 	if role.GetRole() == agentv1.Role_ROLE_REPLICA && role.GetPrimaryAddress() == address && len(role.GetSyncSet()) > 0 {
-		m.Known = Known{Epoch: role.GetEpoch(), Primary: role.GetPrimary(), SyncSet: role.GetSyncSet(), Protection: role.GetProtection()}
+		m.Known = knownFrom(role)
 	}
 }
 

@@ -37,7 +37,7 @@ func (m *member) renew() {
 			d := m.state.units[b.lane.id].dataset
 			g := grant{seq: b.seq, stamp: stamp, epoch: d.Status.Epoch, primary: holdsPrimary(d, places[b.cluster]), pledgers: m.pledgers(d, places[b.cluster])}
 			if d.Status.Phase == v1alpha1.DatasetSteady || d.Status.Phase == v1alpha1.DatasetClosing {
-				g.syncSet = d.Status.LastingSyncSet()
+				g.syncSet, g.syncSetVersion = d.Status.LastingSyncSet(), d.Status.SyncSetVersion
 			}
 			m.w.send(m.id, b.via, func() { m.w.send(b.via, b.cluster, func() { b.lane.sites[b.cluster].granted(g) }) })
 		}

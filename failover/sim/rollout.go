@@ -65,7 +65,7 @@ func (b Bug) blindToRollout(s *failover.Snapshot) {
 	}
 	for c, o := range s.Observed {
 		if b == MemoryNotAskedFor {
-			o.KnownSyncSet = d.Status.LastingSyncSet()
+			o.KnownSyncSet, o.KnownSyncSetVersion = d.Status.LastingSyncSet(), d.Status.SyncSetVersion
 			s.Observed[c] = o
 		}
 	}

@@ -18,8 +18,9 @@ type grant struct {
 	epoch   int64
 	primary bool
 	// pledgers are named with the primary role.
-	pledgers []string
-	syncSet  []string
+	pledgers       []string
+	syncSet        []string
+	syncSetVersion int64
 }
 
 // site is one cluster: its agent, its guard and its copy of the database. Agent
@@ -236,7 +237,7 @@ func (s *site) observe() failover.Observed {
 	db := &s.db
 	o := failover.Observed{Role: v1alpha1.RoleNone, State: v1alpha1.StateStopped, Epoch: db.epoch, Guarded: v1alpha1.Unguarded,
 		PositionBytes: int64(len(db.log)), Outdated: s.outdated, KnownSyncSet: s.knownSyncSet(db.epoch), SupportsQuorum: s.w.quorums(),
-		GuardPledges: s.guarded}
+		KnownSyncSetVersion: s.known.syncSetVersion, GuardPledges: s.guarded}
 	if s.guarded {
 		o.Guarded = v1alpha1.Guarded
 	}

@@ -47,7 +47,7 @@ func roleGrant(d *v1alpha1.Dataset, self *v1alpha1.DatasetMember) *agentv1.RoleG
 	// Until a role change has settled, the committed set is the epoch before's:
 	// a replica must not take it for this one's.
 	if d.Status.Phase == v1alpha1.DatasetSteady || d.Status.Phase == v1alpha1.DatasetClosing {
-		grant.SyncSet = d.Status.LastingSyncSet()
+		grant.SyncSet, grant.SyncSetVersion = d.Status.LastingSyncSet(), d.Status.SyncSetVersion
 	}
 	// While nobody is primary there is nobody to follow: a replica stays with
 	// what it has. So it does while a switchover can still return.

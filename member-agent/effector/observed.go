@@ -15,7 +15,7 @@ func observed(k key, o driver.Observation) *agentv1.DatasetObservation {
 		HeldEpoch: o.HeldEpoch, HeldSyncSet: o.HeldSyncSet,
 		Acknowledges: o.Acknowledges, Streaming: o.Streaming, CaughtUp: o.CaughtUp, Message: o.Message, Copy: string(o.Copy),
 		ClientsAwait: o.ClientsAwait, Answers: observedAnswers(o.Answers),
-		Waits: o.Waits, Outdated: o.Outdated, KnownSyncSet: o.KnownSyncSet, CopyId: o.CopyID,
+		Waits: o.Waits, Outdated: o.Outdated, KnownSyncSet: o.KnownSyncSet, KnownSyncSetVersion: o.KnownSyncSetVersion, CopyId: o.CopyID,
 		Crashes: o.Crashes, GuardSilent: o.GuardSilent, Quorum: o.Quorum, Stalled: o.Stalled, SupportsQuorum: o.SupportsQuorum,
 		Synchronized: o.Synchronized, FencedPeers: o.FencedPeers, VolumeId: o.VolumeID, GuardPledges: o.GuardPledges,
 		WriteMillis: o.WriteLatency.Milliseconds(), FenceCidrs: o.FenceCIDRs, NodeAddresses: o.NodeAddresses,

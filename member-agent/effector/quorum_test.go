@@ -23,6 +23,9 @@ func formedQuorum(t *testing.T) *fleet {
 func (f *fleet) enterQuorum() {
 	f.t.Helper()
 	f.commit(func() { f.syncSet = []string{"north-1"} })
+	f.until("south-1", "it confirms the version of the sync set", func(o *agentv1.DatasetObservation) bool {
+		return slices.Equal(o.GetKnownSyncSet(), []string{"north-1"}) && o.GetKnownSyncSetVersion() == 1
+	})
 	o := f.must("north-1", agentv1.Verb_VERB_SET_SYNC_SET, func(d *agentv1.Directive) {
 		d.Role.SyncSet, d.Role.Alternates = []string{"north-1", "north-2"}, []string{"south-1"}
 	}).GetObservation()

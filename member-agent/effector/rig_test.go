@@ -383,7 +383,7 @@ func (f *fleet) grantAll() {
 func (f *fleet) roleLocked(name string) *agentv1.RoleGrant {
 	r := &agentv1.RoleGrant{Dataset: dataset, Epoch: f.epoch, Role: agentv1.Role_ROLE_REPLICA, Driver: cmp.Or(f.driver, "postgresql"),
 		Address: f.centers[name].address, Parameters: f.parameters, Primary: f.primary, SyncSet: f.syncSet, Protection: f.protection, Tls: f.tls.granted,
-		LosslessEpochs: f.losslessEpochs}
+		LosslessEpochs: f.losslessEpochs, SyncSetVersion: int64(len(f.syncSet))} // The size of the set serves as its version.
 	if c := f.centers[f.primary]; c != nil {
 		r.PrimaryAddress = c.address
 	}

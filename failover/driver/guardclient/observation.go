@@ -40,7 +40,7 @@ func Observation(s *agentv1.GuardStatus) driver.Observation {
 		o.Outdated = "a new " + strings.Join(pending, " and ")
 	}
 	if known := s.GetKnown(); known.GetEpoch() == s.GetEpoch() {
-		o.KnownSyncSet = known.GetSyncSet()
+		o.KnownSyncSet, o.KnownSyncSetVersion = known.GetSyncSet(), known.GetVersion()
 	}
 	return o
 }

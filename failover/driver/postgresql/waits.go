@@ -83,6 +83,6 @@ func (fs *findings) explain(set driver.Dataset, status *agentv1.GuardStatus, o *
 		o.Outdated = "a new " + strings.Join(pending, " and ")
 	}
 	if known := status.GetKnown(); known.GetEpoch() == status.GetEpoch() {
-		o.KnownSyncSet = known.GetSyncSet()
+		o.KnownSyncSet, o.KnownSyncSetVersion = known.GetSyncSet(), known.GetVersion()
 	}
 }

@@ -64,6 +64,9 @@ func Protect(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset)
 		verification{p}.advance()
 		dataReplacement{p}.advance()
 	}
+	if !slices.Equal(p.next.Status.LastingSyncSet(), d.Status.LastingSyncSet()) {
+		p.next.Status.SyncSetVersion++
+	}
 	p.beginWaiver()
 	p.trackCommitsAlone()
 	p.members()

@@ -112,8 +112,8 @@ func (p standbys) leaves(name string) bool {
 }
 
 // marked is true for a standby that grants must leave out of the sync set. The mark changes only
-// when every other replica has confirmed the present state, so that no report of an earlier state
-// passes for a confirmation. A cluster that falls silent is marked before its stream times out, and
+// when every other replica has confirmed the present state, because older replicas do not report
+// the version of their set. A cluster that falls silent is marked before its stream times out, and
 // a standby that is to enter a quorum is marked, too.
 func (p standbys) marked(name string) bool {
 	if !p.strict() || !snapshot.InSyncSet(p.committed, name) {
@@ -128,11 +128,13 @@ func (p standbys) marked(name string) bool {
 
 // replicasConfirm is true when every other replica reports a sync set with name, or every one a set
 // without it. Under ZeroLoss a replica uses its stored sync set to discard WAL without an approval, so it
-// must drop a standby from that set before the standby leaves.
+// must drop a standby from that set before the standby leaves. Reports can arrive out of order, so
+// only a report of the committed version counts.
 func (p *reconciler) replicasConfirm(name string, inSet bool) bool {
 	return !slices.ContainsFunc(p.committed.Spec.Members, func(m v1alpha1.DatasetMember) bool {
 		o, ok := snapshot.FreshObservation(p.Snapshot, p.committed, m.Cluster)
-		agrees := ok && o.Epoch == p.committed.Status.Epoch && len(o.KnownSyncSet) > 0 && slices.Contains(o.KnownSyncSet, name) == inSet
+		current := o.Epoch == p.committed.Status.Epoch && (o.KnownSyncSetVersion == 0 || o.KnownSyncSetVersion == p.committed.Status.SyncSetVersion)
+		agrees := ok && current && len(o.KnownSyncSet) > 0 && slices.Contains(o.KnownSyncSet, name) == inSet
 		return m.Cluster != name && m.Cluster != p.committed.Status.Primary && !agrees
 	})
 }

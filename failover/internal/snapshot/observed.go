@@ -186,8 +186,10 @@ type Observed struct {
 	SendMillis   map[string]int64
 	// Outdated names the planned change for which the replica must restart, or is empty.
 	Outdated string
-	// KnownSyncSet is the sync set that is stored on a replica's volume.
-	KnownSyncSet []string
+	// KnownSyncSet is the sync set that is stored on a replica's volume. KnownSyncSetVersion is its status.syncSetVersion,
+	// or 0 if an older program has stored or reported it.
+	KnownSyncSet        []string
+	KnownSyncSetVersion int64
 	// CopyID changes whenever the replica is cloned from its primary. It is empty if it is unknown.
 	CopyID string
 	// Fault is empty while the database works, as far as its agent knows. Crashes counts a primary's

@@ -911,6 +911,12 @@ spec:
                 items:
                   type: string
                 type: array
+              syncSetVersion:
+                description: |-
+                  SyncSetVersion counts the changes of the sync set that the hub announces to the replicas. A replica reports the version
+                  that it has stored, so that a delayed report cannot confirm a later change.
+                format: int64
+                type: integer
               syncTarget:
                 description: |-
                   SyncTarget lists the standbys that the primary is configured to wait for: those in the sync set and those about

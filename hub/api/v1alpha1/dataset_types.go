@@ -222,6 +222,9 @@ type DatasetStatus struct {
 	SyncTarget []string `json:"syncTarget,omitempty"`
 	// SyncGeneration counts the changes of SyncTarget.
 	SyncGeneration int64 `json:"syncGeneration,omitempty"`
+	// SyncSetVersion counts the changes of the sync set that the hub announces to the replicas. A replica reports the version
+	// that it has stored, so that a delayed report cannot confirm a later change.
+	SyncSetVersion int64 `json:"syncSetVersion,omitempty"`
 	// Members holds the last observed state of each replica.
 	Members []DatasetMemberStatus `json:"members,omitempty"`
 	// Failsafe is true once the primary may have been allowed to use failsafe mode, in which pledges from other

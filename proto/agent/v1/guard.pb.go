@@ -1525,11 +1525,13 @@ func (x *CommitFacts) GetReason() string {
 
 // KnownSyncSet is a committed sync set as a replica heard it.
 type KnownSyncSet struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Epoch         int64                  `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Primary       string                 `protobuf:"bytes,2,opt,name=primary,proto3" json:"primary,omitempty"`
-	SyncSet       []string               `protobuf:"bytes,3,rep,name=sync_set,json=syncSet,proto3" json:"sync_set,omitempty"`
-	Protection    Protection             `protobuf:"varint,4,opt,name=protection,proto3,enum=tripod.agent.v1.Protection" json:"protection,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Epoch      int64                  `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Primary    string                 `protobuf:"bytes,2,opt,name=primary,proto3" json:"primary,omitempty"`
+	SyncSet    []string               `protobuf:"bytes,3,rep,name=sync_set,json=syncSet,proto3" json:"sync_set,omitempty"`
+	Protection Protection             `protobuf:"varint,4,opt,name=protection,proto3,enum=tripod.agent.v1.Protection" json:"protection,omitempty"`
+	// version is RoleGrant.sync_set_version.
+	Version       int64 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1590,6 +1592,13 @@ func (x *KnownSyncSet) GetProtection() Protection {
 		return x.Protection
 	}
 	return Protection_PROTECTION_UNSPECIFIED
+}
+
+func (x *KnownSyncSet) GetVersion() int64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
 }
 
 // GuardCommand is local work. The guard refuses one whose incarnation or epoch
@@ -3364,14 +3373,15 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\benforced\x18\x02 \x01(\bR\benforced\x12'\n" +
 	"\x0fcancelled_waits\x18\x03 \x01(\x03R\x0ecancelledWaits\x12.\n" +
 	"\x13last_cancelled_unix\x18\x04 \x01(\x03R\x11lastCancelledUnix\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x96\x01\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xb0\x01\n" +
 	"\fKnownSyncSet\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12\x18\n" +
 	"\aprimary\x18\x02 \x01(\tR\aprimary\x12\x19\n" +
 	"\bsync_set\x18\x03 \x03(\tR\asyncSet\x12;\n" +
 	"\n" +
 	"protection\x18\x04 \x01(\x0e2\x1b.tripod.agent.v1.ProtectionR\n" +
-	"protection\"\xc4\t\n" +
+	"protection\x12\x18\n" +
+	"\aversion\x18\x05 \x01(\x03R\aversion\"\xc4\t\n" +
 	"\fGuardCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +

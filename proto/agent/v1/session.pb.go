@@ -1712,9 +1712,11 @@ type RoleGrant struct {
 	// tls is set in a grant if the hub issues the Dataset's server certificates.
 	Tls *DatasetTLS `protobuf:"bytes,16,opt,name=tls,proto3" json:"tls,omitempty"`
 	// archiver is Dataset.status.archiver.sidecar as JSON. It is empty if the replica's pod must have no archiver.
-	Archiver      []byte `protobuf:"bytes,17,opt,name=archiver,proto3" json:"archiver,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Archiver []byte `protobuf:"bytes,17,opt,name=archiver,proto3" json:"archiver,omitempty"`
+	// sync_set_version is Dataset.status.syncSetVersion. An older hub sends none.
+	SyncSetVersion int64 `protobuf:"varint,18,opt,name=sync_set_version,json=syncSetVersion,proto3" json:"sync_set_version,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RoleGrant) Reset() {
@@ -1864,6 +1866,13 @@ func (x *RoleGrant) GetArchiver() []byte {
 		return x.Archiver
 	}
 	return nil
+}
+
+func (x *RoleGrant) GetSyncSetVersion() int64 {
+	if x != nil {
+		return x.SyncSetVersion
+	}
+	return 0
 }
 
 // ArchiverReport describes the sidecar that archives a replica continuously.
@@ -2377,8 +2386,10 @@ type DatasetObservation struct {
 	Suspensions int32 `protobuf:"varint,93,opt,name=suspensions,proto3" json:"suspensions,omitempty"`
 	// client_addresses are up to 64 IP addresses that were connected to the database within the last 15 seconds.
 	ClientAddresses []string `protobuf:"bytes,94,rep,name=client_addresses,json=clientAddresses,proto3" json:"client_addresses,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// known_sync_set_version is the version of known_sync_set. It is 0 if the hub, the agent or the guard is older.
+	KnownSyncSetVersion int64 `protobuf:"varint,95,opt,name=known_sync_set_version,json=knownSyncSetVersion,proto3" json:"known_sync_set_version,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *DatasetObservation) Reset() {
@@ -2759,6 +2770,13 @@ func (x *DatasetObservation) GetClientAddresses() []string {
 		return x.ClientAddresses
 	}
 	return nil
+}
+
+func (x *DatasetObservation) GetKnownSyncSetVersion() int64 {
+	if x != nil {
+		return x.KnownSyncSetVersion
+	}
+	return 0
 }
 
 // CopyFault says why a database does not work.
@@ -4985,7 +5003,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
 	"DatasetKey\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\xec\x05\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\x96\x06\n" +
 	"\tRoleGrant\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12)\n" +
@@ -5010,7 +5028,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x0flossless_epochs\x18\x0e \x03(\x03R\x0elosslessEpochs\x12\x10\n" +
 	"\x03uid\x18\x0f \x01(\tR\x03uid\x12-\n" +
 	"\x03tls\x18\x10 \x01(\v2\x1b.tripod.agent.v1.DatasetTLSR\x03tls\x12\x1a\n" +
-	"\barchiver\x18\x11 \x01(\fR\barchiver\x1a=\n" +
+	"\barchiver\x18\x11 \x01(\fR\barchiver\x12(\n" +
+	"\x10sync_set_version\x18\x12 \x01(\x03R\x0esyncSetVersion\x1a=\n" +
 	"\x0fParametersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"{\n" +
@@ -5042,7 +5061,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05early\x18\x02 \x01(\x03R\x05early\x12\x1b\n" +
 	"\tlast_unix\x18\x03 \x01(\x03R\blastUnix\x12\x18\n" +
 	"\alowered\x18\x04 \x03(\tR\alowered\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x92\x10\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xc7\x10\n" +
 	"\x12DatasetObservation\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.tripod.agent.v1.RoleR\x04role\x12\x14\n" +
@@ -5100,7 +5119,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\barchiver\x18[ \x01(\v2\x1f.tripod.agent.v1.ArchiverReportR\barchiver\x129\n" +
 	"\astaging\x18\\ \x01(\v2\x1f.tripod.agent.v1.RestoreStagingR\astaging\x12 \n" +
 	"\vsuspensions\x18] \x01(\x05R\vsuspensions\x12)\n" +
-	"\x10client_addresses\x18^ \x03(\tR\x0fclientAddresses\x1a=\n" +
+	"\x10client_addresses\x18^ \x03(\tR\x0fclientAddresses\x123\n" +
+	"\x16known_sync_set_version\x18_ \x01(\x03R\x13knownSyncSetVersion\x1a=\n" +
 	"\x0fSendMillisEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a?\n" +
