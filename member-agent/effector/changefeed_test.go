@@ -140,6 +140,8 @@ func TestAHangingConsumerDoesNotStopASwitchover(t *testing.T) {
 	f.start(l, "north-1")
 	wait(t, time.Minute, "the consumer has a transfer", func() bool { return len(received(file)) > 0 })
 	must(t, consumer.Signal(syscall.SIGSTOP))
+	// The changes exceed the socket's buffer, so that the walsender cannot even send its last error.
+	f.rootDoes("north-1", "ledger", "CREATE TABLE filler AS SELECT repeat('x', 1000) FROM generate_series(1, 10000)")
 	f.goesOn(l, "with a hanging consumer")
 	final := f.must("north-1", agentv1.Verb_VERB_CLOSE, f.decide(func() {})).GetObservation().GetPositionBytes()
 	<-l.done

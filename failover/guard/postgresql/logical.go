@@ -72,6 +72,8 @@ func (p *volumeFiles) dropLogicalSlots() error {
 // consumerGrace is how long the consumers of logical slots may delay a shutdown. It adds to a switchover's write pause.
 const consumerGrace = 2 * time.Second
 
+const consumerSignalInterval = 100 * time.Millisecond
+
 // consumerStopper returns a function that ends the walsenders of logical slots after consumerGrace. PostgreSQL writes its
 // shutdown checkpoint only after each consumer has confirmed all changes, which one that hangs or flushes late never does.
 // It must be called before the shutdown, while the server accepts connections.
@@ -90,11 +92,19 @@ func (e *Engine) consumerStopper(ctx context.Context) func(context.Context) {
 		if len(senders) == 0 || retry.Sleep(ctx, consumerGrace) != nil {
 			return
 		}
-		for pid, title := range process.ChildTitles(postmaster) {
-			if slices.Contains(senders, pid) && walSenderTitle.MatchString(title) {
-				fmt.Fprintln(os.Stderr, "tripod-guard: disconnecting a logical replication client that delays the shutdown, process", pid)
+		// After the first SIGTERM, a walsender sends an error to its client. If the socket is full, only another SIGTERM ends that write.
+		reported := map[int]bool{}
+		retry.Every(ctx, consumerSignalInterval, func() {
+			for pid, title := range process.ChildTitles(postmaster) {
+				if !slices.Contains(senders, pid) || !walSenderTitle.MatchString(title) {
+					continue
+				}
+				if !reported[pid] {
+					fmt.Fprintln(os.Stderr, "tripod-guard: disconnecting a logical replication client that delays the shutdown, process", pid)
+					reported[pid] = true
+				}
 				_ = syscall.Kill(pid, syscall.SIGTERM)
 			}
-		}
+		})
 	}
 }
