@@ -461,6 +461,8 @@ func (f *fleet) awaitGuard(name string) {
 func (f *fleet) comeBack(name string) {
 	f.t.Helper()
 	f.silence(name, false)
+	// Otherwise an observation of the previous guard could pass for one of the new guard.
+	f.until(name, "the previous guard is gone", func(o *agentv1.DatasetObservation) bool { return !o.GetGuardKnown() })
 	f.powerOn(name)
 	f.awaitGuard(name)
 }
