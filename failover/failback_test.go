@@ -57,6 +57,19 @@ func TestANewHubLeaderDelaysOnlyAnAutomaticFailback(t *testing.T) {
 	}
 }
 
+func TestAnOutageOfTheHubEndsAnAutomaticFailbackThatHasNotStarted(t *testing.T) {
+	for outage, want := range map[bool]v1alpha1.RunPhase{true: v1alpha1.RunAborted, false: v1alpha1.RunCompleted} {
+		w := away(t)
+		w.live(600 * time.Second)
+		w.home("", "")
+		w.since["north-1"], w.s.Fleet.AfterOutage = w.s.Uptime, outage
+		w.live(time.Second)
+		if w.beats(20); w.planned().Status.Phase != want {
+			t.Errorf("after an outage (%t), the failback is %s: %s", outage, w.planned().Status.Phase, w.planned().Status.Message)
+		}
+	}
+}
+
 func TestAFailbackIsRefusedWhileItsGateIsShut(t *testing.T) {
 	for name, tc := range map[string]struct {
 		reason string

@@ -38,6 +38,8 @@ type checker struct {
 	// have known of, if lastRenewal came while it was on its way.
 	renewedBefore map[string]time.Duration
 	back          map[string]time.Duration // the end of a cluster's last loss
+	// holdFrom is the end of a cluster's last loss that the hub has recorded, or that it could not have missed.
+	holdFrom map[string]time.Duration
 	// anyRenewal is when somebody was renewed last, and steady since when that never
 	// paused for long.
 	anyRenewal, steady time.Duration
@@ -202,7 +204,9 @@ func (c *checker) renewed(clusters []string) {
 			// A member counts from when it applied the last renewal, which may be that much
 			// later: the last ones of a dead leader are committed by the next.
 			if c.w.now-last > c.w.lease.OverAfter()+c.w.lease.TTL/2 && last > c.steady {
-				c.lapsed[name] = last
+				c.lapsed[name], c.holdFrom[name] = last, c.w.now
+			} else if c.heldAfter(name, last) {
+				c.holdFrom[name] = c.w.now
 			}
 		}
 		c.lastRenewal[name] = c.w.now

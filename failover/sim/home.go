@@ -65,6 +65,13 @@ func (w *world) flaps() {
 	}
 }
 
+// heldAfter is true if the hub has put a cluster on hold after a time.
+func (c *checker) heldAfter(cluster string, at time.Duration) bool {
+	return slices.ContainsFunc(c.unit().dataset.Status.Members, func(m v1alpha1.DatasetMemberStatus) bool {
+		return m.Cluster == cluster && m.HeldSince != nil && m.HeldSince.Sub(epochZero) > at
+	})
+}
+
 // homeward judges a failback at its first change: the home is in the committed
 // sync set, and has been heard without a loss for the hold time.
 func (c *checker) homeward(a, b v1alpha1.DatasetStatus) {
@@ -78,7 +85,11 @@ func (c *checker) homeward(a, b v1alpha1.DatasetStatus) {
 		c.violate("hold", "%s goes home to %s, which is not in the sync set %v", r.Name, home, a.SyncSet)
 	}
 	hold := time.Duration(app.Spec.Failover.HoldSeconds) * time.Second
-	if since := c.w.now - c.back[home]; c.back[home] > 0 && since < hold*9/10 {
+	back := c.back[home]
+	if r.Spec.Requester != "" { // a user's failback waits only for a hold
+		back = c.holdFrom[home]
+	}
+	if since := c.w.now - back; back > 0 && since < hold*9/10 {
 		c.violate("hold", "%s goes home to %s, which came back %v ago", r.Name, home, since)
 	}
 }

@@ -56,6 +56,12 @@ func WhyNoFailback(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	return "", ""
 }
 
+// HomeIsStable is true if this leader has had the home cluster's heartbeats for the hold time. An automatic failback
+// requires that, because an outage during which the hub had no leader leaves no hold.
+func HomeIsStable(s *snapshot.Snapshot, app *v1alpha1.Application, home string) bool {
+	return s.Fleet.Sightings[home].Stable >= replicas.HoldTime(app)
+}
+
 // failback returns the automatic failback that the policy asks for, or nil.
 func failback(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application) *v1alpha1.RecoveryRun {
 	datasets := s.DatasetsOf(app)
@@ -72,8 +78,8 @@ func failback(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 		}
 	}
 	home := away[0].Home()
-	if s.Fleet.Sightings[home].Stable < replicas.HoldTime(app) {
-		return nil // An outage during which the hub had no leader has left no hold.
+	if !HomeIsStable(s, app, home) {
+		return nil
 	}
 	if reason, _ := WhyNoFailback(s, det, app, away, ""); reason != "" || onIsolatedNode(s, home, away...) || cutOffFromClients(s, app, home) {
 		return nil
