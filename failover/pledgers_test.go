@@ -93,8 +93,14 @@ func TestWhoeverThePrimaryAsksIsTheTargetOrWithholds(t *testing.T) {
 			for _, target := range others {
 				d.Status.Primary, d.Status.SyncSet = target, append([]string{"north-1"}, subset(committed)...)
 				stops := append(replicas.PledgersToStop(&w.s, d, "north-1"), target)
-				if !slices.ContainsFunc(subset(asked), func(name string) bool { return slices.Contains(stops, name) }) {
+				stoppedBy := func(names []string) bool {
+					return slices.ContainsFunc(subset(asked), func(name string) bool { return slices.Contains(names, name) })
+				}
+				if !stoppedBy(stops) {
 					t.Errorf("sync set %v, target %s: the primary lives on pledges of %v, and only %v stop", d.Status.SyncSet, target, subset(asked), stops)
+				}
+				if !stoppedBy(stops[:len(stops)-1]) && !replicas.MayRunOnTargetsPledge(&w.s, d, "north-1") {
+					t.Errorf("sync set %v: only the target %s stops a primary that runs on pledges of %v, and the hub misses that", d.Status.SyncSet, target, subset(asked))
 				}
 			}
 		}

@@ -287,6 +287,23 @@ func TestAPrimaryOnPledgesIsProvenStoppedBeforeAThirdCopyIsTaken(t *testing.T) {
 	}
 }
 
+// The run stops the pledges of south-1, but the primary runs on those of the target.
+func TestAPrimaryWithoutASyncSetMayStillRunOnTheTargetsPledge(t *testing.T) {
+	w := newWorld(t).steady()
+	w.livesOnPledges()
+	w.db().Spec.Protection, w.db().Status.SyncSet, w.db().Status.SyncTarget = v1alpha1.Asynchronous, []string{"north-1"}, nil
+	w.s.Fence = w.book
+	w.held("north-2", time.Second)
+	w.held("south-1", time.Second)
+	w.unpromotable("north-2")
+	w.lose("north-1")
+	w.approve("ben", v1alpha1.UnknownLossSeconds)
+	w.silence(12*time.Second, "north-1")
+	if st := w.db().Status; st.Phase != v1alpha1.DatasetPromoting || st.Primary != "north-2" || st.Lingers != "north-1" {
+		t.Errorf("the dataset is %s in %s, and remembers %q as a primary that may still run (%s)", st.Phase, st.Primary, st.Lingers, w.run().Status.Message)
+	}
+}
+
 // promoted is true when a cluster was told to promote its copy.
 func (w *world) promoted(cluster string) bool {
 	return slices.ContainsFunc(w.sent, func(c Command) bool { return c.Verb == VerbPromote && c.Cluster == cluster })

@@ -50,39 +50,43 @@ func Without(names []string, name string) []string {
 }
 
 // PledgersToStop returns the members that must acknowledge the new epoch before elapsed time proves
-// that cluster has stopped (docs/safety.md#promotion). The committed sync set does not change while a run
-// owns the dataset.
-//
-// No member is needed if the new primary is in the sync set: the old primary needs its pledge, and it
-// accepts the promotion only after its last pledge has expired. If the old primary was alone in the set,
-// the pledgers of its last grant are unknown. It needs at least one of them, which may no longer be a
-// member.
+// that cluster has stopped (docs/safety.md#promotion). The new primary is never one of them, because it accepts the
+// promotion only after its last pledge has expired. If the old primary certainly needs that pledge, no member is needed.
 func PledgersToStop(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) []string {
-	target := d.Status.Primary
-	others, q := Without(d.Status.SyncSet, cluster), d.Status.Quorum
-	if slices.Contains(q.Members(), cluster) {
-		q = nil // the cluster is not the quorum's primary
-	}
-	if q != nil {
-		others = q.Standbys[:1]
-	}
-	switch {
-	case !InFailsafe(s, d) && d.Status.Lingers != cluster:
+	names, needsAll := possiblePledgers(d, cluster)
+	if !InFailsafe(s, d) && d.Status.Lingers != cluster || needsAll && slices.Contains(names, d.Status.Primary) {
 		return nil
-	case q != nil && q.Ending: // the primary may have changed from one standby's pledge to another's
-		return Without(q.Standbys, target)
-	case slices.Contains(others, target):
-		return nil
-	case len(others) > 0:
-		return others
 	}
+	return Without(names, d.Status.Primary)
+}
+
+// MayRunOnTargetsPledge is true if the old primary in cluster may still run after PledgersToStop have acknowledged the
+// new epoch. Only the promotion of the new primary then stops it.
+func MayRunOnTargetsPledge(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) bool {
+	names, _ := possiblePledgers(d, cluster)
+	return InFailsafe(s, d) && slices.Contains(names, d.Status.Primary)
+}
+
+// possiblePledgers returns the members on whose pledges the old primary in cluster may run. It needs all of them, or else at
+// least one. The committed sync set does not change while a run owns the dataset.
+func possiblePledgers(d *v1alpha1.Dataset, cluster string) (names []string, needsAll bool) {
+	if q := d.Status.Quorum; q != nil && !slices.Contains(q.Members(), cluster) {
+		if q.Ending { // the primary may have changed from one standby's pledge to another's
+			return q.Standbys, false
+		}
+		return q.Standbys[:1], true
+	}
+	if others := Without(d.Status.SyncSet, cluster); len(others) > 0 {
+		return others, true
+	}
+	// The old primary was alone in the sync set, so the pledgers of its last grant are unknown, and may no longer be members.
 	for _, m := range d.Spec.Members {
-		others = append(others, m.Cluster)
+		names = append(names, m.Cluster)
 	}
 	for _, former := range d.Status.FormerMembers {
-		if !slices.Contains(others, former) {
-			others = append(others, former)
+		if !slices.Contains(names, former) {
+			names = append(names, former)
 		}
 	}
-	return slices.DeleteFunc(others, func(name string) bool { return name == cluster || name == target })
+	return Without(names, cluster), false
 }

@@ -36,7 +36,7 @@ func (x *Step) PermitPromotion(d *v1alpha1.Dataset, former string, proof v1alpha
 	next.StandbyRequired = x.IsPlanned() && x.ExpectsStandby(changed)
 	next.FirstStandby = replicas.ChooseFirstStandby(x.Snapshot, x.Detection, changed)
 	next.Phase, next.FenceProof, next.UnsettledAfter = v1alpha1.DatasetPromoting, proof, cmp.Or(next.UnsettledAfter, snapshot.Revision(d))
-	if proof == v1alpha1.FenceElapsed && replicas.InFailsafe(x.Snapshot, d) && len(replicas.PledgersToStop(x.Snapshot, d, former)) == 0 {
+	if proof == v1alpha1.FenceElapsed && replicas.MayRunOnTargetsPledge(x.Snapshot, d, former) {
 		next.Lingers = former
 	}
 }
