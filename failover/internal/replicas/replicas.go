@@ -51,12 +51,29 @@ func WhyIncomplete(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) st
 	switch {
 	case state == v1alpha1.CopyEmpty:
 		return fmt.Sprintf("cluster %s has an empty volume instead of a replica of dataset %s", cluster, snapshot.Key(d))
-	case state == v1alpha1.CopyPartial:
+	case state == v1alpha1.CopyPartial && !isLastResort(s, d, cluster):
 		return fmt.Sprintf("cluster %s has an incomplete replica of dataset %s that is being re-cloned", cluster, snapshot.Key(d))
 	case state == "" && !snapshot.InSyncSet(d, cluster):
 		return fmt.Sprintf("cluster %s has never reported a complete replica of dataset %s", cluster, snapshot.Key(d))
 	}
 	return ""
+}
+
+// isLastResort is true for a replica that stopped after its re-clone, before the hub saw it run, if no other replica is left. It
+// does not start without its primary, so it can never prove that it is complete. Its guard remembers an unfinished re-clone, and
+// the primary has been silent for so long that the guard's report cannot be older than the re-clone.
+func isLastResort(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) bool {
+	source := d.Status.Primary
+	if snapshot.RoleInTransit(d) {
+		source = d.Status.PreviousPrimary
+	}
+	o, fresh := snapshot.FreshObservation(s, d, cluster)
+	finished := fresh && s.TraitsOf(d).StreamsLog && o.Guarded == v1alpha1.Guarded && o.State == v1alpha1.StateStopped && o.Copy == ""
+	return finished && s.Fleet.Sightings[source].Silent > s.Config.LeaseBound()+s.Config.Transit() &&
+		!slices.ContainsFunc(d.Status.Members, func(ms v1alpha1.DatasetMemberStatus) bool {
+			_, reports := snapshot.FreshObservation(s, d, ms.Cluster)
+			return reports && ms.Copy == v1alpha1.CopyWhole
+		})
 }
 
 // WhyNotFollowing explains why a replica cannot be promoted yet, or is empty. Such a replica is not
