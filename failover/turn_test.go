@@ -111,6 +111,19 @@ func TestASilenceThatNobodyCanConfirmIsSaid(t *testing.T) {
 	}
 }
 
+// The hub created the run, and then lost the members that had confirmed the outage.
+func TestAnAutomaticRunWhoseOutageIsUnconfirmedOffersAFailover(t *testing.T) {
+	w := newWorld(t).steady()
+	w.s.Fleet.Members[2].Reported = time.Minute
+	w.lose("north-1")
+	w.order("north-2")
+	w.run().Spec.Requester = ""
+	w.beats(5, "north-1")
+	if st := w.run().Status; w.db().Status.Epoch != 1 || !strings.Contains(st.Message, "tripodctl failover pay/ledger") {
+		t.Errorf("at epoch %d, the run is %q: %s", w.db().Status.Epoch, st.Phase, st.Message)
+	}
+}
+
 func TestTheReturnedPrimaryFollowsAndIsHeld(t *testing.T) {
 	w := newWorld(t).steady()
 	w.lose("north-1")

@@ -27,7 +27,7 @@ func Decide(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 	if len(lost) == 0 {
 		run := cmp.Or(returnSwitchover(s, app), failback(s, det, app), isolationSwitchover(s, det, app), policySwitchover(s, det, app),
 			rolloutSwitchover(s, det, app))
-		return run, whyUnconfirmed(s, det, app)
+		return run, WhyUnconfirmed(s, det, app)
 	}
 	from := lost[0].Status.Primary
 	target, why := FailoverTarget(s, det, app, lost)
@@ -84,9 +84,9 @@ func NewRun(s *snapshot.Snapshot, name string, app *v1alpha1.Application, action
 	}
 }
 
-// whyUnconfirmed explains why a primary is not classified as lost although its lease has expired,
+// WhyUnconfirmed explains why a primary is not classified as lost although its lease has expired,
 // or is empty. Users must be able to tell an unconfirmed outage from an unnoticed one.
-func whyUnconfirmed(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application) string {
+func WhyUnconfirmed(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application) string {
 	for _, d := range s.DatasetsOf(app) {
 		primary := d.Status.Primary
 		if d.Status.Phase != v1alpha1.DatasetSteady || det.Classes[primary] != detection.Silent || !s.Fleet.Sightings[primary].LeaseOver {

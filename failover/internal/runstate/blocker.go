@@ -132,10 +132,17 @@ func outageUnconfirmed(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 	case !c.Detection.Automatic():
 		return &Blocker{Wait, snapshot.ReasonBreaker,
 			fmt.Sprintf("%s%s. To move the application now: tripodctl failover %s", c.Detection.Breaker, c.Detection.Waiting, snapshot.Key(c.Committed.App))}
-	case !c.AnyDown(moving): // a new leader has not observed the fleet for long enough
-		return &Blocker{Action: Suspend}
+	case c.AnyDown(moving):
+		return nil
 	}
-	return nil
+	if why := automatic.WhyUnconfirmed(c.Snapshot, c.Detection, c.Committed.App); why != "" && anyUnreachable(c, moving) {
+		return &Blocker{Wait, snapshot.ReasonBreaker, why}
+	}
+	return &Blocker{Action: Suspend} // a new leader has not observed the fleet for long enough
+}
+
+func anyUnreachable(c *Case, datasets []*v1alpha1.Dataset) bool {
+	return slices.ContainsFunc(datasets, func(d *v1alpha1.Dataset) bool { return c.Detection.Unreachable(d.Status.Primary) })
 }
 
 // ParentPaused delays a run before its first change while a user has paused its parent.
@@ -185,8 +192,7 @@ func DecisionOutdated(c *Case, moves []v1alpha1.RunDataset) *Blocker {
 	}
 	if o := outageUnconfirmed(c, moving); o != nil {
 		// No request can replace a run in this phase, so the run must not wait for an operator's decision.
-		unreachable := slices.ContainsFunc(moving, func(d *v1alpha1.Dataset) bool { return c.Detection.Unreachable(d.Status.Primary) })
-		if c.Detection.Breaker != "" || unreachable && !c.AnyDown(moving) {
+		if c.Detection.Breaker != "" || anyUnreachable(c, moving) && !c.AnyDown(moving) {
 			return &Blocker{Abort, snapshot.ReasonBreaker, "the automatic failover was cancelled before it changed anything, because more than one " +
 				"data center is affected. To move the application: tripodctl failover " + snapshot.Key(c.Committed.App).String()}
 		}
