@@ -136,8 +136,9 @@ func (r *rig) sharedSecret(t *testing.T) {
 	m.setValue("a", "5555")
 	m.hasValue("b", "5555")
 
-	// `kubectl replace` drops the labels and annotations.
+	// `kubectl replace` drops the labels and annotations. Only the standby's record then proves that the edit is from this epoch.
 	m.promote("b", 4)
+	m.has("a", dbSecret, `","epoch":4,`)
 	must(t, r.clients["b"].Update(t.Context(), m.object(dbSecret, "data: {password: '6666'}")))
 	m.has("a", dbSecret, `password: "6666"`)
 	m.deployTemplates("3333")
