@@ -205,16 +205,29 @@ func TestTheRTOOfASilentPrimaryIsNotTooShort(t *testing.T) {
 	}
 }
 
-// The primary may have missed that the hub removed its standby, and a stopped primary does not report its standbys.
-func TestOnlyAllStandbysProveTheCommitsOfAStoppedPrimary(t *testing.T) {
-	for _, receiving := range [][]string{{"south-1"}, {"north-2", "south-1"}} {
-		d := newSilence(t, v1alpha1.FailoverManual)
-		d.db().Spec.Protection, d.db().Status.SyncSet, d.db().Status.SyncTarget = v1alpha1.Asynchronous, []string{"north-1"}, nil
-		d.receive(10*time.Second, receiving...)
-		d.report("north-1", func(o *Observed) { o.State, o.Acknowledges = v1alpha1.StateStopped, nil })
-		if _, known := replicas.SinceLastCommit(&d.s, d.db(), "north-1", 0); known != (len(receiving) == 2) {
-			t.Errorf("with WAL in %v, the time of the last commit is known: %t", receiving, known)
-		}
+// The primary may have missed that the hub removed its standby north-2.
+func TestWhichStandbysProveTheCommitsOfAStoppedPrimary(t *testing.T) {
+	for name, tc := range map[string]struct {
+		receiving, held []string
+		heldEpoch       int64
+		known           bool
+	}{
+		"not another one than its guard remembers": {[]string{"south-1"}, []string{"north-2"}, 1, false},
+		"the one that its guard remembers":         {[]string{"north-2"}, []string{"north-2"}, 1, true},
+		"not one alone without a guard's report":   {[]string{"south-1"}, nil, 0, false},
+		"all of them without a guard's report":     {[]string{"north-2", "south-1"}, nil, 0, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newSilence(t, v1alpha1.FailoverManual)
+			d.db().Spec.Protection, d.db().Status.SyncSet, d.db().Status.SyncTarget = v1alpha1.Asynchronous, []string{"north-1"}, nil
+			d.receive(10*time.Second, tc.receiving...)
+			d.report("north-1", func(o *Observed) {
+				o.State, o.Acknowledges, o.HeldEpoch, o.HeldSyncSet = v1alpha1.StateStopped, nil, tc.heldEpoch, tc.held
+			})
+			if _, known := replicas.SinceLastCommit(&d.s, d.db(), "north-1", 0); known != tc.known {
+				t.Errorf("the time of the last commit is known: %t", known)
+			}
+		})
 	}
 }
 

@@ -224,7 +224,7 @@ func fromWire(d *agentv1.DatasetObservation, age time.Duration) failover.Observe
 		ReplayMillis: d.ReplayMillis, SendMillis: d.GetSendMillis()}
 	o.Quorum, o.Stalled, o.SupportsQuorum = d.GetQuorum(), d.GetStalled(), d.GetSupportsQuorum()
 	o.Synchronized, o.FencedPeers, o.VolumeID = d.GetSynchronized(), d.GetFencedPeers(), d.GetVolumeId()
-	o.FenceCIDRs, o.NodeAddresses = d.GetFenceCidrs(), d.GetNodeAddresses()
+	o.FenceCIDRs, o.NodeAddresses, o.HeldSyncSet = d.GetFenceCidrs(), d.GetNodeAddresses(), d.GetHeldSyncSet()
 	o.Crashes, o.GuardSilent, o.HeldEpoch, o.GuardPledges = d.GetCrashes(), d.GetGuardSilent(), d.GetHeldEpoch(), d.GetGuardPledges()
 	o.WriteLatency, o.Certificate = time.Duration(d.GetWriteMillis())*time.Millisecond, certificateFromWire(d.GetCertificate())
 	o.Staging = stagingFromWire(d.GetStaging())

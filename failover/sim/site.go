@@ -242,7 +242,9 @@ func (s *site) observe() failover.Observed {
 		o.Guarded = v1alpha1.Guarded
 	}
 	if db.primary {
-		o.HeldEpoch = db.epoch
+		if o.HeldEpoch = db.epoch; len(db.alternates) == 0 {
+			o.HeldSyncSet = slices.Clone(db.waits)
+		}
 	}
 	if db.partial { // every driver says so (docs/checklists/new-driver.md)
 		o.Copy = v1alpha1.CopyPartial

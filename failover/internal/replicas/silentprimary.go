@@ -54,7 +54,11 @@ func possiblyAwaited(s *snapshot.Snapshot, d *v1alpha1.Dataset, primary string) 
 		last.Acknowledges = ms.Acknowledges
 	}
 	allOf = slices.Concat(d.Status.SyncSet, last.Acknowledges)
-	if observed && last.State != v1alpha1.StateRunning { // Only a running primary reports its standbys, so it may have waited for any.
+	switch {
+	case !observed, last.State == v1alpha1.StateRunning:
+	case last.HeldEpoch > 0: // The guard of a stopped primary remembers its standbys.
+		allOf = append(allOf, last.HeldSyncSet...)
+	default: // The primary may have waited for any standby.
 		for _, m := range d.Spec.Members {
 			allOf = append(allOf, m.Cluster)
 		}

@@ -209,6 +209,8 @@ type Observed struct {
 	Staging *Staging
 	// HeldEpoch is the last epoch in which the replica was the primary, if it has a guard.
 	HeldEpoch int64
+	// HeldSyncSet lists the standbys that every commit waited for at the end of HeldEpoch.
+	HeldSyncSet []string
 	// Age is the time since the agent made the observation, on the leader's clock.
 	Age time.Duration
 	// Runs is how long the replica had continuously reported running before this observation, or 0 if it
