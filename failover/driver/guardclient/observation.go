@@ -36,13 +36,18 @@ func Observation(s *agentv1.GuardStatus) driver.Observation {
 	default:
 		o.State, o.Message = stopped(s)
 	}
+	AddStoredState(s, &o)
+	return o
+}
+
+// AddStoredState adds the settings that wait for a restart, and the sync set that the guard has stored. The role of o must be set.
+func AddStoredState(s *agentv1.GuardStatus, o *driver.Observation) {
 	if pending := s.GetSettings().GetPendingRestart(); len(pending) > 0 && o.Role != driver.RoleNone {
 		o.Outdated = "a new " + strings.Join(pending, " and ")
 	}
 	if known := s.GetKnown(); known.GetEpoch() == s.GetEpoch() {
 		o.KnownSyncSet, o.KnownSyncSetVersion = known.GetSyncSet(), known.GetVersion()
 	}
-	return o
 }
 
 func transfers(s *agentv1.GuardStatus) bool { return s.GetBusy() == "Copy" || s.GetBusy() == "Rewind" }

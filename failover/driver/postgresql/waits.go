@@ -79,10 +79,5 @@ func (fs *findings) explain(set driver.Dataset, status *agentv1.GuardStatus, o *
 	if o.Message == "" {
 		o.Message = dataRisk(o.Checks)
 	}
-	if pending := status.GetSettings().GetPendingRestart(); len(pending) > 0 && o.Role != driver.RoleNone {
-		o.Outdated = "a new " + strings.Join(pending, " and ")
-	}
-	if known := status.GetKnown(); known.GetEpoch() == status.GetEpoch() {
-		o.KnownSyncSet, o.KnownSyncSetVersion = known.GetSyncSet(), known.GetVersion()
-	}
+	guardclient.AddStoredState(status, o)
 }
