@@ -16,34 +16,6 @@ import (
 // (a pod with a new volume, a fleet set up anew): its guard refuses the primary
 // role, "an empty volume cannot be the primary", and it does so only after the old
 // primary was given up for it. So it must be no target while that is known.
-func TestAReplicaThatStoppedAfterItsRecloneIsTheLastResort(t *testing.T) {
-	for name, tc := range map[string]struct {
-		lost     []string
-		reported v1alpha1.CopyState
-		silence  time.Duration
-		isTarget bool
-	}{
-		"no other replica is left":      {[]string{"north-1", "north-2"}, "", time.Minute, true},
-		"the re-clone was interrupted":  {[]string{"north-1", "north-2"}, v1alpha1.CopyPartial, time.Minute, false},
-		"the report may be an old one":  {[]string{"north-1", "north-2"}, "", 8 * time.Second, false},
-		"a complete replica is running": {[]string{"north-1"}, "", time.Minute, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t).steady()
-			w.s.Traits = map[string]traits.Set{w.db().Spec.Driver: {StreamsLog: true}}
-			snapshot.MemberStatus(w.db(), "south-1").Copy = v1alpha1.CopyPartial
-			w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}] = Observed{State: v1alpha1.StateStopped, Copy: tc.reported, Guarded: v1alpha1.Guarded}
-			for _, cluster := range tc.lost {
-				w.s.Fleet.Sightings[cluster] = Sighting{Silent: tc.silence}
-				w.alter(cluster, func(o *Observed) { o.Age = tc.silence })
-			}
-			if why := replicas.WhyIncomplete(&w.s, w.db(), "south-1"); (why == "") != tc.isTarget {
-				t.Errorf("the obstacle is %q", why)
-			}
-		})
-	}
-}
-
 func TestAnEmptyVolumeIsNoTarget(t *testing.T) {
 	tests := map[string]struct {
 		cluster string
@@ -80,6 +52,34 @@ func TestAnEmptyVolumeIsNoTarget(t *testing.T) {
 			w.turn()
 			if _, why := targets.Evaluate(&w.s, w.det, w.app(), w.s.Datasets, tc.cluster); strings.Contains(why, "volume") {
 				t.Errorf("a copy that runs again is none: %s", why)
+			}
+		})
+	}
+}
+
+func TestAReplicaThatStoppedAfterItsRecloneIsTheLastResort(t *testing.T) {
+	for name, tc := range map[string]struct {
+		lost     []string
+		reported v1alpha1.CopyState
+		silence  time.Duration
+		isTarget bool
+	}{
+		"no other replica is left":      {[]string{"north-1", "north-2"}, "", time.Minute, true},
+		"the re-clone was interrupted":  {[]string{"north-1", "north-2"}, v1alpha1.CopyPartial, time.Minute, false},
+		"the report may be an old one":  {[]string{"north-1", "north-2"}, "", 8 * time.Second, false},
+		"a complete replica is running": {[]string{"north-1"}, "", time.Minute, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t).steady()
+			w.s.Traits = map[string]traits.Set{w.db().Spec.Driver: {StreamsLog: true}}
+			snapshot.MemberStatus(w.db(), "south-1").Copy = v1alpha1.CopyPartial
+			w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}] = Observed{State: v1alpha1.StateStopped, Copy: tc.reported, Guarded: v1alpha1.Guarded}
+			for _, cluster := range tc.lost {
+				w.s.Fleet.Sightings[cluster] = Sighting{Silent: tc.silence}
+				w.alter(cluster, func(o *Observed) { o.Age = tc.silence })
+			}
+			if why := replicas.WhyIncomplete(&w.s, w.db(), "south-1"); (why == "") != tc.isTarget {
+				t.Errorf("the obstacle is %q", why)
 			}
 		})
 	}

@@ -374,7 +374,7 @@ func (c *checker) automatic(a, b v1alpha1.DatasetStatus) {
 	}
 	for _, name := range places {
 		other := lostFor(name)
-		// A cluster that is connected again, but not renewed yet, is judged as it will be after its renewal.
+		// A cluster that is connected again, but not renewed yet, is checked as it will be after its renewal.
 		forgotten := other+over > c.w.breakerWindow()-time.Second || c.renewal(name) <= c.steady
 		past := forgotten && c.w.now-c.w.heard[siteOf(name)] < c.w.engine.Suspect
 		if name != a.Primary && !past && other > 500*time.Millisecond && absolute(other-from) < c.w.breakerWindow()-time.Second {
