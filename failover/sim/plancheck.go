@@ -20,10 +20,12 @@ type planCheck struct {
 	stuck map[string]bool
 	// since is when a run's phase or reason became what it is.
 	since map[string]time.Duration
+	// vacated is when a run of an application last finished or was deleted, by the name of the application.
+	vacated map[string]time.Duration
 }
 
 func newPlanCheck(w *world) planCheck {
-	return planCheck{w: w, stuck: map[string]bool{}, since: map[string]time.Duration{}}
+	return planCheck{w: w, stuck: map[string]bool{}, since: map[string]time.Duration{}, vacated: map[string]time.Duration{}}
 }
 
 func (p *planCheck) violate(format string, args ...any) {
@@ -34,6 +36,9 @@ func (p *planCheck) violate(format string, args ...any) {
 func (p *planCheck) committed(o, n *v1alpha1.RecoveryRun) {
 	if o == nil || o.Status.Phase != n.Status.Phase || o.Status.Reason != n.Status.Reason {
 		p.since[n.Name] = p.w.now
+		if failover.Finished(n.Status.Phase) {
+			p.vacated[n.Spec.Application.Name] = p.w.now
+		}
 	}
 	switch n.Status.Phase {
 	case v1alpha1.RunPaused, v1alpha1.RunAwaitingApproval, v1alpha1.RunPreflight, v1alpha1.RunReturning:
@@ -55,6 +60,14 @@ func (p *planCheck) committed(o, n *v1alpha1.RecoveryRun) {
 		p.violate("run %s goes on after %s", n.Name, o.Status.Phase)
 	case o != nil:
 		p.account(o, n)
+	}
+}
+
+// deleted is called before a run is deleted.
+func (p *planCheck) deleted(r *v1alpha1.RecoveryRun) {
+	delete(p.stuck, r.Name)
+	if !failover.Finished(r.Status.Phase) {
+		p.vacated[r.Spec.Application.Name] = p.w.now
 	}
 }
 
@@ -219,10 +232,8 @@ func (p *planCheck) wave(parent *v1alpha1.RecoveryRun, a *v1alpha1.RunApplicatio
 // free is true for an application that nothing but its turn has kept from a run, also
 // when the write that is judged was decided upon.
 func (p *planCheck) free(a *v1alpha1.RunApplication) bool {
-	for name, r := range p.w.truth.runs {
-		if r.Spec.Application.Name == a.Name && failover.Finished(r.Status.Phase) && p.w.now-p.since[name] < onItsWay {
-			return false
-		}
+	if at, ok := p.vacated[a.Name]; ok && p.w.now-at < onItsWay {
+		return false
 	}
 	other := p.w.busyWith(func(r *v1alpha1.RecoveryRun) bool { return r.Spec.Application.Name == a.Name })
 	return a.NeedsApproval == "" && a.State == v1alpha1.ApplicationWaiting && len(a.After) == 0 && !other

@@ -207,9 +207,9 @@ func (w *world) stamp(old, obj metav1.Object) {
 // everything else that they know by its name.
 func (w *world) remove(run string) {
 	w.rev++
+	w.plans.deleted(w.truth.runs[run])
 	delete(w.truth.runs, run)
 	w.truth.approvals = slices.DeleteFunc(w.truth.approvals, func(a *v1alpha1.Approval) bool { return a.Spec.Run == run })
-	delete(w.plans.stuck, run)
 	for _, l := range w.lanes {
 		delete(l.check.took, run)
 	}
