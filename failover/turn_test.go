@@ -246,6 +246,31 @@ func TestANewLeaderKnowsOfLossesThatHealedBeforeItsTerm(t *testing.T) {
 	}
 }
 
+// The lease of the second cluster expires, and its heartbeat arrives, between two turns.
+func TestAFailoverWaitsForTheRenewalOfAnExpiredLeaseInAnotherCenter(t *testing.T) {
+	for name, tc := range map[string]struct {
+		silent time.Duration
+		waits  bool
+	}{"within the window": {10 * time.Second, true}, "long ago": {2 * time.Minute, false}} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t).steady()
+			w.pass(10*time.Second, "north-1")
+			s := w.s.Fleet.Sightings["south-1"]
+			s.LeaseOver, s.Silent = true, tc.silent
+			w.s.Fleet.Sightings["south-1"] = s
+			w.turns(5)
+			if waits := len(w.s.Runs) == 0; waits != tc.waits || w.det.Breaker != "" {
+				t.Fatalf("got %d runs and the breaker %q, want a closed breaker and waiting=%v", len(w.s.Runs), w.det.Breaker, tc.waits)
+			}
+			w.heard("south-1")
+			w.turns(5)
+			if len(w.s.Runs) == 0 {
+				t.Fatal("no failover started after a renewal that recorded no outage")
+			}
+		})
+	}
+}
+
 func TestALeaderWithAYoungAccountWaitsUntilItKnowsWhoElseIsSilent(t *testing.T) {
 	w := newWorld(t).steady()
 	w.s.Fleet.Prompt = 7 * time.Second

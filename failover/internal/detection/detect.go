@@ -58,7 +58,7 @@ func Detect(c Config, prev Detection, f Fleet, uptime time.Duration) Detection {
 		if cl.ExpectedDown {
 			continue
 		}
-		if class == Silent {
+		if class == Silent || d.Connected(cl.Name) && f.Sightings[cl.Name].awaitsRenewal(c) {
 			silent[cl.Center] = append(silent[cl.Center], cl.Name)
 		}
 		// An expired lease that too few centers can confirm does not justify acting on that cluster, but
@@ -82,6 +82,12 @@ func Detect(c Config, prev Detection, f Fleet, uptime time.Duration) Detection {
 	d.Breaker = whyBreakerOpen(c, d.Losses)
 	d.Waiting = whyWaiting(d.Losses, d.Classes, silent)
 	return d
+}
+
+// awaitsRenewal is true while the next renewal of an expired lease may open the breaker. The lease table records an
+// outage only with that renewal, which is committed a moment after the cluster's first heartbeat.
+func (s Sighting) awaitsRenewal(c Config) bool {
+	return s.LeaseOver && s.Silent < c.BreakerWindow
 }
 
 // recovered is true when every cluster is connected, and those that were lost have been for a while. The
