@@ -61,6 +61,8 @@ func TestAnotherCopyTakesOverWhereTheTargetCannot(t *testing.T) {
 		"the best, which is that":        {"", func(*world) {}, 12},
 		// A copy that follows late lacks everything since it was level, and people get 5 minutes.
 		"a remote copy": {"south-1", func(*world) {}, 325},
+		// The reports of north-1 do not cover what north-2 has acknowledged.
+		"a remote replica that is current with the old primary": {"south-1", func(w *world) { w.held("south-1", 0) }, 325},
 		"a remote copy of which nobody knows how much it holds": {"south-1", func(w *world) {
 			o := w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}]
 			o.Held = nil

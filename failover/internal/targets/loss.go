@@ -154,14 +154,19 @@ func ReportedLag(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) (time
 // false if that is unknown. A member of the committed sync set has everything that was acknowledged before
 // the failed promotions. So has the old primary, which had stopped.
 func LagAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) (time.Duration, bool) {
-	if snapshot.InSyncSet(d, target) && d.Status.UnsettledAfter > 0 {
-		age, known := ageOf(s, d.Status.UnsettledAfter)
-		return age + s.Config.Transit(), known
+	if d.Status.UnsettledAfter == 0 {
+		return 0, false
 	}
-	if o, seen := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: target}]; seen && o.Held != nil {
-		return *o.Held + s.Config.Transit(), true
+	age, known := ageOf(s, d.Status.UnsettledAfter)
+	if !snapshot.InSyncSet(d, target) {
+		o := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: target}]
+		if o.Held == nil {
+			return 0, false
+		}
+		// Held may come from a former primary that still runs, which knows nothing of the writes after it.
+		age = max(age, *o.Held)
 	}
-	return 0, false
+	return age + s.Config.Transit(), known
 }
 
 // ageOf bounds the age of a commit by the last renewal of any cluster that was applied before
