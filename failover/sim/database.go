@@ -167,6 +167,13 @@ func (w *world) copies() bool {
 	return w.opt.Seed%3 == 0 && !w.opt.Storage && !w.opt.Quiet || w.opt.Bug == PartLooksWhole
 }
 
+// allowForClones leaves time after the last fault for a clone, a failback and another clone.
+func (w *world) allowForClones() {
+	if w.copies() {
+		w.until = w.healed + 40*time.Second
+	}
+}
+
 // seed copies a primary afresh: from its first moment on, and until it is through,
 // the volume holds a part of a copy.
 func (s *site) seed(primary *site, epoch int64, common int) {

@@ -78,9 +78,7 @@ func (w *world) scheduleFailure() {
 	}
 	// The component stays broken until I11 is checked, or a failback's pause would count as an outage.
 	w.healed = max(healAt, w.now+at+resumeWithin+time.Millisecond)
-	if w.copies() {
-		w.until = w.healed + 40*time.Second // a clone, a failback and another clone
-	}
+	w.allowForClones()
 	w.after(w.healed-w.now, func() {
 		w.heal()
 		for _, s := range w.lanes[0].sites {

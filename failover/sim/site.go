@@ -265,7 +265,7 @@ func (s *site) observe() failover.Observed {
 		for _, t := range s.lane.sites {
 			if t != s && db.heard[t.id] > 0 && s.w.now-db.heard[t.id] < time.Second {
 				o.Streaming = append(o.Streaming, t.name())
-				if db.flushed[t.id] == len(db.log) {
+				if db.flushed[t.id] >= len(db.log)-len(db.pending) { // the drivers also tolerate writes in flight
 					o.CaughtUp = append(o.CaughtUp, t.name())
 				}
 			}

@@ -301,6 +301,7 @@ func newWorld(opt Options) *world {
 		w.engine.BreakerWindow = time.Nanosecond
 	}
 	w.result.Seed = opt.Seed
+	w.allowForClones()
 	w.large = w.sixth.Float64() < 0.5 || opt.People && opt.Seed%8 > 0
 	w.plans, w.far, w.crowd, w.losses = newPlanCheck(w), newFar(), newCrowd(w), newLossCheck(w)
 	for i := range opt.lanes() {
