@@ -58,14 +58,22 @@ func TestANewHubLeaderDelaysOnlyAnAutomaticFailback(t *testing.T) {
 }
 
 func TestAnOutageOfTheHubEndsAnAutomaticFailbackThatHasNotStarted(t *testing.T) {
-	for outage, want := range map[bool]v1alpha1.RunPhase{true: v1alpha1.RunAborted, false: v1alpha1.RunCompleted} {
+	for name, tc := range map[string]struct {
+		outage bool
+		prompt time.Duration
+		want   v1alpha1.RunPhase
+	}{
+		"an outage":                      {true, time.Hour, v1alpha1.RunAborted},
+		"a leader that has just started": {false, 10 * time.Second, v1alpha1.RunAborted},
+		"an election":                    {false, time.Hour, v1alpha1.RunCompleted},
+	} {
 		w := away(t)
 		w.live(600 * time.Second)
 		w.home("", "")
-		w.since["north-1"], w.s.Fleet.AfterOutage = w.s.Uptime, outage
+		w.since["north-1"], w.s.Fleet.AfterOutage, w.s.Fleet.Prompt = w.s.Uptime, tc.outage, tc.prompt
 		w.live(time.Second)
-		if w.beats(20); w.planned().Status.Phase != want {
-			t.Errorf("after an outage (%t), the failback is %s: %s", outage, w.planned().Status.Phase, w.planned().Status.Message)
+		if w.beats(20); w.planned().Status.Phase != tc.want {
+			t.Errorf("after %s, the failback is %s: %s", name, w.planned().Status.Phase, w.planned().Status.Message)
 		}
 	}
 }

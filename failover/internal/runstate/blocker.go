@@ -229,9 +229,11 @@ func FailbackBlocker(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 		return nil
 	}
 	reason, message := automatic.WhyNoFailback(c.Snapshot, c.Detection, c.Committed.App, moving, run.Spec.To.Cluster)
-	// An automatic failback can wait for an approval, so an outage of the hub can come after its creation.
-	if home := moving[0].Home(); reason == "" && run.Spec.Requester == "" && c.Fleet.AfterOutage && !automatic.HomeIsStable(c.Snapshot, c.Committed.App, home) {
-		reason, message = snapshot.ReasonHeld, fmt.Sprintf("the hub was down, so it fails back automatically only after cluster %s has been stable for %v",
+	// An automatic failback can wait for an approval, so an outage of the hub can come after its creation. A leader
+	// that has just started may not know of that outage.
+	unobserved := c.Fleet.AfterOutage || c.Fleet.Prompt < replicas.HoldTime(c.Committed.App)
+	if home := moving[0].Home(); reason == "" && run.Spec.Requester == "" && unobserved && !automatic.HomeIsStable(c.Snapshot, c.Committed.App, home) {
+		reason, message = snapshot.ReasonHeld, fmt.Sprintf("the hub was down or its leader has restarted, so it fails back automatically only after cluster %s has been stable for %v",
 			home, replicas.HoldTime(c.Committed.App))
 	}
 	if reason == "" {
