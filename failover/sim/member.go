@@ -218,7 +218,7 @@ func (m *member) trace(lane int, name string, o failover.Observed) {
 	if m.trails[lane] == nil {
 		m.trails[lane] = trail.NewBook()
 	}
-	m.progress[lane].Record(name, trail.Report{Position: o.PositionBytes, Streaming: o.State == v1alpha1.StateStreaming, At: m.now()})
+	m.progress[lane].Receive(name, trail.Report{Position: o.PositionBytes, Streaming: o.State == v1alpha1.StateStreaming, At: m.now()}, m.now())
 	mark := trail.Mark{Epoch: o.Epoch, Position: o.PositionBytes}
 	switch {
 	case o.Role == v1alpha1.RolePrimary && o.State == v1alpha1.StateRunning:

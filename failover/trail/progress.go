@@ -21,7 +21,13 @@ type Report struct {
 // checkpoint, or a commit that the primary did not live to acknowledge.
 type Progress struct {
 	replicas map[string]*replicaProgress
+	// arrived is when each replica's last report arrived, also if it was ignored.
+	arrived map[string]time.Duration
 }
+
+// burstInterval separates regular heartbeats from queued ones, which arrive together after a stall and would make
+// old progress look recent.
+const burstInterval = 100 * time.Millisecond
 
 type replicaProgress struct {
 	last Report
@@ -30,6 +36,17 @@ type replicaProgress struct {
 	// pending is the time before the last increase, and confirmed the time before an earlier one.
 	pending, confirmed       time.Duration
 	hasPending, hasConfirmed bool
+}
+
+// Receive records a report that arrives now, unless it was queued behind the previous one.
+func (p *Progress) Receive(name string, r Report, now time.Duration) {
+	if previous, ok := p.arrived[name]; !ok || now-previous >= burstInterval {
+		p.Record(name, r)
+	}
+	if p.arrived == nil {
+		p.arrived = map[string]time.Duration{}
+	}
+	p.arrived[name] = now
 }
 
 // Record adds an observation of any replica, including the primary.

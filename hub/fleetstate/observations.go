@@ -118,9 +118,7 @@ func (o *Observations) note(cluster string, heartbeat *agentv1.Heartbeat, own bo
 		}
 		o.copies[key] = next
 		o.follow(key, next)
-		if !ok || now-old.came >= burstInterval {
-			o.recordProgressLocked(key, next)
-		}
+		o.recordProgressLocked(key, next)
 	}
 }
 
@@ -147,13 +145,8 @@ func (o *Observations) follow(key CopyKey, n noted) {
 	}
 }
 
-const (
-	// maxStreamingLagBytes is the lag up to which a standby that reports no lag in seconds counts as current.
-	maxStreamingLagBytes = 1 << 20
-	// burstInterval separates regular heartbeats from queued ones, which arrive together after a stall and would make
-	// old progress look recent.
-	burstInterval = 100 * time.Millisecond
-)
+// maxStreamingLagBytes is the lag up to which a standby that reports no lag in seconds counts as current.
+const maxStreamingLagBytes = 1 << 20
 
 func (o *Observations) recordProgressLocked(key CopyKey, n noted) {
 	d := n.observation
@@ -162,8 +155,8 @@ func (o *Observations) recordProgressLocked(key CopyKey, n noted) {
 	}
 	lagKnown := d.LagSeconds != nil || d.LagBytes != nil && d.GetLagBytes() <= maxStreamingLagBytes
 	streams := d.GetRole() == agentv1.Role_ROLE_REPLICA && v1alpha1.MemberState(d.GetState()) == v1alpha1.StateStreaming
-	o.progress[key.Dataset].Record(key.Cluster, trail.Report{Timeline: d.GetTimeline(), Position: d.GetPositionBytes(), At: n.seen,
-		Streaming: streams && lagKnown && d.GetPositionBytes() > 0, Lag: time.Duration(min(max(d.GetLagSeconds(), 0), math.MaxInt32)) * time.Second})
+	o.progress[key.Dataset].Receive(key.Cluster, trail.Report{Timeline: d.GetTimeline(), Position: d.GetPositionBytes(), At: n.seen,
+		Streaming: streams && lagKnown && d.GetPositionBytes() > 0, Lag: time.Duration(min(max(d.GetLagSeconds(), 0), math.MaxInt32)) * time.Second}, n.came)
 }
 
 // observation of a copy at now. The caller holds mu.
