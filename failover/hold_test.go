@@ -117,6 +117,15 @@ func TestALossInTheHoldTimeBeginsItAgain(t *testing.T) {
 	}
 }
 
+func TestALossThatTooFewMembersCanConfirmStartsAHold(t *testing.T) {
+	w := newWorld(t).steady()
+	w.s.Fleet.Members[2].Reported = time.Minute
+	w.lose("north-2")
+	if class, since := w.det.Classes["north-2"], snapshot.MemberStatus(w.db(), "north-2").HeldSince; class != Silent || since == nil {
+		t.Errorf("north-2 is %s and held since %v, want a silent cluster on hold", class, since)
+	}
+}
+
 // A new leader has heard everybody for a short time only, and a cluster that was
 // left while it was heard has been stable for long: both clocks count.
 func TestAHoldCountsFromTheChangeToo(t *testing.T) {

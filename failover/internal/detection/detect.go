@@ -194,10 +194,15 @@ func (d Detection) hasOutage(cluster string) bool {
 	return slices.ContainsFunc(d.Losses, func(l Loss) bool { return l.Cluster == cluster })
 }
 
-// Unreachable is true for a cluster that a run must not wait for: it is Lost, has left the fleet, or would be
-// Lost if enough hub members were left to confirm that. Only the class Lost may start an automatic failover.
+// Expired is true for a cluster that is Lost, or would be if enough hub members were left to confirm that.
+// Only the class Lost may start an automatic failover.
+func (d Detection) Expired(cluster string) bool {
+	return d.Classes[cluster] == Lost || d.unconfirmed[cluster]
+}
+
+// Unreachable is true for a cluster that a run must not wait for: it has expired, or has left the fleet.
 func (d Detection) Unreachable(cluster string) bool {
-	return d.Classes[cluster] == Lost || d.Classes[cluster] == "" || d.unconfirmed[cluster]
+	return d.Expired(cluster) || d.Classes[cluster] == ""
 }
 
 // Connected is true for a cluster that can receive commands.

@@ -296,7 +296,7 @@ func (p *reconciler) updateHolds() {
 		class := p.detection.Classes[ms.Cluster]
 		switch cluster, _ := p.Fleet.Cluster(ms.Cluster); {
 		case cluster.ExpectedDown:
-		case class == detection.Lost && (ms.HeldSince == nil || p.Previous.Classes[ms.Cluster] != detection.Lost):
+		case p.detection.Expired(ms.Cluster) && (ms.HeldSince == nil || !p.Previous.Expired(ms.Cluster)):
 			at := metav1.NewMicroTime(p.Now)
 			ms.HeldSince = &at
 		case class == detection.Healthy && ms.HeldSince != nil && replicas.HoldRemaining(p.Snapshot, ms.HeldSince, ms.Cluster, hold) == 0:
