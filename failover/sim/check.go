@@ -200,6 +200,9 @@ func (c *checker) renewed(clusters []string) {
 			c.renewedBefore[name] = c.lastRenewal[name]
 		}
 		if last, ever := c.lastRenewal[name]; ever && c.w.now-last > c.w.lease.OverAfter() {
+			if last+c.w.lease.Tick-c.back[name] >= lease.Recovery { // it had recovered from its previous loss
+				delete(c.lapsed, name)
+			}
 			c.back[name] = c.w.now
 			// A member counts from when it applied the last renewal, which may be that much
 			// later: the last ones of a dead leader are committed by the next.
