@@ -117,12 +117,34 @@ func TestALossInTheHoldTimeBeginsItAgain(t *testing.T) {
 	}
 }
 
-func TestALossThatTooFewMembersCanConfirmStartsAHold(t *testing.T) {
-	w := newWorld(t).steady()
-	w.s.Fleet.Members[2].Reported = time.Minute
-	w.lose("north-2")
-	if class, since := w.det.Classes["north-2"], snapshot.MemberStatus(w.db(), "north-2").HeldSince; class != Silent || since == nil {
-		t.Errorf("north-2 is %s and held since %v, want a silent cluster on hold", class, since)
+func TestAnUnconfirmedLossStartsAHold(t *testing.T) {
+	for name, prepare := range map[string]func(*Fleet){
+		"with too few hub members":        func(f *Fleet) { f.Members[2].Reported = time.Minute },
+		"soon after an outage of the hub": func(f *Fleet) { f.AfterOutage, f.Watching = true, 10*time.Second },
+	} {
+		w := newWorld(t).steady()
+		prepare(&w.s.Fleet)
+		w.lose("north-2")
+		if class, since := w.det.Classes["north-2"], snapshot.MemberStatus(w.db(), "north-2").HeldSince; class != Silent || since == nil {
+			t.Errorf("%s, north-2 is %s and held since %v, want a silent cluster on hold", name, class, since)
+		}
+	}
+}
+
+func TestAStallOfTheHubStartsNoHold(t *testing.T) {
+	for name, tc := range map[string]struct {
+		silent []string
+		prompt time.Duration
+	}{
+		"before the first renewal": {[]string{"north-1", "north-2", "south-1"}, time.Hour},
+		"just after it":            {[]string{"north-2"}, time.Second},
+	} {
+		w := newWorld(t).steady()
+		w.s.Fleet.Members[2].Reported, w.s.Fleet.Members[1].Reported, w.s.Fleet.Prompt = time.Minute, time.Minute, tc.prompt
+		w.lose(tc.silent...)
+		if since := snapshot.MemberStatus(w.db(), "north-2").HeldSince; since != nil {
+			t.Errorf("%s, north-2 is held since %v", name, since)
+		}
 	}
 }
 

@@ -37,6 +37,8 @@ type Detection struct {
 	Reasons map[string]string
 	// unconfirmed holds the Silent clusters that would be Lost if hub members in enough centers could confirm it.
 	unconfirmed map[string]bool
+	// expired holds the clusters for which Expired is true.
+	expired map[string]bool
 	// Losses are the outages that continue, or that began within the breaker window and after the fleet last recovered.
 	Losses []Loss
 	// Breaker explains why no automatic action is taken, or is empty.
@@ -49,8 +51,9 @@ type Detection struct {
 // Detect classifies the fleet at uptime, the leader's monotonic clock. Outages that ended within the
 // window come from prev, or from the lease table if another member was the leader then.
 func Detect(c Config, prev Detection, f Fleet, uptime time.Duration) Detection {
-	d := Detection{Classes: map[string]Class{}, Reasons: map[string]string{}, unconfirmed: map[string]bool{}}
+	d := Detection{Classes: map[string]Class{}, Reasons: map[string]string{}, unconfirmed: map[string]bool{}, expired: map[string]bool{}}
 	silent := map[string][]string{} // center -> clusters
+	renewing := f.renewing(c)
 	for _, cl := range f.Clusters {
 		class, reason := classify(c, f, cl)
 		d.Classes[cl.Name], d.Reasons[cl.Name] = class, reason
@@ -65,6 +68,7 @@ func Detect(c Config, prev Detection, f Fleet, uptime time.Duration) Detection {
 		// it does prevent acting on another.
 		if class == Lost || class == Silent && f.Sightings[cl.Name].LeaseOver && f.silenceCounts(c, cl) {
 			d.Losses = append(d.Losses, outageOf(prev, cl, f.Sightings[cl.Name], uptime))
+			d.expired[cl.Name] = class == Lost || renewing
 		}
 	}
 	recovered := d.recovered(f, prev.Losses)
@@ -194,15 +198,13 @@ func (d Detection) hasOutage(cluster string) bool {
 	return slices.ContainsFunc(d.Losses, func(l Loss) bool { return l.Cluster == cluster })
 }
 
-// Expired is true for a cluster that is Lost, or would be if enough hub members were left to confirm that.
-// Only the class Lost may start an automatic failover.
-func (d Detection) Expired(cluster string) bool {
-	return d.Classes[cluster] == Lost || d.unconfirmed[cluster]
-}
+// Expired is true for a cluster that is Lost, or whose lease has expired while the hub was renewing others.
+func (d Detection) Expired(cluster string) bool { return d.expired[cluster] }
 
-// Unreachable is true for a cluster that a run must not wait for: it has expired, or has left the fleet.
+// Unreachable is true for a cluster that a run must not wait for: it is Lost, has left the fleet, or would be
+// Lost if enough hub members were left to confirm that. Only the class Lost may start an automatic failover.
 func (d Detection) Unreachable(cluster string) bool {
-	return d.Expired(cluster) || d.Classes[cluster] == ""
+	return d.Classes[cluster] == Lost || d.Classes[cluster] == "" || d.unconfirmed[cluster]
 }
 
 // Connected is true for a cluster that can receive commands.

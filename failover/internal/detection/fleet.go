@@ -227,6 +227,11 @@ func (f Fleet) silenceCounts(c Config, cl Cluster) bool {
 	return false
 }
 
+// renewing is true if the hub has been renewing leases for the length of one. A stall of the hub ends all leases.
+func (f Fleet) renewing(c Config) bool {
+	return f.Prompt >= c.LeaseBound() && slices.ContainsFunc(f.Clusters, func(cl Cluster) bool { return !f.Sightings[cl.Name].LeaseOver })
+}
+
 // witnessExpectedDown is true when a maintenance has taken down the hub members of a center other than
 // lost. The members in lost then confirm an outage instead. Otherwise no outage could be confirmed in a
 // fleet of three centers.
