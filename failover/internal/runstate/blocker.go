@@ -233,7 +233,8 @@ func FailbackBlocker(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 	// that has just started may not know of that outage.
 	unobserved := c.Fleet.AfterOutage || c.Fleet.Prompt < replicas.HoldTime(c.Committed.App)
 	if home := moving[0].Home(); reason == "" && run.Spec.Requester == "" && unobserved && !automatic.HomeIsStable(c.Snapshot, c.Committed.App, home) {
-		reason, message = snapshot.ReasonHeld, fmt.Sprintf("the hub was down or its leader has restarted, so it fails back automatically only after cluster %s has been stable for %v",
+		reason, message = snapshot.ReasonHeld, fmt.Sprintf(
+			"the hub was down or its leader has restarted, so it fails back automatically only after cluster %s has been stable for %v",
 			home, replicas.HoldTime(c.Committed.App))
 	}
 	if reason == "" {
