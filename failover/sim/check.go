@@ -168,13 +168,15 @@ func (c *checker) told(epoch int64) time.Duration {
 	return math.MaxInt64
 }
 
-// movers are the runs that move this lane's dataset to an epoch, aborted ones left out,
-// with what each says of it.
+// movers are the runs that move this lane's dataset to an epoch, with what each says of it.
+// An aborted run counts only if it was overtaken after it had sent PROMOTE, which can still arrive.
 func (c *checker) movers(epoch int64) iter.Seq2[*v1alpha1.RecoveryRun, v1alpha1.RunDataset] {
 	return func(yield func(*v1alpha1.RecoveryRun, v1alpha1.RunDataset) bool) {
 		for _, r := range c.w.truth.runs {
+			counts := r.Status.Phase != v1alpha1.RunAborted || r.Status.Reason == failover.ReasonOvertaken &&
+				slices.ContainsFunc(r.Status.Steps, func(s v1alpha1.RunStep) bool { return s.Name == "promote" && s.Dataset == c.lane.dataset().Name })
 			for _, rd := range r.Status.Datasets {
-				moves := rd.Name == c.lane.dataset().Name && rd.Epoch == epoch && r.Status.Phase != v1alpha1.RunAborted
+				moves := rd.Name == c.lane.dataset().Name && rd.Epoch == epoch && counts
 				if moves && !yield(r, rd) {
 					return
 				}
