@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/failover"
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/failover/lease"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -174,7 +175,7 @@ func (c *checker) movers(epoch int64) iter.Seq2[*v1alpha1.RecoveryRun, v1alpha1.
 	return func(yield func(*v1alpha1.RecoveryRun, v1alpha1.RunDataset) bool) {
 		for _, r := range c.w.truth.runs {
 			counts := r.Status.Phase != v1alpha1.RunAborted || r.Status.Reason == failover.ReasonOvertaken &&
-				slices.ContainsFunc(r.Status.Steps, func(s v1alpha1.RunStep) bool { return s.Name == "promote" && s.Dataset == c.lane.dataset().Name })
+				snapshot.FindStep(&r.Status, snapshot.StepPromote, c.lane.dataset().Name) != nil
 			for _, rd := range r.Status.Datasets {
 				moves := rd.Name == c.lane.dataset().Name && rd.Epoch == epoch && counts
 				if moves && !yield(r, rd) {

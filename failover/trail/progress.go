@@ -21,8 +21,6 @@ type Report struct {
 // checkpoint, or a commit that the primary did not live to acknowledge.
 type Progress struct {
 	replicas map[string]*replicaProgress
-	// arrived is when each replica's last report arrived, also if it was ignored.
-	arrived map[string]time.Duration
 }
 
 // burstInterval separates regular heartbeats from queued ones, which arrive together after a stall and would make
@@ -31,6 +29,8 @@ const burstInterval = 100 * time.Millisecond
 
 type replicaProgress struct {
 	last Report
+	// arrived is when the last report arrived, also if it was ignored.
+	arrived time.Duration
 	// reachedAt is when the replica was first observed at its last position.
 	reachedAt time.Duration
 	// pending is the time before the last increase, and confirmed the time before an earlier one.
@@ -40,13 +40,10 @@ type replicaProgress struct {
 
 // Receive records a report that arrives now, unless it was queued behind the previous one.
 func (p *Progress) Receive(name string, r Report, now time.Duration) {
-	if previous, ok := p.arrived[name]; !ok || now-previous >= burstInterval {
+	if replica := p.replicas[name]; replica == nil || now-replica.arrived >= burstInterval {
 		p.Record(name, r)
 	}
-	if p.arrived == nil {
-		p.arrived = map[string]time.Duration{}
-	}
-	p.arrived[name] = now
+	p.replicas[name].arrived = now
 }
 
 // Record adds an observation of any replica, including the primary.
