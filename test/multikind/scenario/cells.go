@@ -120,7 +120,7 @@ func (b *Bank) checkDatabase(ctx context.Context, cell string) (missing string, 
 		return m.Cluster == d.Status.Primary && len(m.Acknowledges) > 0
 	}
 	if q := d.Status.Quorum; q == nil || q.Ending || slices.ContainsFunc(d.Status.Members, ignoresQuorum) {
-		return fmt.Sprintf("%s has the quorum %+v and the replicas %s", d.Name, q, states(d)), nil
+		return fmt.Sprintf("the primary of %s does not use quorum commit yet (%s)", d.Name, states(d)), nil
 	}
 	return missingProtection(d), b.fleet.skipHolds(ctx, cells.Namespace)
 }

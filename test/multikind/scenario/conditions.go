@@ -152,7 +152,7 @@ func (f *Fleet) AwaitQuorum(ctx context.Context) error {
 func states(d *v1alpha1.Dataset) string {
 	var s []string
 	for _, m := range d.Status.Members {
-		s = append(s, fmt.Sprintf("%s %s %s %s", m.Cluster, m.Role, m.State, m.Message))
+		s = append(s, strings.TrimSpace(fmt.Sprintf("%s %s %s %s", m.Cluster, m.Role, m.State, m.Message)))
 	}
 	return strings.Join(s, ", ")
 }
