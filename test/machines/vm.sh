@@ -30,6 +30,7 @@ install_tripod() {
 	"$root/tripod/bin/multikind" --state "$root/tripod/state" images
 	install -D -t "$root/tripod" test/machines/guest.sh
 	install -d "$root/tripod/test/multikind/lab" "$root/root/.cache/tripod"
+	cp -r docs "$root/tripod" # The lab's tests compare its settings with the manual.
 	cp "$1" "$root/tripod/tripod.deb"
 	cp -a "$TRIPOD_CACHE"/toolbox-* "$root/root/.cache/tripod"
 }
