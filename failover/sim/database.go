@@ -147,7 +147,7 @@ func (s *site) follow(primary *site, epoch int64) bool {
 		db.diverged = true
 		return false
 	}
-	anew := n < len(db.log) || db.partial || epoch > 1 && s.w.third.IntN(3) > 0
+	anew := n < len(db.log) || db.partial || epoch > 1 && s.w.injectsClone()
 	if s.w.copies() && s.w.now != db.copying && anew {
 		s.seed(primary, epoch, n)
 		return true
@@ -167,6 +167,14 @@ func (w *world) copies() bool {
 	return w.opt.Seed%3 == 0 && !w.opt.Storage && !w.opt.Quiet || w.opt.Bug == PartLooksWhole
 }
 
+const longestClone = 12 * time.Second
+
+// injectsClone decides whether a replica is cloned although it has not diverged. Like every other fault, such a clone
+// must end before the schedule does, so that the hub has time to react.
+func (w *world) injectsClone() bool {
+	return w.third.IntN(3) > 0 && w.now+longestClone+4*time.Second <= w.until
+}
+
 // allowForClones leaves time after the last fault for a clone, a failback and another clone.
 func (w *world) allowForClones() {
 	if w.copies() {
@@ -180,7 +188,7 @@ func (s *site) seed(primary *site, epoch int64, common int) {
 	db := &s.db
 	db.stop()
 	db.log, db.partial, db.primary, db.formed = slices.Clone(db.log[:common]), true, false, false
-	db.copying = s.w.now + s.w.between(2*time.Second, 12*time.Second)
+	db.copying = s.w.now + s.w.between(2*time.Second, longestClone)
 	boot := db.boot
 	s.w.trace("%s is copied anew from %s", s.name(), primary.name())
 	s.w.after(db.copying-s.w.now, func() {
