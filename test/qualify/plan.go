@@ -78,7 +78,7 @@ func targets() []check {
 		target("test-import", 45, "postgresql", "mysql"),
 		target("test-install", 10, "install"),
 		target("test-istio", 15, "traffic"),
-		target("test-machines", 90, "install"),
+		target("test-machines", 15, "install"),
 		target("test-manifests", 10, "placement"),
 		target("test-mariadb", 40, "mariadb"),
 		target("test-model", 2, "failover"),
