@@ -23,7 +23,6 @@ deps:
 .PHONY: clients
 clients: prometheus s3-server traefik ## Build the third-party clients that the tests use (Helm, grpcurl, a sample aggregated API)
 	cd test/clients && $(GO) build -o ../../bin/ tool
-	[ -x bin/grpcurl ] || GOBIN=$(CURDIR)/bin $(GO) install github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.3
 
 # unpack_binaries copies binaries of a toolbox set into bin/, unless the first is there.
 unpack_binaries = [ -x bin/$(firstword $(2)) ] || { mkdir -p bin && work=$$(mktemp -d) && trap 'rm -rf $$work' EXIT && \

@@ -4,6 +4,8 @@ import (
 	"os"
 	"regexp"
 	"testing"
+
+	"golang.org/x/mod/semver"
 )
 
 func requirements(t *testing.T, file string) map[string]string {
@@ -24,6 +26,16 @@ func TestCoreDNSSharesTheBuildCache(t *testing.T) {
 	for module, version := range requirements(t, "../multikind/coredns/go.mod") {
 		if want, shared := ours[module]; shared && version != want {
 			t.Errorf("test/multikind/coredns/go.mod has %s %s, and go.mod has %s", module, version, want)
+		}
+	}
+}
+
+// Helm needs newer versions of a few modules that Kubernetes' API types and client-go do not import.
+func TestTheClientsShareTheBuildCache(t *testing.T) {
+	ours := requirements(t, "../../go.mod")
+	for module, version := range requirements(t, "../clients/go.mod") {
+		if want, shared := ours[module]; shared && semver.Compare(version, want) < 0 {
+			t.Errorf("test/clients/go.mod has %s %s, which is older than %s in go.mod", module, version, want)
 		}
 	}
 }
