@@ -7,9 +7,10 @@ module=tripod.dev/tripod
 timed_imports="time|context|net|net/http/httptest|os/exec|$module/test/(hubprocess|multikind/kubeapi)|$module/hub/store/storetest"
 simulations="failover|failover/sim|placement/internal/release/order|standby"
 # The slowest packages start first, so that none is left to run alone at the end.
-slowest="member-agent/effector test/security test/access hub/store placement/controller test/manual/tasks test/robustness"
-# The Makefile runs these with other arguments.
-separate="test/multikind/scenario|test/released/stored"
+slowest="member-agent/effector test/security test/access hub/store test/released/stored member-agent/internal/traffic/gatewayapi hub/apiserver hub"
+slowest+=" cmd/tripodctl/internal/hubtest test/manual/tasks placement/controller test/arrive test/robustness standby/controller"
+# The Makefile runs the scenarios with other arguments.
+separate=test/multikind/scenario
 
 "${GO:-go}" list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{join .TestImports " "}} {{join .XTestImports " "}} {{end}}' ./... |
 	awk -v group="$1" -v module="$module" -v imports=" ($timed_imports) " -v simulations="^$module/($simulations)\$" \

@@ -98,7 +98,12 @@ func program(t *testing.T, name string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return filepath.Join(folder, name)
+	path := filepath.Join(folder, name)
+	// The call also makes go test discard a cached result when the program changes.
+	if _, err := os.Stat(path); err != nil {
+		t.Fatal(err)
+	}
+	return path
 }
 
 // member is a hub member that runs today's program in dir, where its configuration is.
