@@ -56,10 +56,13 @@ func deployOnMariaDB(t *testing.T, f *Fleet) {
 }
 
 // mariadbBusiness is business for that ledger.
-func mariadbBusiness(t *testing.T, f *Fleet, cancels bool) *Business {
+func mariadbBusiness(t *testing.T, f *Fleet, cancels bool, changes ...func(*traffic.Config)) *Business {
 	t.Helper()
 	config, err := f.ledgerConfig(t.Context())
 	noError(t, err)
+	for _, change := range changes {
+		change(&config)
+	}
 	config.MariaDB, config.NoCancel, config.Port, config.PoolerPort = true, !cancels, mariadb.Port, ""
 	config.Dir, config.Run = filepath.Join(f.Lab.Folder(""), "journals"), fmt.Sprintf("%s-%d", filepath.Base(t.Name()), time.Now().UnixMilli())
 	b := &Business{fleet: f, ledger: traffic.New(config)}

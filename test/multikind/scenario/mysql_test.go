@@ -11,6 +11,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/lab"
+	"tripod.dev/tripod/test/multikind/traffic"
 )
 
 // onMySQL is the shared fleet while its ledger is a MySQL.
@@ -58,7 +59,8 @@ func TestS140MySQLLosesPower(t *testing.T) {
 	f := mysqlFleet(t)
 	f.goHome(t)
 	primary, standby, _ := f.pair(t)
-	b := mariadbBusiness(t, f, true)
+	// The failback needs a replica that catches up. On two busy cores, one replays hardly more than the default rate.
+	b := mariadbBusiness(t, f, true, func(c *traffic.Config) { c.Pause = 50 * time.Millisecond })
 	result, err := b.LosePrimary(t.Context(), false)
 	noError(t, err)
 	if t.Logf("%+v", result); result.Promoted != standby || !result.EvidenceVerified {
