@@ -147,8 +147,8 @@ func (s *site) follow(primary *site, epoch int64) bool {
 		db.diverged = true
 		return false
 	}
-	anew := n < len(db.log) || db.partial || epoch > 1 && s.w.injectsClone()
-	if s.w.copies() && s.w.now != db.copying && anew {
+	reclone := n < len(db.log) || db.partial || epoch > 1 && s.w.injectsClone()
+	if s.w.copies() && s.w.now != db.copying && reclone {
 		s.seed(primary, epoch, n)
 		return true
 	}
@@ -161,8 +161,8 @@ func (s *site) follow(primary *site, epoch int64) bool {
 	return true
 }
 
-// copies is true in the schedules in which copies are made anew, which takes its time:
-// wherever something has to be taken back, and often when there is a new primary.
+// copies is true in the schedules in which a re-clone takes time. A replica is re-cloned
+// whenever it has diverged, and often when there is a new primary.
 func (w *world) copies() bool {
 	return w.opt.Seed%3 == 0 && !w.opt.Storage && !w.opt.Quiet || w.opt.Bug == PartLooksWhole
 }
@@ -190,7 +190,7 @@ func (s *site) seed(primary *site, epoch int64, common int) {
 	db.log, db.partial, db.primary, db.formed = slices.Clone(db.log[:common]), true, false, false
 	db.copying = s.w.now + s.w.between(2*time.Second, longestClone)
 	boot := db.boot
-	s.w.trace("%s is copied anew from %s", s.name(), primary.name())
+	s.w.trace("%s is re-cloned from %s", s.name(), primary.name())
 	s.w.after(db.copying-s.w.now, func() {
 		p := &primary.db
 		if db.boot != boot || !s.w.power[s.id] {
