@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -49,6 +50,9 @@ var register = porcupine.Model{
 	DescribeOperation: func(input, output any) string { return fmt.Sprintf("%+v -> %v", input, output) },
 }
 
+// never is the return time of a write of unknown outcome, which may take effect at any time or not at all.
+const never = 1 << 62
+
 // recorder collects what clients did.
 type recorder struct {
 	start time.Time
@@ -69,8 +73,7 @@ func (r *recorder) value() int {
 func (r *recorder) add(client int, in registerInput, out any, call int64, known bool) {
 	ret := r.now()
 	if !known {
-		// It may take effect at any time, or never.
-		ret = 1 << 62
+		ret = never
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -145,12 +148,26 @@ func check(t *testing.T, ops []porcupine.Operation) porcupine.CheckResult {
 	for _, o := range ops {
 		if !o.Input.(registerInput).write {
 			reads++
-		} else if o.Return == 1<<62 {
+		} else if o.Return == never {
 			unknown++
 		}
 	}
 	t.Logf("%d operations, %d reads, %d writes of unknown outcome", len(ops), reads, unknown)
-	return porcupine.CheckOperationsTimeout(register, ops, time.Minute)
+	return porcupine.CheckOperationsTimeout(register, withoutUnobservedWrites(ops), time.Minute)
+}
+
+// withoutUnobservedWrites removes the writes of unknown outcome whose value no read returned. Such a write can always be ordered
+// last, so it does not change the result. But each one doubles the search for an order, which is exhaustive in an illegal history.
+func withoutUnobservedWrites(ops []porcupine.Operation) []porcupine.Operation {
+	observed := map[int]bool{}
+	for _, o := range ops {
+		if !o.Input.(registerInput).write {
+			observed[o.Output.(int)] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(ops), func(o porcupine.Operation) bool {
+		return o.Return == never && !observed[o.Input.(registerInput).value]
+	})
 }
 
 func TestHistoriesAreLinearizable(t *testing.T) {
