@@ -57,7 +57,7 @@ func startFleet(t *testing.T) *fleet {
 	}
 	t.Cleanup(func() {
 		for _, p := range f.members {
-			p.Stop()
+			p.Kill() // Without a quorum, the last member would wait for its drain timeout.
 		}
 		if t.Failed() {
 			for _, p := range f.members {

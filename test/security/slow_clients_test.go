@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync"
 	"testing"
 	"time"
 
@@ -41,19 +42,23 @@ func TestSlowClients(t *testing.T) {
 	said["6444 begins a tunnel"] = begun(hub.RPCPort, "tripod-tunnel/1", "replica", agent)
 	said["6444 begins to join"] = begun(hub.RPCPort, "tripod-join/1", "\x00\x00")
 	said["2379 has shaken hands and says nothing"] = begun(hub.EtcdPort, "h2", "", agent)
+	// The clients only wait, so all of them run at once. With t.Parallel, the flag -parallel would limit their number.
+	var clients sync.WaitGroup
 	for name, begin := range said {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			conn := begin(t)
-			begun := time.Now()
-			_ = conn.SetReadDeadline(begun.Add(limit))
-			_, err := io.Copy(io.Discard, conn) // until it hangs up
-			if errors.Is(err, os.ErrDeadlineExceeded) {
-				t.Fatalf("after %v it has not hung up", limit)
-			}
-			t.Logf("it hung up after %v", time.Since(begun).Round(time.Second))
+		clients.Go(func() {
+			t.Run(name, func(t *testing.T) {
+				conn := begin(t)
+				begun := time.Now()
+				_ = conn.SetReadDeadline(begun.Add(limit))
+				_, err := io.Copy(io.Discard, conn) // until it hangs up
+				if errors.Is(err, os.ErrDeadlineExceeded) {
+					t.Fatalf("after %v it has not hung up", limit)
+				}
+				t.Logf("it hung up after %v", time.Since(begun).Round(time.Second))
+			})
 		})
 	}
+	clients.Wait()
 }
 
 func (h *running) raw(t *testing.T, port string) net.Conn {

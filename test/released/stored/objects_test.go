@@ -9,9 +9,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -41,6 +43,9 @@ func identities(ctx context.Context, config *rest.Config) (released.Surface, err
 	if err != nil {
 		return nil, err
 	}
+	// The first request for each custom resource waits for its storage and its watch cache, so the requests overlap.
+	var lists errgroup.Group
+	var mu sync.Mutex
 	found := released.Surface{}
 	for _, group := range groups {
 		version, err := schema.ParseGroupVersion(group.GroupVersion)
@@ -51,17 +56,22 @@ func identities(ctx context.Context, config *rest.Config) (released.Surface, err
 			if !slices.Contains(resource.Verbs, "list") || slices.Contains(passing, resource.Name) {
 				continue
 			}
-			all, err := api.Resource(version.WithResource(resource.Name)).List(ctx, metav1.ListOptions{})
-			if err != nil {
-				return nil, fmt.Errorf("list %s: %w", resource.Name, err)
-			}
-			for _, object := range all.Items {
-				kind := schema.GroupResource{Group: version.Group, Resource: resource.Name}.String()
-				found[kind+" "+client.ObjectKeyFromObject(&object).String()] = identity(&object)
-			}
+			lists.Go(func() error {
+				all, err := api.Resource(version.WithResource(resource.Name)).List(ctx, metav1.ListOptions{})
+				if err != nil {
+					return fmt.Errorf("list %s: %w", resource.Name, err)
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				for _, object := range all.Items {
+					kind := schema.GroupResource{Group: version.Group, Resource: resource.Name}.String()
+					found[kind+" "+client.ObjectKeyFromObject(&object).String()] = identity(&object)
+				}
+				return nil
+			})
 		}
 	}
-	return found, nil
+	return found, lists.Wait()
 }
 
 // people is how the names begin under which people write.
