@@ -21,7 +21,7 @@ var newer = flag.String("newer", "", "folder with the programs of PostgreSQL 17;
 
 func thorough(t *testing.T) {
 	if *newer == "" {
-		t.Skip("`make test-postgresql` plays it")
+		t.Skip("`make test-postgresql` runs it")
 	}
 }
 

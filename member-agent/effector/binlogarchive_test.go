@@ -18,7 +18,7 @@ import (
 )
 
 func TestMariaDBRestoresADroppedTableAfterAFailover(t *testing.T) {
-	t.Parallel()
+	beyondCI(t)
 	testDroppedTable(newBinlogArchive(formedMariaDBs(t), "north"))
 }
 

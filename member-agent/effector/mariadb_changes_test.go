@@ -83,7 +83,7 @@ func (f *mariadbs) rotatesPasswords() {
 }
 
 func TestMariaDBHasItsCollationTimeZonesAndEventsOnEveryPrimary(t *testing.T) {
-	t.Parallel()
+	beyondCI(t)
 	f := newMariaDBs(t, "north-1", "north-2")
 	f.setParameters(map[string]string{"character_set_server": "latin1", "collation_server": "latin1_bin"})
 	f.form()

@@ -26,7 +26,7 @@ func (f *mariadbs) unapplied(statements ...string) {
 // a MEMORY table logs a TRUNCATE. Either would use up the GTID of the next transaction. The row that
 // is deleted from the MEMORY table is gone after the restart.
 func TestMariaDBAppliesEveryTransactionOfItsRelayLogAfterARestart(t *testing.T) {
-	t.Parallel()
+	beyondCI(t)
 	f := formedMariaDBs(t)
 	must(t, f.client("north-1").All(t.Context(), "CREATE TABLE ledger.cache (id int PRIMARY KEY) ENGINE = MEMORY", "INSERT INTO ledger.cache VALUES (0)"))
 	f.transfers("north-1", 2)
@@ -80,7 +80,7 @@ func (f *mariadbs) awaitClone(name string) {
 // The clone is made while commits wait for this standby, from a primary with views that
 // mariadb-dump fails on, and with FLOAT values that it rounds.
 func TestMariaDBClonesAStandbyThatCannotApplyATransaction(t *testing.T) {
-	t.Parallel()
+	beyondCI(t)
 	forEachCloneMethod(t, testCloneAfterApplyFailure)
 }
 

@@ -19,7 +19,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-var wholeMariaDB = flag.Bool("mariadb", false, "play every test of MariaDB, as `make test-mariadb` does")
+var wholeMariaDB = flag.Bool("mariadb", false, "run every test of MariaDB, as `make test-mariadb` does")
 
 var (
 	mariadbPrograms = flag.String("mariadb-programs", "/usr", "the directory above bin and sbin of the MariaDB under test")
@@ -28,7 +28,7 @@ var (
 
 func beyondCI(t *testing.T) {
 	if !*wholeMariaDB {
-		t.Skip("`make test-mariadb` plays it")
+		t.Skip("`make test-mariadb` runs it")
 	}
 	inParallel(t)
 }

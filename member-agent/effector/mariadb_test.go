@@ -52,7 +52,7 @@ func TestMariaDBLosesNoAcknowledgedTransferAndTheOldPrimaryRejoins(t *testing.T)
 // A replica that flushed each event would not catch up with a busy primary. A relay log that is not
 // flushed may be lost, and so is no part of a replica's position.
 func TestMariaDBFlushesAndCountsTheRelayLogOfTheAwaitedStandbyAlone(t *testing.T) {
-	t.Parallel()
+	beyondCI(t)
 	f := formedMariaDBs(t)
 	root := f.root("north-2")
 	flushes := func(want int64) {

@@ -18,6 +18,9 @@ import (
 func forBothFamilies(t *testing.T, test func(*testing.T, *verifyRig)) {
 	for _, family := range []string{"postgresql", "mariadb"} {
 		t.Run(family, func(t *testing.T) {
+			if family == "mariadb" {
+				slowVerifyTest(t)
+			}
 			r := newVerifyRig(t, family, nil)
 			r.run(r.db,
 				"CREATE TABLE keyed (id int PRIMARY KEY, n int, note varchar(40))",

@@ -29,7 +29,13 @@ var defaultFaults = []string{"lagging-standby-power-loss", "failover", "switchov
 var singleDBAFaults = []string{"failover", "switchover", "primary-kill", "standby-power-loss", "standby-volume-loss"}
 
 func TestWorkloadOnPostgreSQL(t *testing.T) { testWorkload(t, newPostgreSQLFamily) }
-func TestWorkloadOnMariaDB(t *testing.T)    { testWorkload(t, newMariaDBFamily) }
+
+func TestWorkloadOnMariaDB(t *testing.T) {
+	if *workloadSeeds == 0 {
+		beyondCI(t)
+	}
+	testWorkload(t, newMariaDBFamily)
+}
 
 func testWorkload(t *testing.T, form func(*testing.T) databaseFamily) {
 	if *workloadSeeds == 0 || *workloadDBA {

@@ -11,7 +11,7 @@ import (
 // TestInChromium sets up what hub/console/web/test/hub.test.ts asks for.
 func TestInChromium(t *testing.T) {
 	if !*withBrowser {
-		t.Skip("`make test-console` plays it")
+		t.Skip("`make test-console` runs it")
 	}
 	h := startHub(t)
 	h.create(t, `{apiVersion: v1, kind: Namespace, metadata: {name: pay}}`)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/test/exhaustive"
 	"tripod.dev/tripod/test/hubprocess"
 	"tripod.dev/tripod/test/manual"
 )
@@ -154,6 +155,7 @@ func (f trafficFleet) testPermissions(t *testing.T) {
 }
 
 func (f trafficFleet) testLostCluster(t *testing.T) {
+	exhaustive.Only(t)
 	f.agents["south-1"].Stop()
 	expect(t, shift+"--to north-2 --steps 2 --interval 0s", 0, "step 2/2.*confirmed in 2 of 3 clusters; lost clusters: south-1")
 	t.Log(expect(t, "traffic pay/ledger-api", 0, `(?s)south-1 \(lost\).*south-1 +Lost \(outdated report\)`))
