@@ -5,9 +5,10 @@ UNIT_TEST = GOGC=300 $(GO_TEST) -json -timeout 40m
 UNTIMED_TESTS = packages=$$(test/packages.sh untimed) && $(UNIT_TEST) -p 1 $$packages
 # These tests mostly wait, so more of them run than there are cores.
 TIMED_TESTS = packages=$$(test/packages.sh timed) && \
-	TRIPOD_PROGRAMS=$(CURDIR)/bin $(UNIT_TEST) -p $$(($$(nproc) + 2)) -parallel $$(($$(nproc) + 1)) $$packages
-# The last scenarios leave a core idle, which compiles the timed tests. Their own stage reports an error.
-COMPILE_TIMED_TESTS = nice $(GO) list -p 1 -test -export $$(test/packages.sh timed) >/dev/null 2>&1 || true
+	TRIPOD_PROGRAMS=$(CURDIR)/bin $(UNIT_TEST) -p $$(($$(nproc) + 3)) -parallel $$(($$(nproc) + 1)) $$packages
+# The scenarios leave a core idle, which builds the timed tests and their clients. Their own stage builds the rest, and reports an error.
+BUILD_CLIENTS = flock bin $(MAKE) --silent clients
+PREPARE_TIMED_TESTS = { nice $(BUILD_CLIENTS); nice $(GO) list -p 1 -test -export $$(test/packages.sh timed); } >/dev/null 2>&1 || true
 # The scenarios of cells and MySQL need labs of their own. They run apart, so that all others share one.
 OWN_LABS := ^TestS(140|151)[A-Z]
 LAB_TEST = $(GO_TEST) -json ./test/multikind/scenario -count 1 -timeout 30m
@@ -15,8 +16,9 @@ LAB_TESTS = $(LAB_TEST) -skip '$(OWN_LABS)' || failed=1; $(WITH_MYSQL) $(LAB_TES
 
 # The reporter runs its arguments at the same time. The variables keep their quotes on the way through the environment.
 REPORT = bin/testreport $(filter -json,$(TEST_FLAGS))
-test test-unit: export TIMED_STAGE = $(TIMED_TESTS) && [ -z "$$failed" ]
-test: export UNTIMED_STAGE = $(UNTIMED_TESTS) && { $(COMPILE_TIMED_TESTS); }
+test: export TIMED_STAGE = $(BUILD_CLIENTS) && $(TIMED_TESTS) && [ -z "$$failed" ]
+test: export UNTIMED_STAGE = $(UNTIMED_TESTS) && { $(PREPARE_TIMED_TESTS); }
+test-unit: export TIMED_STAGE = $(TIMED_TESTS)
 test-unit: export UNTIMED_STAGE = $(UNTIMED_TESTS)
 test: export LAB_STAGES = $(LAB_TESTS) || failed=1
 
@@ -25,7 +27,7 @@ bin/testreport:
 	@$(GO) build -ldflags '-s -w' -o $@ ./test/testreport
 
 .PHONY: test
-test: toolbox build clients bin/testreport ## Run one lab scenario for each main feature, and the unit, conformance and simulation tests
+test: toolbox build traefik bin/testreport ## Run one lab scenario for each main feature, and the unit, conformance and simulation tests
 	@$(REPORT) "$$LAB_STAGES; $$TIMED_STAGE" "$$UNTIMED_STAGE"
 
 .PHONY: test-unit
