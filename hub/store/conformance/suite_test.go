@@ -18,6 +18,7 @@ import (
 
 	"tripod.dev/tripod/hub/store"
 	"tripod.dev/tripod/hub/store/etcdapi"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 func quickProgress(_ *store.Config, a *etcdapi.Config) { a.ProgressInterval = time.Second }
@@ -175,6 +176,7 @@ func TestStorageMore(t *testing.T) {
 }
 
 func TestStorageOnAFollower(t *testing.T) {
+	exhaustive.Only(t)
 	for _, name := range onThree {
 		t.Run(name, func(t *testing.T) { suite[name](t.Context(), t, 3) })
 	}

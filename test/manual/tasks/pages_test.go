@@ -9,12 +9,14 @@ import (
 	"strings"
 	"testing"
 
+	"tripod.dev/tripod/test/exhaustive"
 	"tripod.dev/tripod/test/hubprocess"
 	"tripod.dev/tripod/test/manual"
 )
 
 // The subtests share one fleet, and later ones use the objects of earlier ones.
 func TestFleetPages(t *testing.T) {
+	exhaustive.Only(t)
 	s := startFleet(t)
 	t.Run("networking", s.networking)
 	t.Run("troubleshooting", func(t *testing.T) {

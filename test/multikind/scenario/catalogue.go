@@ -135,7 +135,7 @@ func operations() []Scenario {
 			variants: []variant{
 				{"The hub leader or the destination center fails during a switchover", "No transfer is lost or duplicated."},
 			},
-			Proofs: []Proof{always("TestS17PlannedSwitchover"), sometimes("TestS17TheLeaderDiesDuringASwitchover"),
+			Proofs: []Proof{sometimes("TestS17PlannedSwitchover"), sometimes("TestS17TheLeaderDiesDuringASwitchover"),
 				sometimes("TestS17TheTargetIsLostDuringASwitchover")}},
 		{ID: "S18", Disaster: "A recovered center fails again before the primary has moved back to it",
 			Passes: "The waiting period for the failback restarts. The later failback loses no data.",

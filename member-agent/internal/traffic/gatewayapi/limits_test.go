@@ -12,6 +12,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/internal/release/split"
 	"tripod.dev/tripod/member-agent/internal/traffic/httproute"
+	"tripod.dev/tripod/test/exhaustive"
 )
 
 func limited(concurrent, rate int32) edit {
@@ -74,6 +75,7 @@ func (f *fleet) testLimits(t *testing.T) {
 }
 
 func (f *fleet) testLimitChanges(t *testing.T) {
+	exhaustive.Only(t)
 	before := f.north.objects(t, "api")
 	stop := f.load(t)
 	for range 3 {
@@ -114,6 +116,7 @@ func (f *fleet) testCircuitBreaker(t *testing.T) {
 }
 
 func (f *fleet) testShedding(t *testing.T) {
+	exhaustive.Only(t)
 	f.route(t, weights(1, 0), func(g *v1alpha1.GlobalService) {
 		g.Spec.HTTP.ShedWhenCenterLost = []v1alpha1.ShedPath{{PathPrefix: "/statements/"}}
 		g.Spec.HTTP.Rules = []v1alpha1.RoutingRule{{Header: "x-beta", Value: "true", Clusters: []string{"north"}}}

@@ -24,6 +24,7 @@ import (
 	"tripod.dev/tripod/internal/controller/workloop"
 	"tripod.dev/tripod/member-agent/internal/traffic/reconcile"
 	"tripod.dev/tripod/test/bench/report/stats"
+	"tripod.dev/tripod/test/exhaustive"
 	"tripod.dev/tripod/test/manual"
 )
 
@@ -155,6 +156,7 @@ func (f *fleet) load(t *testing.T, headers ...string) (stop func()) {
 }
 
 func (f *fleet) testWeightChanges(t *testing.T) {
+	exhaustive.Only(t)
 	conn, err := net.Dial("tcp", f.south.ip(1)+":8000")
 	must(t, err)
 	defer conn.Close()
@@ -288,6 +290,7 @@ func (f *fleet) testEntryOnly(t *testing.T) {
 }
 
 func (f *fleet) testIndependence(t *testing.T) {
+	exhaustive.Only(t)
 	add := func(name string) {
 		for _, edit := range []edit{weights(1, 1), weights(1, 2)} {
 			f.commit(name, edit)
