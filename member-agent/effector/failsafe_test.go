@@ -102,9 +102,7 @@ func TestAPledgerIsNotPromotedBeforeItsLastPledgeIsOver(t *testing.T) {
 	}
 	close(stop)
 	f.mustHold("north-2", l.acknowledged())
-	times := lease.LAN()
-	times.TTL = ttl
-	if took := time.Since(started); took > times.OverAfter()+5*time.Second {
+	if took := time.Since(started); took > lease.LAN().OverAfter()+5*time.Second {
 		t.Errorf("the promotion took %v", took)
 	}
 }

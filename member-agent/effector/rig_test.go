@@ -28,12 +28,12 @@ import (
 	"tripod.dev/tripod/test/freeport"
 )
 
-// The proportions are those of lease.LAN: with a tick that is less beside the margin,
-// a pledge that is asked for when it is due comes after the guard has killed.
+// ttl is the lease of the tests of pledges. With the product's default and the tick below, the first pledge has about a second to arrive.
+// A shorter lease leaves less than a busy machine needs.
+var ttl = lease.LAN().TTL
+
 const (
-	tick   = 400 * time.Millisecond
-	ttl    = 5 * tick
-	margin = tick / 2
+	tick = 400 * time.Millisecond
 	// patientTTL is the lease of every test that is not about pledges: on a machine that is short
 	// of CPU, a guard may get no proof for seconds.
 	patientTTL = 10 * time.Second
@@ -252,10 +252,8 @@ func (f *fleet) build(name string) *center {
 	}
 	var err error
 	who := f.ca.agent(f.t, name)
-	times := lease.LAN()
-	times.Tick, times.TTL, times.GuardMargin = tick, ttl, margin
 	c.tenure.Store(true)
-	c.pledges, err = pledging.New(pledging.Config{Cluster: name, Identity: who, Tenure: c.tenure.Load, Lease: times,
+	c.pledges, err = pledging.New(pledging.Config{Cluster: name, Identity: who, Tenure: c.tenure.Load, Lease: lease.LAN(),
 		Record: pledging.ClusterRecord{Client: fake.NewClientset(), Namespace: "tripod-system"}})
 	must(f.t, err)
 	c.pledges.SetActive(true)

@@ -24,7 +24,7 @@ func TestAFailedTakeoverIsRolledBackOnTheVolume(t *testing.T) {
 	f.comeBack("north-1")
 	// The hub repeats a promotion, and on a busy machine the first one may find no fresh proof.
 	wait(t, 3*time.Minute, "PostgreSQL fails on the missing file", func() bool {
-		f.direct("north-1", agentv1.Verb_VERB_PROMOTE, 2*ttl, nil)
+		f.direct("north-1", agentv1.Verb_VERB_PROMOTE, 10*tick, nil)
 		return strings.Contains(f.observed("north-1").String(), "/missing")
 	})
 	f.off("north-1")
