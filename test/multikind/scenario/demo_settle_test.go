@@ -14,6 +14,7 @@ import (
 func TestTheDemoWaitsUntilTheLabHasSettled(t *testing.T) {
 	for name, c := range map[string]struct {
 		// For these times the lab uses all cores, answers slowly, and refuses transfers.
+		// The refusals end inside a window, because events at the same simulated instant have no fixed order.
 		busy, slow, refusing time.Duration
 		noUsers              bool
 		want                 time.Duration
@@ -22,7 +23,7 @@ func TestTheDemoWaitsUntilTheLabHasSettled(t *testing.T) {
 		"a lab without users needs no answers":  {noUsers: true, want: settleWindow},
 		"busy cores delay the fault":            {busy: 4 * settleWindow, want: 5 * settleWindow},
 		"slow answers delay the fault":          {slow: 2 * settleWindow, want: 4 * settleWindow},
-		"refused transfers delay the fault":     {refusing: 2 * settleWindow, want: 4 * settleWindow},
+		"refused transfers delay the fault":     {refusing: 5 * settleWindow / 2, want: 4 * settleWindow},
 		"a lab that never settles is not fatal": {busy: time.Hour, want: settleTimeout},
 	} {
 		t.Run(name, func(t *testing.T) {
