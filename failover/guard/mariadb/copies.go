@@ -32,6 +32,9 @@ const grantReports = "GRANT INSERT, DELETE ON tripod.* TO " + server.Replication
 // Form makes the first copy, in a domain of its own. The application's database gets the character
 // set and the collation of the options.
 func (c copies) Form(ctx context.Context, s *agentv1.DatabaseSettings) error {
+	if _, err := c.version(ctx); err != nil {
+		return err
+	}
 	secrets, err := mysqlfamily.ReadCredentials(c.Place)
 	if err != nil {
 		return err
