@@ -126,12 +126,13 @@ func benchRelease() *cobra.Command {
 func benchIdle() *cobra.Command {
 	var config idle.Config
 	command := inLab(&cobra.Command{
-		Use: "idle", Short: "Hub, agent and guard at rest, beside kube-apiserver with etcd",
+		Use: "idle", Short: "Hub, agent and guard at rest, beside kube-apiserver with etcd, and beside a release",
 	}, 3, func(ctx context.Context, m measurement, l lab.Config) error {
 		config.Lab, config.Plan = l, m.plan
 		return idle.Run(ctx, config)
 	})
 	command.Flags().IntVar(&config.Applications, "applications", 334, "how many applications are placed in every cluster")
+	command.Flags().StringVar(&config.Release, "release", "3a31c92", "the released commit to compare with; an empty value omits that row")
 	command.Flags().DurationVar(&config.Duration, "duration", 30*time.Second, durationUsage)
 	return command
 }

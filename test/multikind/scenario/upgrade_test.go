@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -104,28 +103,13 @@ func (u *upgrade) operatedBy(v version) {
 	}
 }
 
-// buildRelease returns the directory with the programs of a released commit.
 func buildRelease(t *testing.T, commit string) string {
-	if out, err := exec.CommandContext(t.Context(), folder+"/test/released/build.sh", commit).CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v: %s", commit, err, out)
-	}
-	return must(t)(filepath.Abs(folder + "/bin/released/" + commit))
+	return must(t)(BuildRelease(t.Context(), must(t)(filepath.Abs(folder+"/bin")), commit))
 }
 
-// installRelease returns a temporary directory with a release's programs, and with the lab's current ones.
 func installRelease(t *testing.T, released string) string {
-	bin := must(t)(filepath.Abs(folder + "/bin"))
-	installed := must(t)(os.MkdirTemp(bin, "installed-"))
+	installed := must(t)(InstallRelease(must(t)(filepath.Abs(folder+"/bin")), released))
 	t.Cleanup(func() { os.RemoveAll(installed) })
-	for _, programs := range []string{bin, released} {
-		entries, err := os.ReadDir(programs)
-		noError(t, err)
-		for _, e := range entries {
-			if e.Type().IsRegular() {
-				version{programs: programs}.install(t, e.Name(), installed)
-			}
-		}
-	}
 	return installed
 }
 
@@ -133,8 +117,8 @@ func bootRelease(t *testing.T, commit string) *upgrade {
 	bin := must(t)(filepath.Abs(folder + "/bin"))
 	u := &upgrade{t: t, old: version{buildRelease(t, commit), "--rejoin --image tripod.dev/agent:dev"},
 		next: version{bin, "--upgrade --reset-values --image tripod.dev/agent:next"}}
-	u.Fleet = bootOwn(t, installRelease(t, u.old.programs), ledger.Params{AllowOneReplica: true}) // older releases lack the field
-	u.released = true
+	u.Fleet = bootEmpty(t, installRelease(t, u.old.programs))
+	noError(t, u.DeployOnRelease(t.Context()))
 	for _, program := range []string{"agent", "guard"} {
 		noError(t, u.Lab.LoadImage(t.Context(), "tripod.dev/"+program+":next", filepath.Join(bin, "tripod-"+program)))
 	}
@@ -166,8 +150,7 @@ func discardLab(t *testing.T) {
 }
 
 func (v version) install(t *testing.T, program, into string) {
-	noError(t, os.RemoveAll(filepath.Join(into, program)))
-	noError(t, os.Link(filepath.Join(v.programs, program), filepath.Join(into, program)))
+	noError(t, installProgram(v.programs, program, into))
 }
 
 func (u *upgrade) replaceMember(at string, v version) error {
