@@ -65,7 +65,7 @@ func (m *endpoints) openSenses(ctx context.Context) error {
 	s.observations = fleetstate.NewObservations(missedTicks*m.lease.Tick, m.clock)
 	s.leaser = term.NewLeaser(term.LeaserConfig{
 		Lease: m.lease, Incarnation: m.store.Incarnation, Steady: s.leases.Steady, Proposer: proposer{m.store}, Roster: s.committed,
-		Vantages: s.vantages, Observations: s.observations, Clock: m.clock, Logger: m.logger,
+		NextApplied: m.store.NextApplied, Vantages: s.vantages, Observations: s.observations, Clock: m.clock, Logger: m.logger,
 	})
 	return m.openView(ctx)
 }

@@ -52,7 +52,7 @@ func (p *probe) run(ctx context.Context) error {
 			reason := fmt.Sprintf("the agent cannot reach its cluster's API server: %v", err)
 			p.reason.Store(&reason)
 		}
-		if err := retry.Sleep(ctx, probeEvery); err != nil {
+		if err := retry.Sleep(ctx, retry.UntilTick(probeEvery)); err != nil {
 			return err
 		}
 	}

@@ -24,6 +24,7 @@ import (
 
 	"tripod.dev/tripod/automation/service"
 	"tripod.dev/tripod/internal/controller/component"
+	"tripod.dev/tripod/internal/retry"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
@@ -107,13 +108,11 @@ func (e *Entrance) Register(server grpc.ServiceRegistrar) {
 // Run is called when the API server serves. It keeps the health true until ctx ends.
 func (e *Entrance) Run(ctx context.Context) error {
 	defer e.opening.Store(nil)
-	ticker := time.NewTicker(250 * time.Millisecond)
-	defer ticker.Stop()
 	while := func(led bool) {
 		for ctx.Err() == nil && e.cfg.Led() == led {
 			select {
 			case <-ctx.Done():
-			case <-ticker.C:
+			case <-retry.NextTick(250 * time.Millisecond):
 			}
 		}
 	}

@@ -38,7 +38,7 @@ type caller struct{ *Guard }
 // the hub's members while no agent answers.
 func (g caller) attach(ctx context.Context) error {
 	p := &peers{running: map[string]bool{}}
-	known := map[string][]string{}
+	known, names := map[string][]string{}, resolver{Resolver: net.DefaultResolver, rooted: map[string]string{}}
 	var running sync.WaitGroup
 	defer running.Wait()
 	began := g.cfg.Clock()
@@ -60,7 +60,7 @@ func (g caller) attach(ctx context.Context) error {
 	}
 	for {
 		for _, target := range g.cfg.Agents {
-			if addresses := resolve(ctx, target, g.cfg.Tick); len(addresses) > 0 {
+			if addresses := names.resolve(ctx, target, g.cfg.Tick); len(addresses) > 0 {
 				known[target] = addresses
 			}
 		}
@@ -97,33 +97,13 @@ func (p *peers) over(address string) bool {
 	return true
 }
 
-func (g *Guard) quiet() bool {
+func (g *Guard) quiet() bool { return g.untilQuiet() < 0 }
+
+// untilQuiet is the time after which the agents count as silent, unless one of them answers.
+func (g *Guard) untilQuiet() time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.cfg.Clock() > g.heard.Add(quietTicks*g.askEvery)
-}
-
-// resolve turns a name into the addresses of every replica; it is empty when
-// the name does not resolve now.
-func resolve(ctx context.Context, target string, timeout time.Duration) []string {
-	host, port, err := net.SplitHostPort(target)
-	if err != nil {
-		return nil
-	}
-	if net.ParseIP(host) != nil {
-		return []string{target}
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	ips, err := net.DefaultResolver.LookupHost(ctx, host)
-	if err != nil {
-		return nil
-	}
-	addresses := make([]string, 0, len(ips))
-	for _, ip := range ips {
-		addresses = append(addresses, net.JoinHostPort(ip, port))
-	}
-	return addresses
+	return time.Duration(g.heard.Add(quietTicks*g.askEvery) - g.cfg.Clock())
 }
 
 func (g caller) keepSession(ctx context.Context, p *peers, address string, hub bool) {
@@ -149,6 +129,7 @@ func (g caller) session(ctx context.Context, address string, hub bool) error {
 			return thinstream.Tune(new(net.Dialer).DialContext(ctx, "tcp", address))
 		}),
 		grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: 2 * time.Second}),
+		grpc.WithStaticStreamWindowSize(thinstream.Window), grpc.WithStaticConnWindowSize(thinstream.Window),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second}))
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/guard/process"
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -152,12 +153,12 @@ func (g monitor) report(change func(*health) bool) {
 func (g *Guard) everyTick(ctx context.Context, do func()) { g.everyTickOr(ctx, nil, do) }
 
 func (g *Guard) everyTickOr(ctx context.Context, event <-chan struct{}, do func()) {
-	tick := time.NewTicker(g.cfg.Tick)
-	defer tick.Stop()
+	tick := retry.NextTick(g.cfg.Tick)
 	for {
 		do()
 		select {
-		case <-tick.C:
+		case <-tick:
+			tick = retry.NextTick(g.cfg.Tick)
 		case <-event:
 		case <-ctx.Done():
 			return

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -30,10 +31,14 @@ func (g *Guard) pace() time.Duration {
 // awaitQuiet returns when no agent has answered for quietTicks, or at the latest after a tick. It
 // is false when ctx has ended.
 func (g *Guard) awaitQuiet(ctx context.Context) bool {
-	wasQuiet, next := g.quiet(), time.After(g.cfg.Tick)
+	wasQuiet, next := g.quiet(), retry.NextTick(g.cfg.Tick)
 	for wasQuiet || !g.quiet() {
+		var silence <-chan time.Time
+		if !wasQuiet {
+			silence = time.After(max(g.untilQuiet(), 0) + time.Millisecond)
+		}
 		select {
-		case <-time.After(g.pace() / 4):
+		case <-silence:
 		case <-next:
 			return true
 		case <-ctx.Done():

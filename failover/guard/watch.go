@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -11,7 +12,7 @@ const (
 	// watchInterval is how often the watch acts on a primary without a valid proof. It is far below the margin.
 	watchInterval = 25 * time.Millisecond
 	// standbyWatchInterval is how often the watch checks that a standby has not become writable.
-	standbyWatchInterval = 250 * time.Millisecond
+	standbyWatchInterval = 200 * time.Millisecond
 )
 
 // suspender is implemented by Processes that can pause a database.
@@ -48,7 +49,7 @@ func (g *Guard) nextCheck() Instant {
 	case g.core.Mode() == primary || !g.suspendedSince.IsZero():
 		return now.Add(watchInterval)
 	default:
-		return now.Add(standbyWatchInterval)
+		return now.Add(retry.UntilTick(standbyWatchInterval))
 	}
 }
 

@@ -81,7 +81,7 @@ func newChain(o options.CompletedOptions, config Config, tokens *tokenGetter) (*
 		generic.RESTOptionsGetter = o.Etcd.CreateRESTOptionsGetter(factory, box.Transformers())
 		generic.HealthzChecks, generic.ReadyzChecks = append(generic.HealthzChecks, box.Transformers()), append(generic.ReadyzChecks, box.Transformers())
 	}
-	generic.RESTOptionsGetter = direct.PromptLists{RESTOptionsGetter: generic.RESTOptionsGetter}
+	generic.RESTOptionsGetter = direct.PromptLists{RESTOptionsGetter: direct.AlignedCaches{RESTOptionsGetter: generic.RESTOptionsGetter}}
 
 	resolver := webhook.NewDefaultServiceResolver()
 	controlPlane, initializers, err := controlplaneapiserver.CreateConfig(o, generic, informers, factory, resolver, nil)
@@ -107,7 +107,7 @@ func newChain(o options.CompletedOptions, config Config, tokens *tokenGetter) (*
 	aggregator.ExtraConfig.DisableRemoteAvailableConditionController = true
 	lead(aggregator.GenericConfig, hooks)
 	own := extensions.ExtraConfig.CRDRESTOptionsGetter
-	extensions.ExtraConfig.CRDRESTOptionsGetter = direct.SeldomWatched{RESTOptionsGetter: own}
+	extensions.ExtraConfig.CRDRESTOptionsGetter = direct.SeldomWatched{RESTOptionsGetter: direct.AlignedCaches{RESTOptionsGetter: own}}
 	statuses := direct.NewStatuses(own, generic)
 	return &chain{aggregator: aggregator, controlPlane: controlPlane, extensions: extensions, people: who, allowed: rights,
 		access: access, statuses: statuses, feeds: direct.NewFeeds(own)}, nil

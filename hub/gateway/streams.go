@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -59,15 +61,13 @@ func (s *streams) byApplication() map[applicationName][]*stream {
 // Run ends requests to applications that have moved, and streams of who may not
 // have them any more, until ctx ends.
 func (g *Routes) Run(ctx context.Context) error {
-	ticker := time.NewTicker(lookInterval)
-	defer ticker.Stop()
 	blind := map[applicationName]time.Time{} // since when a place is not known
 	judged := time.Now()
 	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-ticker.C:
+		case <-retry.NextTick(lookInterval):
 		}
 		g.followApplications(ctx, blind)
 		if time.Since(judged) >= judgeInterval {

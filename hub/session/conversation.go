@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -54,8 +55,7 @@ func (s *Server) converse(ctx context.Context, session *agentSession, stream age
 }
 
 func (c *conversation) run(ctx context.Context, received <-chan error) error {
-	ticker := time.NewTicker(c.server.config.Lease.Tick)
-	defer ticker.Stop()
+	tick := retry.NextTick(c.server.config.Lease.Tick)
 	c.tell()
 	for {
 		// Each of these waits while the one before is under way.
@@ -74,7 +74,8 @@ func (c *conversation) run(ctx context.Context, received <-chan error) error {
 			return err
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case now := <-ticker.C:
+		case now := <-tick:
+			tick = retry.NextTick(c.server.config.Lease.Tick)
 			if err := c.look(now); err != nil {
 				return err
 			}

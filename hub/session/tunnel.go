@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/yamux"
 	"google.golang.org/grpc/status"
 
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/proto/agent/frames"
 )
 
@@ -94,15 +95,15 @@ func (s *Server) keepTunnel(ctx context.Context, tunnel *agentTunnel) error {
 	if err := tunnel.GoAway(); err != nil {
 		return fmt.Errorf("cannot restrict the tunnel to connections from the hub: %w", err)
 	}
-	ticker := time.NewTicker(s.config.Lease.Tick)
-	defer ticker.Stop()
+	tick := retry.NextTick(s.config.Lease.Tick)
 	for ticks := 1; ; {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-tunnel.CloseChan():
 			return net.ErrClosed
-		case <-ticker.C:
+		case <-tick:
+			tick = retry.NextTick(s.config.Lease.Tick)
 			if err := s.admitted(tunnel.id, tunnel.id.Cluster); err != nil {
 				return err
 			}

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/proto/agent/delta"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
@@ -132,8 +133,6 @@ func (u *uplink) pause(ctx context.Context) bool {
 // run tells the leader each tick that this vantage is alive, so that a member
 // that hears nothing is told from one that is not there.
 func (u *uplink) run(ctx context.Context) error {
-	ticker := time.NewTicker(u.config.Lease.Shortest().Tick)
-	defer ticker.Stop()
 	for {
 		// A leader that does not answer is the store's to notice.
 		leader, changed := u.config.Leadership.Leader()
@@ -141,7 +140,7 @@ func (u *uplink) run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-ticker.C:
+		case <-retry.NextTick(u.config.Lease.Shortest().Tick):
 		}
 	}
 }

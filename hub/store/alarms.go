@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/storage/backend"
@@ -12,19 +11,18 @@ import (
 	"tripod.dev/tripod/hub/store/commandset"
 	"tripod.dev/tripod/hub/store/diskspace"
 	"tripod.dev/tripod/hub/store/logbridge"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // keepQuota has the leader raise the alarm when its database is over the quota,
 // and take it back when less than 90 % of it is in use.
 func (s *Store) keepQuota(ctx context.Context) {
-	tick := time.NewTicker(diskspace.SpaceInterval)
-	defer tick.Stop()
 	said := logbridge.NewRepeats()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-retry.NextTick(diskspace.SpaceInterval):
 		}
 		if !s.IsLeader() {
 			continue

@@ -8,6 +8,7 @@ import (
 
 	"tripod.dev/tripod/hub/store/datadir"
 	"tripod.dev/tripod/internal/durable"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // rememberBehind writes the file durably. Two obsolete members that lost it in a power cut could form a hub of their own.
@@ -24,13 +25,11 @@ func (m *Membership) LeftBehind() error { return m.store.intro.LeftBehind() }
 // retire stops Raft for good when the hub has gone on without this member. What
 // it holds can still be read here, without any promise that it is current.
 func (s *Store) retire(ctx context.Context) {
-	tick := time.NewTicker(retireInterval)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-retry.NextTick(retireInterval):
 		}
 		if err := s.intro.LeftBehind(); err != nil {
 			s.log.Error("this hub member is read-only until it is added again, because the hub was recovered or restored without it", "error", err)
@@ -43,4 +42,4 @@ func (s *Store) retire(ctx context.Context) {
 	}
 }
 
-const retireInterval = 100 * time.Millisecond
+const retireInterval = 250 * time.Millisecond

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/hub/store/commandset"
+	"tripod.dev/tripod/internal/retry"
 	raftlogv1 "tripod.dev/tripod/proto/raftlog/v1"
 )
 
@@ -34,14 +35,14 @@ type raiser struct {
 }
 
 func (r *raiser) run(ctx context.Context) {
-	tick := time.NewTicker(raiseInterval)
-	defer tick.Stop()
+	tick := retry.NextTick(raiseInterval)
 	changes := r.store.leaders.Subscribe(ctx)
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-tick:
+			tick = retry.NextTick(raiseInterval)
 		case <-changes:
 		}
 		for ctx.Err() == nil && r.store.IsLeader() && r.step(ctx) {

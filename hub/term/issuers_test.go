@@ -2,6 +2,7 @@ package term
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -76,6 +77,25 @@ func TestALeaseIsShortOnlyForAHeartbeatThatAllowsIt(t *testing.T) {
 			t.Errorf("an older program's grant is %v, and the renewal calls %v short", g, d.store.short)
 		}
 		synctest.Wait()
+	})
+}
+
+func TestAWaitingHeartbeatIsAnsweredWhenTheRolesChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, applied := newDesk(t), make(chan struct{})
+		var reads atomic.Int32
+		d.leaser.config.NextApplied = func() <-chan struct{} { reads.Add(1); return applied }
+		defer d.lead(t)()
+		d.grantFor(t, "north-1", &agentv1.Heartbeat{Replica: "a"})
+		began, change := time.Now(), d.leaser.config.Batch/2
+		time.AfterFunc(change, func() {
+			d.store.Put(t, "datasets", "pay/ledger", fleetstatetest.Dataset(v1alpha1.DatasetPromoting, "north-2", "north-1", 4))
+			close(applied)
+		})
+		d.grantFor(t, "north-2", &agentv1.Heartbeat{Replica: "a"})
+		if waited := time.Since(began); waited < change || waited > change+d.leaser.config.Batch/10 || reads.Load() != 2 {
+			t.Errorf("the roles changed after %v, and the grant came after %v and %d reads", change, waited, reads.Load())
+		}
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"tripod.dev/tripod/failover/lease"
 	"tripod.dev/tripod/hub/fleetstate"
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 	raftlogv1 "tripod.dev/tripod/proto/raftlog/v1"
@@ -47,7 +48,9 @@ type LeaserConfig struct {
 	Steady   func() time.Duration
 	Proposer Proposer
 	Roster   Roster
-	Vantages *Vantages
+	// NextApplied returns a channel that is closed when the Roster may have changed. Without it, the Roster is polled.
+	NextApplied func() <-chan struct{}
+	Vantages    *Vantages
 	// Observations takes what comes with the heartbeats.
 	Observations *fleetstate.Observations
 	// Batch is the least time between two proposals; default: a quarter of a
@@ -91,6 +94,11 @@ var errNotLeading = status.Error(codes.Unavailable, "this hub member is not the 
 func NewLeaser(config LeaserConfig) *Leaser {
 	if config.Batch == 0 {
 		config.Batch = config.Lease.Shortest().Tick / 4
+	}
+	if config.NextApplied == nil {
+		always := make(chan struct{})
+		close(always)
+		config.NextApplied = func() <-chan struct{} { return always }
 	}
 	if config.Logger == nil {
 		config.Logger = slog.Default()
@@ -222,25 +230,23 @@ func (l *Leaser) Run(ctx context.Context, term uint64) error {
 // gather lets heartbeats collect for the next renewal until a deadline. It ends early when one waits
 // and the roles have changed since the last grant, because a promotion or a fence waits for that.
 func (l *Leaser) gather(ctx context.Context, deadline time.Duration, granted fleetstate.RoleTable) {
-	over := time.After(deadline - l.config.Clock())
+	ctx, cancel := context.WithTimeout(ctx, deadline-l.config.Clock())
+	defer cancel()
 	select {
 	case <-ctx.Done():
-		return
-	case <-over:
 		return
 	case <-l.wake:
 		defer l.signal()
 	}
-	for {
+	for retry.Sleep(ctx, l.config.Batch/25) == nil { // The pause limits the rate under a stream of writes.
+		applied := l.config.NextApplied()
+		if roles, err := l.config.Roster.Roles(ctx); err == nil && !roles.SameRoles(granted) {
+			return
+		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-over:
-			return
-		case <-time.After(l.config.Batch / 25):
-		}
-		if roles, err := l.config.Roster.Roles(ctx); err == nil && !roles.SameRoles(granted) {
-			return
+		case <-applied:
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/hub/fleetstate"
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -88,8 +89,6 @@ func NewClusterStatus(config ClusterStatusConfig, tick time.Duration) *ClusterSt
 // Run works until ctx ends.
 func (c *ClusterStatus) Run(ctx context.Context, term uint64) error {
 	c.started, c.written = c.config.Now(), map[string]time.Time{}
-	ticker := time.NewTicker(c.config.Every)
-	defer ticker.Stop()
 	for {
 		if err := c.round(ctx); err != nil && ctx.Err() == nil {
 			return err
@@ -97,7 +96,7 @@ func (c *ClusterStatus) Run(ctx context.Context, term uint64) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-ticker.C:
+		case <-retry.NextTick(c.config.Every):
 		}
 	}
 }

@@ -1,4 +1,4 @@
-// Package retry has the ways to wait for something: Sleep, Poll, Until and Every. The package wait of
+// Package retry has the ways to wait for something: Sleep, Poll, Until, Every and NextTick. The package wait of
 // k8s.io/apimachinery is not used, because the guard does not link Kubernetes. Timers of leases are not polling, and stay
 // with their owners.
 package retry

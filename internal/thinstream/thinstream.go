@@ -7,6 +7,10 @@ import (
 	"syscall"
 )
 
+// Window is a static gRPC flow control window in bytes. With a dynamic window, gRPC follows each message with a ping to estimate
+// the bandwidth, which triples the packets of a heartbeat.
+const Window = 1 << 20
+
 // tcpThinLinearTimeouts is TCP_THIN_LINEAR_TIMEOUTS of Linux.
 const tcpThinLinearTimeouts = 16
 

@@ -73,6 +73,7 @@ func (t *batchObserver) observeBatch(ctx context.Context, many driver.ManyObserv
 		s := t.effector.replica(keyOf(roles[i].GetDataset()))
 		if o != nil {
 			s.keep(*o, nil, started)
+			t.effector.noteWaiting(s)
 			continue
 		}
 		once(&s.observing, t.work, func() { t.effector.observe(ctx, s, roles[i]) })

@@ -18,6 +18,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/internal/retry"
+	"tripod.dev/tripod/internal/thinstream"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -32,6 +34,8 @@ type Effector struct {
 
 	listener net.Listener
 	results  *resultCache
+	// symptoms wakes watchSymptoms.
+	symptoms chan struct{}
 	// certifying counts the certificate checks in flight.
 	certifying atomic.Int32
 
@@ -53,7 +57,7 @@ func New(cfg Config) (*Effector, error) {
 	}
 	e := &Effector{
 		cfg: cfg, grants: newGrants(), listener: listener, probe: newProber(),
-		replicas: map[key]*replica{}, results: newResultCache(),
+		replicas: map[key]*replica{}, results: newResultCache(), symptoms: make(chan struct{}, 1),
 	}
 	e.guards = newGuardSessions(e)
 	if e.drivers, err = newDrivers(cfg, e.guards); err != nil {
@@ -72,6 +76,7 @@ func (e *Effector) Addr() net.Addr { return e.listener.Addr() }
 func (e *Effector) Run(ctx context.Context) error {
 	server := grpc.NewServer(
 		grpc.Creds(credentials.NewTLS(e.serverTLS())),
+		grpc.StaticStreamWindowSize(thinstream.Window), grpc.StaticConnWindowSize(thinstream.Window),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 5 * time.Second, Timeout: 3 * time.Second}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 2 * time.Second, PermitWithoutStream: true}),
 	)
@@ -186,8 +191,7 @@ func (e *Effector) Recall(g *agentv1.Grant) {
 func (e *Effector) reconcileLoop(ctx context.Context) {
 	var work sync.WaitGroup
 	defer work.Wait()
-	tick := time.NewTicker(e.cfg.Tick)
-	defer tick.Stop()
+	tick := retry.NextTick(e.cfg.Tick)
 	// alive is true if this agent replica acted on a valid lease. Otherwise any grant may change every
 	// replica.
 	whole, alive := true, false
@@ -221,7 +225,8 @@ func (e *Effector) reconcileLoop(ctx context.Context) {
 		many.observe(ctx)
 		alive = active && e.grants.alive(time.Now())
 		select {
-		case <-tick.C:
+		case <-tick:
+			tick = retry.NextTick(e.cfg.Tick)
 			whole = true
 		case <-changed:
 			whole = false

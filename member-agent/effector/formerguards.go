@@ -33,7 +33,7 @@ func (s *sweeper) run(ctx context.Context) {
 				"apply the agent's manifest again", "error", err)
 			pause = sweepRetry
 		}
-		if retry.Sleep(ctx, pause) != nil {
+		if retry.Sleep(ctx, retry.UntilTick(pause)) != nil {
 			return
 		}
 	}

@@ -226,6 +226,9 @@ func (l *guardSessions) recordStatus(k key, n *guardSession, s *agentv1.GuardSta
 	if s != nil {
 		n.set(func() { n.status, n.reportedAt = s, time.Now() })
 		l.effector.grants.invalidate(recipient{k, n}, s)
+		if showsSymptoms(s, false) {
+			l.effector.noteSymptom()
+		}
 		if !s.GetConfirmsPledges() { // A newer guard refuses stale pledges itself. Its volume may be that of a deleted Dataset.
 			l.effector.cfg.Pledges.Saw(&agentv1.DatasetKey{Namespace: k.namespace, Name: k.name}, s.GetEpoch())
 		}

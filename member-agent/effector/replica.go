@@ -232,6 +232,7 @@ func (e *Effector) keep(s *replica, o driver.Observation) *agentv1.DatasetObserv
 	o.Epoch = max(o.Epoch, s.foreignEpoch(e.grants.proof(s.key, time.Now())))
 	o.GuardPledges, o.WriteLatency = status.GetConfirmsPledges(), time.Duration(status.GetHealth().GetWriteMillis())*time.Millisecond
 	o.Checks = slices.Concat(o.Checks, peerVerificationCheck(status.GetCertificate()))
+	defer e.noteWaiting(s)
 	return s.keep(o, status, time.Now())
 }
 

@@ -47,6 +47,13 @@ func (w *standbyWatch) round(ctx context.Context, work *sync.WaitGroup, now time
 	w.since = since
 }
 
+// noteWaiting starts the watch after an observation of a primary that waits for a standby.
+func (e *Effector) noteWaiting(s *replica) {
+	if s.awaitsStandby() {
+		e.noteSymptom()
+	}
+}
+
 // awaitsStandby reports whether the replica was last observed as a primary that waits for a standby which does not replicate.
 func (s *replica) awaitsStandby() bool {
 	s.mu.Lock()

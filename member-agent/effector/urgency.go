@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -23,30 +24,45 @@ type urgency struct {
 	since map[key]time.Time
 }
 
+// watchSymptoms runs frequent rounds while a primary has symptoms or waits for a standby. Otherwise it sleeps until one is
+// reported, or until a guard's report is overdue.
 func (e *Effector) watchSymptoms(ctx context.Context) {
 	var work sync.WaitGroup
 	defer work.Wait()
-	tick := time.NewTicker(e.cfg.Tick / urgentRoundsPerTick)
-	defer tick.Stop()
 	u, standbys := urgency{Effector: e}, standbyWatch{Effector: e}
 	for {
+		next, symptoms := u.round(ctx, &work), e.symptoms
+		if standbys.round(ctx, &work, time.Now()); len(u.since)+len(standbys.since) > 0 {
+			next, symptoms = e.cfg.Tick/urgentRoundsPerTick, nil
+		}
 		select {
-		case now := <-tick.C:
-			u.round(ctx, &work)
-			standbys.round(ctx, &work, now)
+		case <-time.After(next):
+		case <-symptoms:
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
+func (e *Effector) noteSymptom() {
+	select {
+	case e.symptoms <- struct{}{}:
+	default:
+	}
+}
+
 // round examines those primaries and requests a heartbeat. A passive agent replica does so too, even after
 // the role has ended, because the fence of a silent guard waits for every agent replica's report.
-func (u *urgency) round(ctx context.Context, work *sync.WaitGroup) {
-	now, since := time.Now(), map[key]time.Time{}
+// It returns a time within which no other guard's report can become overdue.
+func (u *urgency) round(ctx context.Context, work *sync.WaitGroup) (next time.Duration) {
+	now, since, overdue := time.Now(), map[key]time.Time{}, u.overdue()
+	next = retry.UntilTick(u.guardTick())
 	for k, n := range u.guards.reporting() {
 		status, age := n.report()
-		if !showsSymptoms(status, age > u.overdue()) {
+		if !showsSymptoms(status, age >= overdue) {
+			if showsSymptoms(status, true) {
+				next = min(next, overdue-age)
+			}
 			continue
 		}
 		if since[k] = u.since[k]; since[k].IsZero() {
@@ -66,6 +82,7 @@ func (u *urgency) round(ctx context.Context, work *sync.WaitGroup) {
 		u.cfg.Hurry()
 	}
 	u.since = since
+	return next
 }
 
 // showsSymptoms is true for the guard of a present or former primary that is silent or reports a problem.

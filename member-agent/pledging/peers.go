@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/resolver/manual"
 
 	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/internal/thinstream"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -74,6 +75,7 @@ func (p *peers) conn(e endpoint) (*grpc.ClientConn, error) {
 		// A peer that was away is found again at once: roles end within a TTL.
 		grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: 2 * p.config.Lease.Tick,
 			Backoff: backoff.Config{BaseDelay: p.config.Lease.Tick / 10, Multiplier: 1.5, Jitter: 0.2, MaxDelay: p.config.Lease.Tick / 2}}),
+		grpc.WithStaticStreamWindowSize(thinstream.Window), grpc.WithStaticConnWindowSize(thinstream.Window),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 2 * p.config.Lease.Tick}))
 	if err != nil {
 		return nil, err

@@ -110,7 +110,7 @@ func (p *Pledges) rounds(ctx context.Context) error {
 		p.peers.only(wanted)
 		p.ask(ctx, p.asker.due(round%probeRounds == 0), &asking)
 		said = p.report(said)
-		if err := retry.Sleep(ctx, min(p.config.Lease.Tick, p.asker.tick())/2); err != nil {
+		if err := retry.Sleep(ctx, retry.UntilTick(min(p.config.Lease.Tick, p.asker.tick())/2)); err != nil {
 			return err
 		}
 	}

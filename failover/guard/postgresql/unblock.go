@@ -63,7 +63,7 @@ func (r *replayUnblocker) start(source string) {
 	script, recovery := fmt.Sprintf(unblockScript, sqlquote.PostgresLiteral(host), sqlquote.PostgresLiteral(port)), r.recovery
 	r.end = r.engine.alongside(func(ctx context.Context) {
 		r.untilDone(ctx, script)
-		for retry.Sleep(ctx, minUnblockInterval) == nil {
+		for retry.Sleep(ctx, retry.UntilTick(minUnblockInterval)) == nil {
 			if recovery.receiverIdle() {
 				r.untilDone(ctx, script)
 			}

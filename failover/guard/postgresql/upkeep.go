@@ -13,6 +13,7 @@ import (
 
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/failover/internal/pginspection"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // upkeep follows the Secrets, ALTER SYSTEM, the volumes, the collation versions and unarchived WAL beside one running database.
@@ -32,8 +33,6 @@ func (u *upkeep) run(ctx context.Context) {
 	defer inspecting.Wait()
 	inspecting.Go(func() { u.watchCollations(ctx) })
 	inspecting.Go(func() { unarchivedWAL{u.place}.archive(ctx) })
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	for started, told := time.Now(), ""; ; {
 		state, err := u.state()
 		primary := state == inProduction
@@ -43,7 +42,7 @@ func (u *upkeep) run(ctx context.Context) {
 			fmt.Fprintln(os.Stderr, "tripod-guard:", told)
 		}
 		select {
-		case <-tick.C:
+		case <-retry.NextTick(time.Second):
 		case <-ctx.Done():
 			return
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -106,13 +107,11 @@ func (f *Fallback) forward(query *dns.Msg, network string, upstreams []string) *
 
 // awaitHub resumes forwarding when a member answers again. Clients never wait for these queries.
 func (f *Fallback) awaitHub(ctx context.Context) {
-	ticker := time.NewTicker(upstreamTimeout)
-	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-retry.NextTick(upstreamTimeout):
 		}
 		zones := f.zones.Load()
 		if f.hubDown.Load() && f.forward(new(dns.Msg).SetQuestion(zones.local.zones[0], dns.TypeSOA), "udp", zones.upstreams) != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/hub/identity"
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	raftlogv1 "tripod.dev/tripod/proto/raftlog/v1"
 )
@@ -19,8 +20,6 @@ const followInterval = 500 * time.Millisecond
 
 // Follow takes on what the hub has committed about its CAs.
 func (r *Rotation) Follow(ctx context.Context) error {
-	ticker := time.NewTicker(followInterval)
-	defer ticker.Stop()
 	said := ""
 	for {
 		err := r.followOnce(ctx)
@@ -36,7 +35,7 @@ func (r *Rotation) Follow(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-ticker.C:
+		case <-retry.NextTick(followInterval):
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"tripod.dev/tripod/hub/store/storeerr"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // SpaceInterval is how often the free space is read. What is logged in between
@@ -112,13 +113,11 @@ func (s *Space) Admit(growing bool) error {
 }
 
 func (s *Space) Run(ctx context.Context) {
-	tick := time.NewTicker(SpaceInterval)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-retry.NextTick(SpaceInterval):
 			if err := s.measure(); err != nil {
 				s.log.Warn("cannot determine the free disk space of this hub member's data directory", "error", err)
 			}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"tripod.dev/tripod/hub/store"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // requiresLeader says whether the client asked (clientv3.WithRequireLeader) to
@@ -88,14 +89,12 @@ func (l *leaderStreams) awaitLeader(ctx context.Context) error {
 }
 
 func (l *leaderStreams) run(ctx context.Context) {
-	tick := time.NewTicker(l.patience / 3)
-	defer tick.Stop()
 	lost := time.Time{}
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-retry.NextTick(l.patience / 3):
 		}
 		switch {
 		case l.store.Membership().LeaderID() != 0:

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"sync"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -17,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"tripod.dev/tripod/hub/store"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // watchServer serves watches from the member's own state: a client sees what
@@ -188,11 +187,7 @@ func filters(r *pb.WatchCreateRequest) []mvcc.FilterFunc {
 // sendLoop returns when the stream ends, or with the error of what could not be
 // sent: a client that misses a response must be told that the stream is over.
 func (w *watchStream) sendLoop(sender *watchSender) error {
-	// Jitter keeps the watches that a restarted client made together from being
-	// notified together for ever.
-	interval := w.server.cfg.ProgressInterval
-	tick := time.NewTicker(interval + rand.N(interval/10+1))
-	defer tick.Stop()
+	tick := retry.NextTick(w.server.cfg.ProgressInterval)
 	for {
 		select {
 		case resp, ok := <-w.events.Chan():
@@ -212,7 +207,8 @@ func (w *watchStream) sendLoop(sender *watchSender) error {
 			if err := sender.control(resp); err != nil {
 				return err
 			}
-		case <-tick.C:
+		case <-tick:
+			tick = retry.NextTick(w.server.cfg.ProgressInterval)
 			w.requestProgress()
 		case <-w.closed:
 			return nil

@@ -93,6 +93,9 @@ func (s *State) Flush() error {
 // AppliedIndex is the index of the last entry applied on this member.
 func (s *State) AppliedIndex() uint64 { return s.machine.Applied.Load() }
 
+// NextApplied returns a channel that is closed when this member has applied another entry.
+func (s *State) NextApplied() <-chan struct{} { return s.machine.progress.Wait(s.AppliedIndex() + 1) }
+
 // Revision is the revision of the key-value state on this member.
 func (s *State) Revision() int64 { return s.machine.KV.Rev() }
 

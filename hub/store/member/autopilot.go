@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/hub/store"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // stepsPerRound bounds what is done between two observations.
@@ -84,8 +85,6 @@ func NewAutopilot(config Config) *Autopilot {
 
 // Run works whenever this member leads, until ctx ends.
 func (a *Autopilot) Run(ctx context.Context) error {
-	ticker := time.NewTicker(a.config.Interval)
-	defer ticker.Stop()
 	for {
 		if l := a.config.Store.Leadership(); l.Leading {
 			a.round(ctx, l.Term)
@@ -93,7 +92,7 @@ func (a *Autopilot) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-ticker.C:
+		case <-retry.NextTick(a.config.Interval):
 		}
 	}
 }

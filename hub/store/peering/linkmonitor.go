@@ -59,7 +59,7 @@ func (m *linkMonitor) watch(ctx context.Context) error {
 		} else {
 			successes = 0
 		}
-		if retry.Sleep(ctx, m.router.timeout/pingsPerTimeout) != nil || m.link.removed.Load() {
+		if retry.Sleep(ctx, retry.UntilTick(m.router.timeout/pingsPerTimeout)) != nil || m.link.removed.Load() {
 			return nil
 		}
 	}

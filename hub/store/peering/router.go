@@ -169,7 +169,7 @@ func (r *Router) Run(ctx context.Context, changed func(member string)) {
 				monitors.Go(func() { (&linkMonitor{router: r, link: l, changed: changed}).run(ctx) })
 			}
 		}
-		if retry.Sleep(ctx, 2*r.timeout) != nil {
+		if retry.Sleep(ctx, retry.UntilTick(2*r.timeout)) != nil {
 			return
 		}
 	}

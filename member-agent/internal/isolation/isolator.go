@@ -15,7 +15,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
@@ -80,7 +79,14 @@ func Run(ctx context.Context, config Config) error {
 	}
 	factory := informers.NewSharedInformerFactoryWithOptions(client, 0, informers.WithNamespace(config.Namespace),
 		informers.WithTweakListOptions(func(o *metav1.ListOptions) { o.LabelSelector = record.LabelType }))
-	changed := func(any) { i.stale.Store(true) }
+	woken := make(chan struct{}, 1)
+	changed := func(any) {
+		i.stale.Store(true)
+		select {
+		case woken <- struct{}{}:
+		default:
+		}
+	}
 	informer := factory.Core().V1().ConfigMaps().Informer()
 	handler := cache.ResourceEventHandlerFuncs{AddFunc: changed, UpdateFunc: func(_, o any) { changed(o) }, DeleteFunc: changed}
 	if _, err := informer.AddEventHandler(handler); err != nil {
@@ -89,14 +95,25 @@ func Run(ctx context.Context, config Config) error {
 	i.spawn(informer.RunWithContext)
 
 	var loggedAt time.Time
-	wait.NonSlidingUntilWithContext(ctx, func(ctx context.Context) {
+	for {
+		next := time.After(passInterval)
 		err := i.pass(ctx)
 		if err != nil && ctx.Err() == nil && time.Since(loggedAt) > time.Minute {
 			loggedAt = time.Now()
 			i.Log.Warn("cannot complete the isolation of pods and nodes; retrying", "error", err)
 		}
-	}, passInterval)
-	return ctx.Err()
+		if err == nil && i.cluster == nil { // There is no policy and no open record.
+			select {
+			case <-ctx.Done():
+			case <-woken:
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-next:
+		}
+	}
 }
 
 func (i *isolator) pass(ctx context.Context) error {

@@ -38,11 +38,23 @@ type Keeper struct {
 	report   atomic.Pointer[agentv1.ServerCertificate]
 	refusal  atomic.Pointer[error]
 
-	// writing orders the writers of both files, and guards unloaded.
+	// writing orders the writers of both files, and guards the fields below.
 	writing sync.Mutex
 	// unloaded is true from a change of ServedFile until the database has reloaded it.
 	unloaded bool
+	// verified holds the inputs of the last installation that found no problem.
+	verified       inputs
+	verifiedAt     time.Time
+	verifiedReport *agentv1.ServerCertificate
 }
+
+type inputs struct {
+	material      dbtls.Material
+	custom, inUse string
+}
+
+// reverifyInterval is how often Refresh verifies signatures and expiry while no file changes.
+const reverifyInterval = 10 * time.Second
 
 // New reads and writes nothing.
 func New(cfg Config) *Keeper {
@@ -121,6 +133,14 @@ func (k *Keeper) installLocked() (*agentv1.ServerCertificate, error) {
 	material := k.load()
 	inUse, _ := os.ReadFile(k.cfg.ServedFile) // absent before the first start
 	custom, invalid := readCustom(k.cfg.CustomDirectory)
+	current := inputs{material: material, inUse: string(inUse)}
+	if custom != nil {
+		current.custom = string(custom.text)
+	}
+	if invalid == nil && current == k.verified && time.Since(k.verifiedAt) < reverifyInterval {
+		return k.verifiedReport, nil
+	}
+	k.verifiedAt = time.Time{}
 	s := selection{material: material, now: time.Now(), custom: custom, customError: invalid, inUse: parsePair(inUse)}
 	chosen, refusal := s.choose()
 	k.refusal.Store(&refusal)
@@ -136,7 +156,11 @@ func (k *Keeper) installLocked() (*agentv1.ServerCertificate, error) {
 		}
 		k.unloaded = true
 	}
-	return s.describe(chosen, refusal), nil
+	report := s.describe(chosen, refusal)
+	if report.GetTrusted() && report.GetProblem() == "" {
+		k.verified, k.verifiedAt, k.verifiedReport = current, s.now, report
+	}
+	return report, nil
 }
 
 // Refusal says why the database does not present the certificate of CustomDirectory, or is nil.

@@ -9,9 +9,11 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"tripod.dev/tripod/internal/dbtls"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	"tripod.dev/tripod/test/authority"
 )
 
@@ -107,4 +109,35 @@ func TestOnlyALoadedCertificateIsReportedAndLostMaterialChangesNothing(t *testin
 	if served, _ := os.ReadFile(cfg.ServedFile); string(served) != material.Chain+material.Key {
 		t.Error("a guard that starts without material replaces the issued certificate")
 	}
+}
+
+func TestRefreshNoticesNewMaterialAndExpiry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		cfg := Config{MaterialFile: filepath.Join(dir, "material"), ServedFile: filepath.Join(dir, "served"), CAFile: filepath.Join(dir, "ca"),
+			WriteFile: func(path string, content []byte) error { return os.WriteFile(path, content, 0o600) }}
+		k := New(cfg)
+		refresh := func() *agentv1.ServerCertificate {
+			must(t, k.Refresh(func() error { return nil }))
+			report, _ := k.Report()
+			return report
+		}
+		for _, revision := range []string{"1", "2"} {
+			material := newMaterial(t, dbtls.PhaseVerifying)
+			material.Revision = revision
+			encoded, err := json.Marshal(material)
+			must(t, errors.Join(err, cfg.WriteFile(cfg.MaterialFile, encoded)))
+			for range 3 {
+				if report := refresh(); report.GetRevision() != revision || !report.GetTrusted() {
+					t.Fatalf("with revision %s, the report is %v", revision, report)
+				}
+			}
+		}
+		time.Sleep(time.Until(time.Unix(refresh().GetNotAfterUnix(), 0)) - time.Second)
+		refresh()
+		time.Sleep(reverifyInterval)
+		if report := refresh(); report.GetTrusted() {
+			t.Errorf("after the expiry, the report is %v", report)
+		}
+	})
 }
