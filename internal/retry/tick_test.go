@@ -10,7 +10,7 @@ func TestLoopsThatStartAtDifferentTimesShareTheirTicks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first := <-NextTick(time.Second)
 		for _, interval := range []time.Duration{250 * time.Millisecond, time.Second, 1500 * time.Millisecond, 5 * time.Second} {
-			time.Sleep(137 * time.Millisecond)
+			<-time.After(137 * time.Millisecond)
 			began := time.Now()
 			tick := <-NextTick(interval)
 			if waited := tick.Sub(began); waited <= 0 || waited > interval {
@@ -19,7 +19,7 @@ func TestLoopsThatStartAtDifferentTimesShareTheirTicks(t *testing.T) {
 			if offset := tick.Sub(first) % (250 * time.Millisecond); offset != 0 {
 				t.Errorf("the tick of %v is %v away from the others", interval, offset)
 			}
-			time.Sleep(10 * time.Millisecond) // the loop's work
+			<-time.After(10 * time.Millisecond) // the loop's work
 			if period := (<-NextTick(interval)).Sub(tick); period != interval {
 				t.Errorf("the period of %v is %v", interval, period)
 			}

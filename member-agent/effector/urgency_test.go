@@ -27,7 +27,7 @@ func TestTheWatchWakesWhenAPrimaryShowsSymptoms(t *testing.T) {
 				e.guards.recordStatus(k, session, &agentv1.GuardStatus{HeldEpoch: 1, ConfirmsPledges: true})
 				e.guards.add(k, session)
 				go e.watchSymptoms(ctx)
-				time.Sleep(reportedAgo)
+				<-time.After(reportedAgo)
 				began := time.Now()
 				if c.health != nil {
 					e.guards.recordStatus(k, session, &agentv1.GuardStatus{HeldEpoch: 1, ConfirmsPledges: true, Health: c.health})

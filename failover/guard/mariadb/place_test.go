@@ -2,8 +2,8 @@ package mariadb
 
 import (
 	"os"
-	"syscall"
 	"sync"
+	"syscall"
 	"testing"
 
 	"tripod.dev/tripod/failover/guard"

@@ -133,9 +133,9 @@ func TestRefreshNoticesNewMaterialAndExpiry(t *testing.T) {
 				}
 			}
 		}
-		time.Sleep(time.Until(time.Unix(refresh().GetNotAfterUnix(), 0)) - time.Second)
+		<-time.After(time.Until(time.Unix(refresh().GetNotAfterUnix(), 0)) - time.Second)
 		refresh()
-		time.Sleep(reverifyInterval)
+		<-time.After(reverifyInterval)
 		if report := refresh(); report.GetTrusted() {
 			t.Errorf("after the expiry, the report is %v", report)
 		}
