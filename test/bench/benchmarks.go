@@ -34,6 +34,9 @@ const (
 
 const mysqlDirectory = "$TRIPOD_MYSQL"
 
+// setsWithGit is for commands that build a release from the repository's history.
+const setsWithGit = "tests"
+
 var benchmarks = []benchmark{
 	{name: "failover", summary: "Single failures beside Patroni, and the phases of a failover and a switchover",
 		build: "toolbox build patroni", sets: "peers", command: measure("failover"), where: asRoot, lab: true, followedBy: []string{"peers"}},
@@ -45,7 +48,8 @@ var benchmarks = []benchmark{
 	{name: "engine", summary: "The failover engine in one process, with 1,000 and 10,000 applications",
 		command: goTest("failover/controller", "^Test(ACenterWithManyApplicationsIsLost|BenchMassFailover)$",
 			"-mass-failover", "-applications=1000", "-driver=1s", "-write=5ms")},
-	{name: "mass-failover", summary: "1,000 applications move in the lab, beside release 3a31c92 (S22)", build: "toolbox build", where: inToolbox, lab: true,
+	{name: "mass-failover", summary: "1,000 applications move in the lab, beside release 3a31c92 (S22)",
+		build: "toolbox build", sets: setsWithGit, where: inToolbox, lab: true,
 		command: goTest("test/multikind/scenario", "^Test(BenchMassFailover|S22AnAutomaticFailoverOfThreeReplicas)$", "-peer-release=3a31c92")},
 	{name: "region", summary: "The loss and the evacuation of a region (S151, S153 to S155)",
 		build: "toolbox build traefik", command: scenarios("15[1345]"), where: inToolbox, lab: true},
@@ -93,7 +97,8 @@ var benchmarks = []benchmark{
 	{name: "images", summary: "The time until a deleted image is reported", command: makeTarget("test-images")},
 	{name: "state", summary: "A change of a standby application beside a direct write",
 		build: "toolbox build", sets: "tests", command: measure("state"), where: inToolbox, lab: true},
-	{name: "idle", summary: "CPU time of hub, agent and guard at rest", build: "toolbox build", command: measure("idle"), where: inToolbox, lab: true},
+	{name: "idle", summary: "CPU time of hub, agent and guard at rest, beside release 3a31c92",
+		build: "toolbox build", sets: setsWithGit, command: measure("idle"), where: inToolbox, lab: true},
 	{name: "store", summary: "The hub's store beside etcd, and its API beside kube-apiserver", build: "build", command: measure("store")},
 	{name: "gateway", summary: "Gateway and tunnel beside a bare proxy and TLS", build: "build", command: measure("gateway")},
 	{name: "placement", summary: "Objects through hub and agent beside direct writes", build: "build", command: measure("placement")},
