@@ -2,15 +2,17 @@ package fleetstate
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 
+	"github.com/go-json-experiment/json"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/syncer/rawjson"
 )
 
 type object[T any] interface {
@@ -119,7 +121,7 @@ func (s *shelf[T, P]) decode(ctx context.Context, kv mvccpb.KeyValue) (P, error)
 		return nil, fmt.Errorf("cannot decrypt %s at revision %d: %w", kv.Key, kv.ModRevision, err)
 	}
 	decoded := P(new(T))
-	if err := json.Unmarshal(value, decoded); err != nil {
+	if err := json.Unmarshal(value, decoded, rawjson.Lenient); err != nil {
 		return nil, fmt.Errorf("cannot decode %s at revision %d: %w", kv.Key, kv.ModRevision, err)
 	}
 	decoded.SetResourceVersion(strconv.FormatInt(kv.ModRevision, 10))

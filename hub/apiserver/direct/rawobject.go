@@ -1,6 +1,7 @@
 package direct
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,6 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"tripod.dev/tripod/syncer/rawjson"
 )
 
 // record is a custom resource as it is stored, of which nothing is understood but where
@@ -67,13 +70,13 @@ func (recordCodec) Decode(data []byte, _ *schema.GroupVersionKind, into runtime.
 		return nil, nil, fmt.Errorf("internal error: the hub cannot decode an object from its database. Report this as a bug (unexpected Go type %T)",
 			into)
 	}
-	r.fields = nil
-	if err := json.Unmarshal(data, &r.fields); err != nil {
-		return nil, nil, fmt.Errorf("cannot decode a stored object: %w", err)
+	fields, err := rawjson.Parse(bytes.Clone(data))
+	if err != nil {
+		return nil, nil, fmt.Errorf("cannot decode a stored object that begins with %.20q: %w", data, err)
 	}
-	if r.fields == nil {
-		return nil, nil, fmt.Errorf("internal error: an object in the hub's database cannot be decoded (its data begins with %.20q). Report this as a bug",
-			data)
+	r.fields = make(map[string]json.RawMessage, len(fields))
+	for _, field := range fields {
+		r.fields[field.Name] = field.Value
 	}
 	return r, &schema.GroupVersionKind{}, nil
 }

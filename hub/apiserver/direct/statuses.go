@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	jsonv2 "github.com/go-json-experiment/json"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -26,6 +27,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/controller/kinds"
+	"tripod.dev/tripod/syncer/rawjson"
 )
 
 // Statuses writes the status of Tripod's kinds into the API server's storage, below
@@ -114,7 +116,7 @@ func (s *Statuses) IsCurrent(ctx context.Context, obj client.Object) (bool, erro
 // reread has the caller's status be what was written: times lose what JSON does not carry.
 func reread(status json.RawMessage, into reflect.Value) error {
 	stored := reflect.New(into.Type())
-	if err := json.Unmarshal(status, stored.Interface()); err != nil {
+	if err := jsonv2.Unmarshal(status, stored.Interface(), rawjson.Lenient); err != nil {
 		return fmt.Errorf("cannot decode a status that was written: %w", err)
 	}
 	into.Set(stored.Elem())

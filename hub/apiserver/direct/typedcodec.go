@@ -5,16 +5,18 @@ import (
 	"io"
 	"reflect"
 
+	"github.com/go-json-experiment/json"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/lru"
-	kjson "sigs.k8s.io/json"
+
+	"tripod.dev/tripod/syncer/rawjson"
 )
 
-// These limits bound the memory of a typedCodec's recent objects to a few megabytes.
+// These limits bound the memory of a typedCodec's recent objects to about ten megabytes. A finished run with its evidence has some 13 KB.
 const (
 	recentObjects  = 256
-	maxRecentBytes = 6 << 10
+	maxRecentBytes = 16 << 10
 )
 
 // typedCodec decodes a stored custom resource into its type. It encodes nothing.
@@ -60,7 +62,7 @@ func (c typedCodec) decode(data []byte) (runtime.Object, error) {
 		}
 	}
 	decoded := c.fresh()
-	if err := kjson.UnmarshalCaseSensitivePreserveInts(data, decoded); err != nil {
+	if err := json.Unmarshal(data, decoded, rawjson.Lenient); err != nil {
 		return nil, fmt.Errorf("cannot decode a stored %T: %w", decoded, err)
 	}
 	if cacheable {
