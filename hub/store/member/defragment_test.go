@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -194,6 +195,14 @@ func makeHoles(t *testing.T, c *storetest.Cluster, ctx context.Context) {
 		}
 		_, err = client.Compact(ctx, get.Header.Revision, clientv3.WithCompactPhysical())
 		return err
+	})
+	// bbolt counts freed pages only in a later commit, and nothing else writes to this store.
+	c.Eventually("every member counts its free pages", func() bool {
+		put("kept/0", "v")
+		return !slices.ContainsFunc(c.Members, func(m *storetest.Member) bool {
+			size, used := m.Store.Maintenance().Size()
+			return used > size/2
+		})
 	})
 }
 
