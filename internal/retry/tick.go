@@ -14,7 +14,11 @@ func UntilTick(interval time.Duration) time.Duration {
 	if interval%time.Second == 0 {
 		grain = time.Second
 	}
-	return interval - (time.Since(origin)%grain+grain)%grain // The time is negative in a synctest bubble.
+	elapsed := time.Since(origin)
+	if elapsed < 0 { // The clock of a synctest bubble starts in 2000, and its ticks must be the same in every run.
+		elapsed = time.Duration(time.Now().UnixNano())
+	}
+	return interval - elapsed%grain
 }
 
 // NextTick is time.After(UntilTick(interval)). A loop that also waits for other events must keep the channel until it has

@@ -8,6 +8,9 @@ import (
 
 func TestLoopsThatStartAtDifferentTimesShareTheirTicks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		if first := UntilTick(time.Second); first != time.Second {
+			t.Errorf("the first tick of a test comes after %v, so its result may depend on when the process started", first)
+		}
 		first := <-NextTick(time.Second)
 		for _, interval := range []time.Duration{250 * time.Millisecond, time.Second, 1500 * time.Millisecond, 5 * time.Second} {
 			<-time.After(137 * time.Millisecond)
