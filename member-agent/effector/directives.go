@@ -56,6 +56,9 @@ func (e *Effector) Carry(ctx context.Context, d *agentv1.Directive) *agentv1.Dir
 	if o != nil {
 		r.Observation = e.keep(e.replica(keyOf(d.GetDataset())), *o)
 		r.Position, r.Timeline, r.ServedMillis = o.Position.Text, o.Position.Timeline, o.Served.Milliseconds()
+		if d.GetVerb() == agentv1.Verb_VERB_PROMOTE && needsFollower(o) {
+			e.cfg.Hurry()
+		}
 	}
 	r.ElapsedMillis = time.Since(started).Milliseconds()
 	e.results.put(r)

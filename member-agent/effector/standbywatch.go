@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"tripod.dev/tripod/failover/driver"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -60,4 +61,11 @@ func (s *replica) awaitsStandby() bool {
 	defer s.mu.Unlock()
 	return s.latest.GetRole() == agentv1.Role_ROLE_PRIMARY &&
 		slices.ContainsFunc(s.latest.GetAcknowledges(), func(name string) bool { return !slices.Contains(s.latest.GetStreaming(), name) })
+}
+
+// needsFollower reports whether a promoted primary cannot commit until the hub tells its only standby to follow, which the hub does
+// after the next heartbeat. The target of a switchover with three replicas waits for two standbys. Its run attaches one of them
+// without that heartbeat, and an early command to follow would only compete with that.
+func needsFollower(promoted *driver.Observation) bool {
+	return len(promoted.Acknowledges) == 1 && !slices.Contains(promoted.Streaming, promoted.Acknowledges[0])
 }
