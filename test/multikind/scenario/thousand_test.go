@@ -205,7 +205,8 @@ func outOfOrder(deeds []deed) []string {
 }
 
 // S22: the hub starts the failover of a thousand applications with three replicas. Their driver has no guard, so two users
-// attest the loss of the center, and the measurement starts there. No agent may lose its own Lease under that load.
+// attest the loss of the center, and the measurement starts there. Each commit of the hub then needs the other region. No agent may lose its
+// own Lease under that load.
 func TestS22AnAutomaticFailoverOfThreeReplicas(t *testing.T) {
 	record(t)
 	f, ctx := bootEmpty(t, binDir(t)), t.Context()
@@ -214,6 +215,7 @@ func TestS22AnAutomaticFailoverOfThreeReplicas(t *testing.T) {
 	must(t)(f.atHub(t, "patch", "recoveryplan", library, "--type=merge", "--patch", `{"spec": {"use": "Automatic"}}`))
 	people := f.people(t, "bob", "carol")
 	noError(t, f.LeadFrom(ctx, target))
+	f.inject(t, fault.Fault{Kind: fault.Distances, Preset: fault.RealDistances})
 	r := f.startReaders(t)
 	f.booksWritten(t, r, source)
 	activeAgents := func() (holders string) {
