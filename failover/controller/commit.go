@@ -5,9 +5,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
-	"time"
 
-	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -22,18 +20,14 @@ func (c *Controller) commit(ctx context.Context, e failover.Effects, updates []c
 	var changed atomic.Bool
 	var mu sync.Mutex
 	var recorded []*v1alpha1.RecoveryRun
-	var g errgroup.Group
-	g.SetLimit(c.concurrency.limit)
-	writes := 0
+	var writes sync.WaitGroup
 	write := func(obj client.Object, f func(context.Context) error, created bool) {
-		writes++
-		g.Go(func() error {
-			started := time.Now()
-			defer func() { c.concurrency.took(time.Since(started)) }()
+		release := c.concurrency.acquire()
+		writes.Go(func() {
+			defer release()
 			if c.write(ctx, obj, f, created) {
 				changed.Store(true)
 			}
-			return nil
 		})
 	}
 	for _, d := range e.Datasets {
@@ -68,8 +62,7 @@ func (c *Controller) commit(ctx context.Context, e failover.Effects, updates []c
 	for _, a := range updates {
 		write(a, c.status(a), false)
 	}
-	_ = g.Wait() // the functions handle their own errors and return nil
-	c.concurrency.adapt(writes)
+	writes.Wait()
 	for _, r := range recorded {
 		c.recorder.committed(r.Name)
 		c.log.Info("saved the progress of a run", "run", r.Name, "phase", string(r.Status.Phase), "reason", r.Status.Reason)

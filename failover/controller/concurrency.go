@@ -6,49 +6,70 @@ import (
 	"time"
 )
 
-// concurrency is the number of a turn's writes that are in flight together. Writes that wait for the Raft log
-// are synced together, so on a slow disk many take hardly longer than few. If CPU is the bottleneck, more
-// writes only time out, are retried, and starve Raft's goroutines until the leader is deposed. So the
-// limit grows a little with each quick, full batch, and halves when a write is late.
+// concurrency limits the writes of a turn that are in flight together.
 //
-// Only the controller's loop uses it, except for took, which may be called concurrently.
+// Raft commits concurrent writes together, so a turn that sends all its writes at once waits for one commit, however many
+// applications it moves. If CPU is the bottleneck, more writes only queue in front of the lease renewals, time out, and starve
+// Raft until the leader is deposed. The limit therefore behaves like TCP's congestion window. It doubles with each commit while
+// writes do not queue, halves when one is late, and returns to its initial value when it has not been needed.
+//
+// Only the controller's loop may call acquire.
 type concurrency struct {
-	limit int
+	initial int
 
-	mu      sync.Mutex
-	slowest time.Duration // of the current batch
+	mu              sync.Mutex
+	released        sync.Cond
+	limit, inFlight int
+	// fastest is the shortest write since the limit was last reset. It estimates the latency of a commit without a queue.
+	fastest time.Duration
+	// reached is when a write last had to wait, and halved is when the limit was last halved.
+	reached, halved time.Time
 }
 
 const (
-	minConcurrency  = 16
-	maxConcurrency  = 128
-	concurrencyStep = 8
-	// These limits lie below and above the latency of one write among many, on members with dedicated
-	// disks and CPUs.
-	quickWrite = 250 * time.Millisecond
-	lateWrite  = time.Second
+	minConcurrency = 16
+	maxConcurrency = 1024
+	// maxQueueing is the delay beyond the fastest write up to which the limit grows.
+	maxQueueing = 100 * time.Millisecond
+	// lateWrite is half of the default Config.WriteTimeout.
+	lateWrite = time.Second
+	// concurrencyMemory is how long an unused limit is kept. The next outage may find less idle CPU.
+	concurrencyMemory = 30 * time.Second
 )
 
 func newConcurrency() *concurrency {
-	return &concurrency{limit: min(32*runtime.GOMAXPROCS(0), maxConcurrency)}
+	c := &concurrency{initial: min(32*runtime.GOMAXPROCS(0), 128)}
+	c.limit, c.released.L = c.initial, &c.mu
+	return c
 }
 
-// took records the duration of one write.
-func (w *concurrency) took(d time.Duration) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.slowest = max(w.slowest, d)
-}
-
-// adapt ends a batch of n writes.
-func (w *concurrency) adapt(n int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	switch {
-	case w.slowest > lateWrite:
-		w.limit = max(w.limit/2, minConcurrency)
-	case n >= w.limit && w.slowest < quickWrite:
-		w.limit = min(w.limit+concurrencyStep, maxConcurrency)
+// acquire waits until another write may begin. The caller calls release when that write has ended.
+func (c *concurrency) acquire() (release func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.inFlight == 0 && time.Since(c.reached) > concurrencyMemory {
+		c.limit, c.fastest = min(c.limit, c.initial), lateWrite
 	}
-	w.slowest = 0
+	for c.inFlight >= c.limit {
+		c.reached = time.Now()
+		c.released.Wait()
+	}
+	c.inFlight++
+	began := time.Now()
+	return func() { c.release(began) }
+}
+
+func (c *concurrency) release(began time.Time) {
+	took := time.Since(began)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.fastest = min(c.fastest, took)
+	switch {
+	case took > lateWrite && began.After(c.halved): // Writes that were in flight together count once.
+		c.limit, c.halved = max(c.limit/2, minConcurrency), time.Now()
+	case took < min(c.fastest+maxQueueing, lateWrite) && !c.reached.Before(began):
+		c.limit = min(c.limit+1, maxConcurrency)
+	}
+	c.inFlight--
+	c.released.Signal()
 }

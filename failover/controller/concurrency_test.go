@@ -1,38 +1,87 @@
 package controller
 
 import (
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
-func TestWritesGiveWayWhereTheyAreLate(t *testing.T) {
-	w := newConcurrency()
-	batch := func(n int, slowest time.Duration) {
-		w.took(time.Millisecond)
-		w.took(slowest)
-		w.adapt(n)
+// simulatedStore commits each write after a round trip, and after the CPU time of all writes before it.
+type simulatedStore struct {
+	roundTrip, cpuPerWrite time.Duration
+}
+
+// turn performs n writes as a turn does, and returns its duration and its slowest write.
+func (s simulatedStore) turn(c *concurrency, n int) (took, slowest time.Duration) {
+	var writes sync.WaitGroup
+	began, busyUntil := time.Now(), time.Now()
+	for range n {
+		release := c.acquire()
+		busyUntil = time.Now().Add(max(time.Until(busyUntil), 0) + s.cpuPerWrite)
+		latency := time.Until(busyUntil) + s.roundTrip
+		slowest = max(slowest, latency)
+		writes.Go(func() {
+			defer release()
+			<-time.After(latency)
+		})
 	}
-	for range 10 {
-		batch(maxConcurrency, 2*time.Second)
+	writes.Wait()
+	return time.Since(began), slowest
+}
+
+var distantStore = simulatedStore{roundTrip: 30 * time.Millisecond}
+
+func TestATurnWaitsForOneCommitIfCPUIsAvailable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newConcurrency()
+		if took, _ := distantStore.turn(c, 2*maxConcurrency); took > 7*distantStore.roundTrip {
+			t.Errorf("the first large turn took %v, so the limit has not doubled with each commit", took)
+		}
+		if took, _ := distantStore.turn(c, maxConcurrency); took != distantStore.roundTrip {
+			t.Errorf("the second large turn took %v, want one commit of %v", took, distantStore.roundTrip)
+		}
+	})
+}
+
+func TestWritesDoNotQueueIfCPUIsTheBottleneck(t *testing.T) {
+	for name, before := range map[string]func(*concurrency){
+		"in a new controller": func(*concurrency) {},
+		"after many small turns": func(c *concurrency) {
+			for range 2 * maxConcurrency {
+				distantStore.turn(c, 1)
+			}
+		},
+		"long after an outage with idle CPU": func(c *concurrency) {
+			distantStore.turn(c, 4*maxConcurrency)
+			<-time.After(concurrencyMemory + time.Second)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, busy := newConcurrency(), simulatedStore{distantStore.roundTrip, time.Millisecond}
+				before(c)
+				if _, slowest := busy.turn(c, 10*maxConcurrency); slowest > 3*maxQueueing {
+					t.Errorf("the slowest write took %v", slowest)
+				}
+			})
+		})
 	}
-	if w.limit != minConcurrency {
-		t.Errorf("after ten late batches %d writes are on their way at once, want %d", w.limit, minConcurrency)
-	}
-	batch(minConcurrency, time.Millisecond)
-	if w.limit != minConcurrency+concurrencyStep {
-		t.Errorf("after a batch in time %d, want %d: the one before counts no longer", w.limit, minConcurrency+concurrencyStep)
-	}
-	batch(3, time.Millisecond)
-	batch(maxConcurrency, (quickWrite+lateWrite)/2)
-	if w.limit != minConcurrency+concurrencyStep {
-		t.Errorf("%d, want %d: few writes say nothing, and neither do some that were neither quick nor late", w.limit, minConcurrency+concurrencyStep)
-	}
-	for range 100 {
-		batch(maxConcurrency, time.Millisecond)
-	}
-	if w.limit != maxConcurrency {
-		t.Errorf("after a hundred quick batches %d, want %d", w.limit, maxConcurrency)
-	}
+}
+
+func TestLateWritesLowerTheLimitUntilTheStoreRecovers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, stalled := newConcurrency(), simulatedStore{roundTrip: 2 * lateWrite}
+		if stalled.turn(c, c.initial); c.limit != max(c.initial/2, minConcurrency) {
+			t.Errorf("one late commit changed the limit from %d to %d, want half", c.initial, c.limit)
+		}
+		if stalled.turn(c, maxConcurrency); c.limit != minConcurrency {
+			t.Errorf("the limit is %d after many late commits, want %d", c.limit, minConcurrency)
+		}
+		if distantStore.turn(c, 4*maxConcurrency); c.limit != maxConcurrency {
+			t.Errorf("the limit is %d after the store has recovered, want %d", c.limit, maxConcurrency)
+		}
+	})
 }
 
 func TestALongTurnIsFollowedByARest(t *testing.T) {

@@ -5,12 +5,17 @@ import (
 	"fmt"
 	"os"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/bench/report"
 )
 
 var massFailover = flag.Bool("mass-failover", false, "measure the automatic failover of 1,000 and 10,000 applications")
+
+// quorumCommands are DETACH, PROMOTE and PROBE.
+const quorumCommands = 3
 
 // quorumDataset has a third replica, and commits on either standby.
 func quorumDataset(name string) *v1alpha1.Dataset {
@@ -29,13 +34,23 @@ func failOverWithoutAPlan(t *testing.T, applications int) report.Row {
 	if m.detached < 2*applications {
 		t.Errorf("only %d standbys of %d applications were compared", m.detached, applications)
 	}
-	const commands = 3 // DETACH, PROMOTE and PROBE
-	return report.Row{Bench: fmt.Sprintf("failover/automatic/%d-applications", applications), Ours: m.beyondDrivers(took, commands),
+	return report.Row{Bench: fmt.Sprintf("failover/automatic/%d-applications", applications), Ours: m.beyondDrivers(took, quorumCommands),
 		Unit: "s beyond the drivers", Better: report.Lower, Counts: m.counts()}
 }
 
 func TestApplicationsWithThreeReplicasFailOverInOrderWithoutAPlan(t *testing.T) {
 	failOverWithoutAPlan(t, 50)
+}
+
+// consecutiveCommits counts the commits that each wave of an automatic failover waits for one after the other. In a synctest
+// bubble only the commits and the drivers take time, so the result does not depend on the machine.
+func consecutiveCommits(t *testing.T, applications int) (perWave float64) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newManyOf(t, applications, quorumDataset)
+		m.store.takes = 30 * time.Millisecond // between two regions
+		perWave = m.beyondDrivers(m.recoverAll(t), quorumCommands) / m.store.takes.Seconds() / layers
+	})
+	return perWave
 }
 
 func TestBenchMassFailover(t *testing.T) {
@@ -46,7 +61,9 @@ func TestBenchMassFailover(t *testing.T) {
 	t.Run("1000", func(t *testing.T) { small = failOverWithoutAPlan(t, 1000) })
 	t.Run("10000", func(t *testing.T) { large = failOverWithoutAPlan(t, 10000) })
 	large.Peer, large.Theirs, large.Goal, large.Incomplete = "1,000 applications", small.Ours, new(12*small.Ours), t.Failed()
-	for _, row := range []report.Row{small, large} {
+	commits := report.Row{Bench: "failover/automatic/commits-per-wave", Ours: consecutiveCommits(t, 1000), Unit: "consecutive commits",
+		Better: report.Lower, Peer: "A wave of one application", Theirs: consecutiveCommits(t, layers)}
+	for _, row := range []report.Row{small, large, commits} {
 		if err := row.Print(os.Stdout); err != nil {
 			t.Error(err)
 		}
