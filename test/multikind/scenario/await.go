@@ -49,11 +49,13 @@ func (f *Fleet) awaitEvery(ctx context.Context, every, limit time.Duration, what
 		}
 		select {
 		case <-ctx.Done():
-			if errors.Is(context.Cause(ctx), context.Canceled) {
-				return fmt.Errorf("wait until %s: %w", what, context.Canceled)
-			}
-			return fmt.Errorf("wait until %s: not so after %s: %s", what, limit, strings.TrimSpace(last+" "+failed))
 		case <-ticker.C:
+		}
+		if errors.Is(context.Cause(ctx), context.Canceled) {
+			return fmt.Errorf("wait until %s: %w", what, context.Canceled)
+		}
+		if ctx.Err() != nil {
+			return fmt.Errorf("wait until %s: not so after %s: %s", what, limit, strings.TrimSpace(last+" "+failed))
 		}
 	}
 }

@@ -66,7 +66,7 @@ func Noise(ctx context.Context, config NoiseConfig) error {
 	if err != nil {
 		return err
 	}
-	n := noise{fleet: fleet, random: rand.New(rand.NewPCG(config.Seed, 0)), lease: leaseOf(config.Lab.Profile)}
+	n := noise{fleet: fleet, random: rand.New(rand.NewPCG(config.Seed, 0)), lease: leaseOf(config.Lab.Profile), killed: map[string]time.Time{}}
 	tell(fmt.Sprintf("the seed is %d", config.Seed))
 	began, disturbances := time.Now(), 0
 	for time.Since(began) < config.Duration {
@@ -120,13 +120,9 @@ func (b *Business) checkNoFailover(ctx context.Context, before *v1alpha1.Dataset
 	if err != nil {
 		return err
 	}
-	audit, err := b.AwaitCopies(ctx, 2*time.Minute)
-	if err != nil {
-		return err
-	}
 	failovers := after.Status.Epoch - before.Status.Epoch
 	row.Ours, row.Unit, row.Better, row.Goal = float64(failovers), "failovers", report.Lower, new(0.0)
-	err = errors.Join(emit(out, row), emit(out, violations("noise", audit, row.Rounds)...), audit.Err())
+	err = errors.Join(emit(out, row), b.auditNoise(ctx, row, out))
 	if failovers != 0 {
 		return errors.Join(err, fmt.Errorf("the role moved %d times, from %s at epoch %d to %s", failovers,
 			before.Status.Primary, before.Status.Epoch, after.Status.Primary))
@@ -134,12 +130,27 @@ func (b *Business) checkNoFailover(ctx context.Context, before *v1alpha1.Dataset
 	return err
 }
 
+// auditNoise prints the rows of the audit, which reads every transfer and so gets more time after a longer run.
+func (b *Business) auditNoise(ctx context.Context, run report.Row, out io.Writer) error {
+	audit, err := b.AwaitCopies(ctx, 2*time.Minute+time.Duration(run.Counts["seconds"])*time.Second/6)
+	if err != nil {
+		return err
+	}
+	return errors.Join(emit(out, violations("noise", audit, run.Rounds)...), audit.Err())
+}
+
 // noise chooses what to disturb.
 type noise struct {
 	fleet  *Fleet
 	random *rand.Rand
 	lease  time.Duration
+	// killed is when the agents of each center were last killed.
+	killed map[string]time.Time
 }
+
+// backOffReset is how long a container must run until the kubelet restarts it at once again, plus a margin. More frequent
+// kills would make the run spend most of its time in restart delays of five minutes.
+const backOffReset = 11 * time.Minute
 
 // leaseOf is the shortest lease that a hub with a profile grants (docs/safety.md#time).
 func leaseOf(profile string) time.Duration {
@@ -162,16 +173,19 @@ func (n noise) standstill() time.Duration { return max(toleratedStall, n.lease*3
 
 // disturb does one thing and undoes it.
 func (n noise) disturb(ctx context.Context) (string, error) {
-	kinds := []struct {
+	type disturbance struct {
 		name string
 		do   func(context.Context) error
-	}{
+	}
+	kinds := []disturbance{
 		{fmt.Sprintf("path cut for %g s", n.long().Seconds()), n.cutOne},
 		{fmt.Sprintf("all paths cut for %g s", n.blackout().Seconds()), n.cutAll},
 		{fmt.Sprintf("center isolated for %g s", n.blackout().Seconds()), n.isolate},
 		{fmt.Sprintf("5 %% of packets lost for %g s", n.long().Seconds()), n.lose},
-		{"agents killed", n.killAgents},
 		{fmt.Sprintf("process stands still for %g s", n.standstill().Seconds()), n.pause},
+	}
+	if center := n.center(); time.Since(n.killed[center]) > backOffReset {
+		kinds = append(kinds, disturbance{"agents killed", func(ctx context.Context) error { return n.killAgents(ctx, center) }})
 	}
 	kind := kinds[n.random.IntN(len(kinds))]
 	n.fleet.tell(kind.name)
@@ -253,8 +267,8 @@ func (n noise) lose(ctx context.Context) error {
 	return nil
 }
 
-func (n noise) killAgents(ctx context.Context) error {
-	center := n.center()
+func (n noise) killAgents(ctx context.Context, center string) error {
+	n.killed[center] = time.Now()
 	if _, err := n.fleet.Inject(ctx, fault.Fault{Kind: fault.Kill, Process: "agent", Center: center}); err != nil {
 		return err
 	}
@@ -264,10 +278,9 @@ func (n noise) killAgents(ctx context.Context) error {
 	return n.fleet.AwaitClusters(ctx)
 }
 
-// agentsRun waits until a center has an agent again. The kubelet waits longer each
-// time, up to five minutes; the cluster counts as heard for a lease after a kill.
+// agentsRun waits until a center has an agent again, because the cluster still counts as connected for a lease after a kill.
 func (n noise) agentsRun(ctx context.Context, center string) error {
-	return n.fleet.await(ctx, 6*time.Minute, "an agent runs again in "+center, func(ctx context.Context) (string, error) {
+	return n.fleet.await(ctx, 2*time.Minute, "an agent runs again in "+center, func(ctx context.Context) (string, error) {
 		status, err := n.fleet.Lab.Status(ctx)
 		if err != nil {
 			return "", err
