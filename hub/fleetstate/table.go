@@ -38,6 +38,9 @@ type gone struct {
 // SameRoles is true unless any role has changed between the two tables.
 func (t RoleTable) SameRoles(other RoleTable) bool { return t.version == other.version }
 
+// ChangedSince is true if any role has changed since a version that a grant has named.
+func (t RoleTable) ChangedSince(version uint64) bool { return version < t.version }
+
 // Roles are those of a cluster.
 func (t RoleTable) Roles(cluster string) []*agentv1.RoleGrant {
 	if s := t.clusters[cluster]; s != nil {

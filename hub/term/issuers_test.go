@@ -112,3 +112,32 @@ func TestAChangeOfRolesDoesNotWaitForTheNextBatch(t *testing.T) {
 		}
 	})
 }
+
+func TestAnAgentThatMissedTheRenewalWithNewRolesDoesNotWaitForTheNextBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDesk(t)
+		d.leaser.config.NextApplied = func() <-chan struct{} { return nil }
+		defer d.lead(t)()
+		holding := func(g *agentv1.Grant) *agentv1.Heartbeat {
+			return &agentv1.Heartbeat{Replica: "a", Roles: &agentv1.RolesHeld{Incarnation: g.GetIncarnation(), Term: g.GetTerm(), Version: g.GetVersion()}}
+		}
+		d.store.Put(t, "datasets", "pay/ledger", fleetstatetest.Dataset(v1alpha1.DatasetSteady, "north-1", "", 3))
+		old := d.grantFor(t, "north-2", &agentv1.Heartbeat{Replica: "a"})
+		d.store.Put(t, "datasets", "pay/ledger", fleetstatetest.Dataset(v1alpha1.DatasetPromoting, "north-2", "north-1", 4))
+		current := d.grantFor(t, "north-1", holding(old))
+
+		// An agent with the current roles already waits for the batch when the target asks.
+		batch, other := d.leaser.config.Batch, beat("a", "north-1", 2)
+		other.Heartbeats[0].Heartbeat.Roles = holding(current).Roles
+		go func() { _, _ = d.leaser.Hear(t.Context(), other) }()
+		<-time.After(batch / 4)
+		began := time.Now()
+		if d.grantFor(t, "north-2", holding(old)); time.Since(began) > batch/10 {
+			t.Errorf("the target got its new role after %v", time.Since(began))
+		}
+		began = time.Now()
+		if d.grantFor(t, "north-2", holding(current)); time.Since(began) != batch {
+			t.Errorf("an agent with the current roles was answered after %v, want %v", time.Since(began), batch)
+		}
+	})
+}

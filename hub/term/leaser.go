@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync"
 	"time"
 
@@ -66,7 +67,8 @@ type LeaserConfig struct {
 // safe for concurrent use; Run is called once per term, by one Runner.
 type Leaser struct {
 	config LeaserConfig
-	wake   chan struct{}
+	// wake says that a heartbeat waits, and olderRoles that the next round's oldestRoles has fallen.
+	wake, olderRoles chan struct{}
 
 	mu      sync.Mutex
 	leading bool
@@ -79,14 +81,18 @@ type Leaser struct {
 type round struct {
 	// clusters is true for those that get the full lease, because at least one heartbeat needs it.
 	clusters map[string]bool
-	done     chan struct{}
+	// oldestRoles is the lowest version of the roles that the waiting agents hold.
+	oldestRoles uint64
+	done        chan struct{}
 
 	err   error
 	term  uint64
 	roles fleetstate.RoleTable
 }
 
-func newRound() *round { return &round{clusters: map[string]bool{}, done: make(chan struct{})} }
+func newRound() *round {
+	return &round{clusters: map[string]bool{}, oldestRoles: math.MaxUint64, done: make(chan struct{})}
+}
 
 var errNotLeading = status.Error(codes.Unavailable, "this hub member is not the leader. Send the request to the leader")
 
@@ -103,7 +109,7 @@ func NewLeaser(config LeaserConfig) *Leaser {
 	if config.Logger == nil {
 		config.Logger = slog.Default()
 	}
-	return &Leaser{config: config, wake: make(chan struct{}, 1), next: newRound()}
+	return &Leaser{config: config, wake: make(chan struct{}, 1), olderRoles: make(chan struct{}, 1), next: newRound()}
 }
 
 // Hear takes the heartbeats that a member heard, renews the leases of their
@@ -156,6 +162,7 @@ func (l *Leaser) join(request *hubv1.RelayRequest, admitted []bool) (*round, err
 		joined = l.next
 		joined.clusters[h.GetCluster()] = joined.clusters[h.GetCluster()] || !l.short(h)
 		l.noteIssuerLocked(h)
+		l.noteRolesLocked(h.GetHeartbeat())
 		reason := ""
 		if !h.GetHeartbeat().GetObservable() {
 			reason = h.GetHeartbeat().GetUnobservableReason()
@@ -167,9 +174,23 @@ func (l *Leaser) join(request *hubv1.RelayRequest, admitted []bool) (*round, err
 		l.config.Observations.Note(h.GetCluster(), h.GetHeartbeat())
 	}
 	if joined != nil {
-		l.signal()
+		signal(l.wake)
 	}
 	return joined, nil
+}
+
+// noteRolesLocked lets gather know when an agent begins to wait whose roles are older than those of the others.
+func (l *Leaser) noteRolesLocked(h *agentv1.Heartbeat) {
+	if held := h.GetRoles().GetVersion(); !h.GetGuard() && held > 0 && held < l.next.oldestRoles {
+		l.next.oldestRoles = held
+		signal(l.olderRoles)
+	}
+}
+
+func (l *Leaser) oldestRoles() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.next.oldestRoles
 }
 
 func (l *Leaser) grant(r *round, h *hubv1.RelayedHeartbeat) *agentv1.Grant {
@@ -227,8 +248,8 @@ func (l *Leaser) Run(ctx context.Context, term uint64) error {
 	}
 }
 
-// gather lets heartbeats collect for the next renewal until a deadline. It ends early when one waits
-// and the roles have changed since the last grant, because a promotion or a fence waits for that.
+// gather lets heartbeats collect for the next renewal until a deadline. It ends early when one waits and the roles have
+// changed since the last grant, or since the grant that a waiting agent holds, because a promotion or a fence waits for that.
 func (l *Leaser) gather(ctx context.Context, deadline time.Duration, granted fleetstate.RoleTable) {
 	ctx, cancel := context.WithTimeout(ctx, deadline-l.config.Clock())
 	defer cancel()
@@ -236,25 +257,25 @@ func (l *Leaser) gather(ctx context.Context, deadline time.Duration, granted fle
 	case <-ctx.Done():
 		return
 	case <-l.wake:
-		defer l.signal()
+		defer signal(l.wake)
 	}
 	for retry.Sleep(ctx, l.config.Batch/25) == nil { // The pause limits the rate under a stream of writes.
 		applied := l.config.NextApplied()
-		if roles, err := l.config.Roster.Roles(ctx); err == nil && !roles.SameRoles(granted) {
+		if roles, err := l.config.Roster.Roles(ctx); err == nil && (!roles.SameRoles(granted) || roles.ChangedSince(l.oldestRoles())) {
 			return
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-applied:
+		case <-l.olderRoles:
 		}
 	}
 }
 
-// signal tells Run that a heartbeat waits.
-func (l *Leaser) signal() {
+func signal(c chan<- struct{}) {
 	select {
-	case l.wake <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
