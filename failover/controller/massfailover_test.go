@@ -62,7 +62,7 @@ func TestBenchMassFailover(t *testing.T) {
 	t.Run("10000", func(t *testing.T) { large = failOverWithoutAPlan(t, 10000) })
 	large.Peer, large.Theirs, large.Goal, large.Incomplete = "1,000 applications", small.Ours, new(12*small.Ours), t.Failed()
 	commits := report.Row{Bench: "failover/automatic/commits-per-wave", Ours: consecutiveCommits(t, 1000), Unit: "consecutive commits",
-		Better: report.Lower, Peer: "A wave of one application", Theirs: consecutiveCommits(t, layers)}
+		Better: report.Lower}
 	for _, row := range []report.Row{small, large, commits} {
 		if err := row.Print(os.Stdout); err != nil {
 			t.Error(err)
