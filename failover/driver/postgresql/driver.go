@@ -97,7 +97,7 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 		return driver.Observation{}, err
 	}
 	if g.Status.GetMode() == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY {
-		d.checkpoint(ctx, c.Dataset, g.Address)
+		d.prepareShutdown(ctx, c.Dataset, g.Address)
 	}
 	if err := g.Close(ctx); err != nil {
 		return driver.Observation{}, err
@@ -108,24 +108,6 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 		return o, fmt.Errorf("dataset %s: the database pod did not report a clean shutdown with a final WAL position (state %s)", c.Dataset.Key(), o.State)
 	}
 	return o, nil
-}
-
-// checkpointWait bounds the wait for the checkpoint, which uses up the pause limit until the hub learns that clients
-// could still write during it. The checkpoint itself continues.
-const checkpointWait = 3 * time.Second
-
-// checkpoint writes most of what the checkpoint of the stop would have to write
-// while clients wait. Without it the stop takes longer, and is right all the same.
-func (d *Driver) checkpoint(ctx context.Context, set driver.Dataset, address string) {
-	if deadline, ok := ctx.Deadline(); ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, min(time.Until(deadline)/3, checkpointWait))
-		defer cancel()
-	}
-	_ = d.withSession(ctx, set, address, func(s *session) error {
-		_, err := s.conn.Exec(ctx, "CHECKPOINT")
-		return err
-	})
 }
 
 // Fence kills the database and then asks from outside whether it is gone.

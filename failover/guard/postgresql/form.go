@@ -34,17 +34,22 @@ var schema = []string{
 	"ALTER TABLE tripod.probe OWNER TO " + MonitorUser,
 	"ALTER TABLE tripod.lineage OWNER TO " + MonitorUser,
 	actAsMonitor,
+	allowSegmentSwitch,
 }
 
 // actAsMonitor lets the agent ask over a log sender's connection when clients hold every
 // other one.
 const actAsMonitor = "GRANT " + MonitorUser + " TO " + ReplicationUser
 
+// allowSegmentSwitch lets the agent begin a new WAL segment before a switchover.
+const allowSegmentSwitch = "GRANT EXECUTE ON FUNCTION pg_catalog.pg_switch_wal() TO " + MonitorUser
+
 // amend gives a database what it lacks when an earlier guard formed it. Standbys may need
 // that to come back, so it does not wait for them: only the SQL user may do that.
 func (e *Engine) amend(ctx context.Context) error {
 	_, err := e.ask(ctx, `BEGIN;
 SELECT '`+actAsMonitor+`' WHERE NOT pg_has_role('`+ReplicationUser+`', '`+MonitorUser+`', 'MEMBER') \gexec
+SELECT '`+allowSegmentSwitch+`' WHERE NOT has_function_privilege('`+MonitorUser+`', 'pg_catalog.pg_switch_wal()', 'EXECUTE') \gexec
 SET LOCAL synchronous_commit = local;
 SET LOCAL ROLE `+MonitorUser+`;
 COMMIT;

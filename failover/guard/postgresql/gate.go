@@ -102,7 +102,7 @@ func (e *Engine) opened() {
 		e.alongside(func(ctx context.Context) {
 			if err := e.amend(ctx); err != nil && ctx.Err() == nil {
 				fmt.Fprintln(os.Stderr,
-					"tripod-guard: cannot grant the monitoring role to the replication user, so the agent's queries will fail when clients use all connections:", err)
+					"tripod-guard: cannot update the permissions of Tripod's roles, so the agent's queries may fail when clients use all connections:", err)
 			}
 		})
 	}

@@ -36,8 +36,8 @@ func (u *upkeep) run(ctx context.Context) {
 	for started, told := time.Now(), ""; ; {
 		state, err := u.state()
 		primary := state == inProduction
-		if err := errors.Join(err, u.boundSlots(), u.publishInspection(), u.renewPasswords(ctx, primary), u.renewCertificate(),
-			u.shareAltered(ctx, primary), u.dropOrphanedArchiveSlots(ctx, started)); err != nil && ctx.Err() == nil && err.Error() != told {
+		if err := errors.Join(err, u.boundSlots(), u.publishInspection(), u.renewPasswords(ctx, primary), u.reloadStandbyConfig(),
+			u.renewCertificate(), u.shareAltered(ctx, primary), u.dropOrphanedArchiveSlots(ctx, started)); err != nil && ctx.Err() == nil && err.Error() != told {
 			told = err.Error()
 			fmt.Fprintln(os.Stderr, "tripod-guard:", told)
 		}
@@ -49,14 +49,15 @@ func (u *upkeep) run(ctx context.Context) {
 	}
 }
 
-func (u *upkeep) renewCertificate() error {
-	changed, err := u.updateSourceVerification()
+func (u *upkeep) reloadStandbyConfig() error {
+	changed, err := u.refreshStandbyConfig()
 	if changed {
 		u.database.Signal(syscall.SIGHUP)
 	}
-	if err != nil {
-		return err
-	}
+	return err
+}
+
+func (u *upkeep) renewCertificate() error {
 	return u.certificates.Refresh(func() error {
 		u.database.Signal(syscall.SIGHUP)
 		return nil
