@@ -46,7 +46,7 @@ OLDEST_KUBERNETES = $(shell awk '$$1 == "k8s.io/kubernetes" {print $$2}' test/mu
 ON_LINUX = $(filter linux/%,$(NATIVE))
 
 release-surface test test-exhaustive test-unit shell scenarios console-pictures: SETS = tests
-test-oldest-kubernetes test-fault-injection test-overload test-stalled-transfers: SETS = tests
+test-oldest-kubernetes test-fault-injection test-overload test-soak test-stalled-transfers: SETS = tests
 test-cells test-mariadb test-mcs test-postgresql test-verify test-workload: SETS = tests
 patroni: SETS = peers
 test-machines: SETS = emulator

@@ -196,6 +196,11 @@ test-oldest-kubernetes: toolbox build ## Agent, placement, gateway and switchove
 test-overload: toolbox build ## 200 writers, 200 MB over a slow line, a large deletion and a lost member: no lease may be late
 	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS36' -overload 1
 
+.PHONY: test-soak
+test-soak: DURATION = 2h
+test-soak: toolbox build clients miniflux s3-server ## Cells and Miniflux through overlapping faults, releases, slot moves, backups and key rotations; DURATION=2h SEED=7
+	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS225' -soak $(DURATION) -soak-seed $(SEED)
+
 # test_with_postgresql BINARIES,ARGUMENTS runs tests with PostgreSQL 15 hidden, so that the guards find another version on the PATH.
 test_with_postgresql = $(IN_TOOLBOX) sh -c "mount -t tmpfs none /usr/lib/postgresql && \
 	PATH=$(1):\$$PATH POSTGRESQL_PROGRAMS=$(1) go test -vet=off $(TEST_FLAGS) -count 1 -timeout 40m $(2)"

@@ -2,7 +2,7 @@ package effector_test
 
 import (
 	"strconv"
-	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -34,10 +34,11 @@ func TestASwitchoverLeavesLittleWALForTheFirstStandby(t *testing.T) {
 		t.Errorf("%d bytes of the segment are used", used)
 	}
 
-	f.rootSees("north-2", "SHOW wal_init_zero", "on")
-	log := f.guardLog("north-2")
-	sinceStart := log[strings.LastIndex(log, "entering standby mode")+1:]
-	if !strings.Contains(sinceStart, `parameter "wal_init_zero" removed from configuration file`) {
-		t.Errorf("the new standby has filled its first segment with zeros:\n%s", sinceStart)
+	var file syscall.Stat_t
+	name := f.rootDoes("north-1", "postgres", "SELECT pg_walfile_name(pg_current_wal_lsn())")
+	must(t, syscall.Stat(f.volume("north-2", "data", "pg_wal", name), &file))
+	if allocated := file.Blocks * 512; allocated >= segment {
+		t.Errorf("the new standby has filled all %d bytes of its first segment", allocated)
 	}
+	f.rootSees("north-2", "SHOW wal_init_zero", "on")
 }

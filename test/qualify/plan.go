@@ -93,6 +93,7 @@ func targets() []check {
 		target("test-release", 60, "install"),
 		target("test-robustness", 20, "hub"),
 		target("test-robustness-bugs", 15, "hub"),
+		target("test-soak", 140, "soak"),
 		target("test-stalled-transfers", 5, "postgresql"),
 		target("test-verify", 15, "postgresql", "mariadb"),
 		target("test-workload", 60, "postgresql", "mariadb", "mysql"),

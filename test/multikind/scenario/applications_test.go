@@ -114,12 +114,9 @@ func fleetWithoutLedger(t *testing.T) *Fleet {
 	return shared.fleet
 }
 
-// newLifecycle adds number to the tutorial's ports.
+// newLifecycle uses the shared lab, and removes the application when the test ends.
 func newLifecycle(t *testing.T, name, namespace string, number int, probePath string) *lifecycle {
-	f, port := fleetWithoutLedger(t), fmt.Sprint(31280+number)
-	a := &lifecycle{shop: &shop{Fleet: f, namespace: namespace}, t: t, name: name, client: f.newWebClient("web."+namespace+".example.test", port),
-		substitutions: []string{"feeds", namespace, "deployment/miniflux", "deployment/" + name, "31280/healthcheck", port + probePath,
-			"31232", fmt.Sprint(31232 + number)}}
+	f := fleetWithoutLedger(t)
 	f.clearsAway(t, namespace)
 	t.Cleanup(func() {
 		if ctx := context.WithoutCancel(t.Context()); t.Failed() {
@@ -131,7 +128,15 @@ func newLifecycle(t *testing.T, name, namespace string, number int, probePath st
 			}
 		}
 	})
-	return a
+	return newLifecycleIn(t, f, name, namespace, number, probePath)
+}
+
+// newLifecycleIn adds number to the tutorial's ports.
+func newLifecycleIn(t *testing.T, f *Fleet, name, namespace string, number int, probePath string) *lifecycle {
+	port := fmt.Sprint(31280 + number)
+	return &lifecycle{shop: &shop{Fleet: f, namespace: namespace}, t: t, name: name, client: f.newWebClient("web."+namespace+".example.test", port),
+		substitutions: []string{"feeds", namespace, "deployment/miniflux", "deployment/" + name, "31280/healthcheck", port + probePath,
+			"31232", fmt.Sprint(31232 + number)}}
 }
 
 func (a *lifecycle) postgreSQL() string {
@@ -200,6 +205,20 @@ func (a *lifecycle) move(name, active string, do func()) {
 func (a *lifecycle) step(name, active string, do func()) {
 	t, since := a.t, time.Now()
 	do()
+	a.wantEveryWrite(name, since)
+	if address := a.client.resolve(t.Context()); address != a.address(active) {
+		t.Fatalf("the application's name resolves to %q, want the address of %s", address, active)
+	}
+	for _, c := range a.Lab.Centers() {
+		if c.Name != active && c.Name != a.lost {
+			a.kubectl(t, "direct-"+c.Name, "wait pods --selector app="+a.name+" --for delete --timeout 1m")
+		}
+	}
+}
+
+// wantEveryWrite waits until the client writes, and requires that every acknowledged write can be read.
+func (a *lifecycle) wantEveryWrite(name string, since time.Time) {
+	t := a.t
 	journal := a.awaitWrites()
 	var keys []string
 	noError(t, a.awaitEvery(t.Context(), time.Second, 3*time.Minute, "the client reads", func(ctx context.Context) (_ string, err error) {
@@ -212,14 +231,6 @@ func (a *lifecycle) step(name, active string, do func()) {
 		len(lost), len(journal))
 	if len(lost) > 0 {
 		t.Fatalf("the first lost write is %+v", lost[0])
-	}
-	if address := a.client.resolve(t.Context()); address != a.address(active) {
-		t.Fatalf("the application's name resolves to %q, want the address of %s", address, active)
-	}
-	for _, c := range a.Lab.Centers() {
-		if c.Name != active && c.Name != a.lost {
-			a.kubectl(t, "direct-"+c.Name, "wait pods --selector app="+a.name+" --for delete --timeout 1m")
-		}
 	}
 }
 

@@ -50,7 +50,8 @@ func disasters() []Scenario {
 	return slices.Concat(losses(), controlPlaneFailures(), fencingFailures(), isolationScenarios(),
 		singleFailures(), nodeFailures(), operations(), runbooks(), backups(), archives(), databases(), adoption(), volumes(),
 		standbys(), applications(), takeovers(), hardening(), viewing(), monitoring(), mariadbs(), verifications(), maintenances(), console(), hubOutages(),
-		multiClusterServices(), inspectionScenarios(), gatewayRoutes(), cellScenarios(), releaseScenarios(), cloudNativePGScenarios(), regionScenarios())
+		multiClusterServices(), inspectionScenarios(), gatewayRoutes(), cellScenarios(), releaseScenarios(), cloudNativePGScenarios(), regionScenarios(),
+		soakScenarios())
 }
 
 func losses() []Scenario {

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"tripod.dev/tripod/deploy/cells"
@@ -47,9 +49,7 @@ func TestS190AMigrationReachesEveryCell(t *testing.T) {
 		f.kubectlIn(t, "north-2", "", "-n", cells.Namespace, "exec", "ledger-b-db-0", "--", "psql", "-h", "/var/lib/tripod-db/run", "-U", "postgres", "-d", cells.Database,
 			"-c", statement)
 	}
-	placement := slices.IndexFunc(b.keySpace.Spec.Template.Objects, func(o runtime.RawExtension) bool { return strings.Contains(string(o.Raw), `"kind":"Placement"`) })
-	kubectl("patch", "keyspace", cells.KeySpace, "--type", "json", "-p",
-		fmt.Sprintf(`[{"op": "add", "path": "/spec/template/objects/%d/spec/release", "value": {"trigger": "Manual", "pods": {}}}]`, placement))
+	stageReleases(t, b, `{"trigger": "Manual", "pods": {}}`)
 	load := b.Start(ctx, cellload.Config{PerSecond: 10})
 	noError(t, b.AwaitTransfers(ctx, load, 50))
 	must(t)(b.Move(ctx, "0-199", "ledger-c"))
@@ -75,4 +75,18 @@ func TestS190AMigrationReachesEveryCell(t *testing.T) {
 	awaitField("keyspace/"+cells.KeySpace, `{.status.conditions[?(@.type=="SchemaValid")].status}`, "True")
 	stopWithoutFailures(t, b, load)
 	auditCells(t, b)
+}
+
+// stageReleases sets spec.release in the Placements of all cells.
+func stageReleases(t *testing.T, b *Bank, policy string) {
+	must(t)(b.fleet.atHub(t, "-n", cells.Namespace, "patch", "keyspace", cells.KeySpace, "--type", "json", "-p",
+		fmt.Sprintf(`[{"op": "add", "path": "/spec/template/objects/%d/spec/release", "value": %s}]`, templateIndex(b, "Placement"), policy)))
+}
+
+// templateIndex returns the position of the first object of a kind in the cells' template.
+func templateIndex(b *Bank, kind string) int {
+	return slices.IndexFunc(b.keySpace.Spec.Template.Objects, func(o runtime.RawExtension) bool {
+		var object metav1.TypeMeta
+		return json.Unmarshal(o.Raw, &object) == nil && object.Kind == kind
+	})
 }

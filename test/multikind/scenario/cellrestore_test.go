@@ -25,6 +25,7 @@ func TestS212CellsAreRestoredToOnePoint(t *testing.T) {
 	noError(t, f.AddStorage(ctx))
 	b, err := f.DeployCells(ctx, false)
 	noError(t, err)
+	must(t)(f.atHub(t, "-n", cells.Namespace, "patch", "keyspace", b.keySpace.Name, "--type=merge", `--patch={"spec":{"restorePointSeconds":5}}`))
 	archiveCells(t, b)
 
 	load := b.Start(ctx, cellload.Config{PerSecond: 10})
@@ -73,7 +74,6 @@ func archiveCells(t *testing.T, b *Bank) {
 	f := b.fleet
 	f.addArchiveStores(t, cells.Namespace, northernCenters[0])
 	must(t)(f.Tripodctl(t.Context(), "archive-key", cells.Namespace+"/archive-key", "--create"))
-	must(t)(f.atHub(t, "-n", cells.Namespace, "patch", "keyspace", b.keySpace.Name, "--type=merge", `--patch={"spec":{"restorePointSeconds":5}}`))
 	for _, c := range b.keySpace.Spec.Cells {
 		noError(t, b.apply(t.Context(), fmt.Appendf(nil, cellArchivePolicy, c.Name)))
 	}
@@ -85,16 +85,20 @@ func archiveCells(t *testing.T, b *Bank) {
 func awaitCellArchives(t *testing.T, b *Bank, at time.Time) {
 	t.Helper()
 	noError(t, b.fleet.awaitEvery(t.Context(), time.Second, 8*time.Minute, "every cell is archived", func(ctx context.Context) (string, error) {
-		for _, c := range b.keySpace.Spec.Cells {
-			var policy v1alpha1.BackupPolicy
-			err := b.get(ctx, c.Name, &policy)
-			if s := policy.Status; err != nil || !meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionFresh) ||
-				!meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionRestorable) || s.LastGood == nil || s.LastGood.Time.Before(at) {
-				return fmt.Sprintf("%s: %+v", c.Name, s.Conditions), err
-			}
-		}
-		return "", nil
+		return b.checkArchives(ctx, at)
 	}))
+}
+
+func (b *Bank) checkArchives(ctx context.Context, at time.Time) (missing string, _ error) {
+	for _, c := range b.keySpace.Spec.Cells {
+		var policy v1alpha1.BackupPolicy
+		err := b.get(ctx, c.Name, &policy)
+		if s := policy.Status; err != nil || !meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionFresh) ||
+			!meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionRestorable) || s.LastGood == nil || s.LastGood.Time.Before(at) {
+			return fmt.Sprintf("%s: %+v", c.Name, s.Conditions), err
+		}
+	}
+	return "", nil
 }
 
 // recordedRestorePoints waits until the leader has recorded more than a number of points, and returns how many.

@@ -133,9 +133,19 @@ func (b *Bank) checkReplicas(ctx context.Context, cell string) (missing string, 
 	return missingProtection(d), b.fleet.skipHolds(ctx, cells.Namespace)
 }
 
+// missingProtection is missingReplicas, and also requires that no standby is on hold.
 func missingProtection(d *v1alpha1.Dataset) string {
 	for _, m := range d.Status.Members {
-		if m.Cluster != d.Status.Primary && (m.HeldSince != nil || m.State != v1alpha1.StateStreaming) {
+		if m.Cluster != d.Status.Primary && isHeld(m) {
+			return fmt.Sprintf("%s has the replicas %s", d.Name, states(d))
+		}
+	}
+	return missingReplicas(d)
+}
+
+func missingReplicas(d *v1alpha1.Dataset) string {
+	for _, m := range d.Status.Members {
+		if m.Cluster != d.Status.Primary && m.State != v1alpha1.StateStreaming {
 			return fmt.Sprintf("%s has the replicas %s", d.Name, states(d))
 		}
 	}

@@ -19,6 +19,7 @@ var topics = []struct{ title, feature, scenarios string }{
 		"S10 S11 S21 S36 S83 S84 TestFullDiskUnderTheHubsLeader TestEmptiedDiskUnderAHubMember TestOldCopyUnderAHubMember TestAClusterOnTheHubsStore"},
 	{"A region is lost", "region", "S9 S151 S152 S153 S154 S155 S156 S157"},
 	{"Cells", "cells", "S107 S108 S190 S191 S212"},
+	{"Everything at once", "soak", "S225"},
 	{"Switchovers, drills and maintenance", "runs", "S17 S18 S19 S23 S40 S41 S86 S200"},
 	{"Approvals, plans and automation", "runs", "S22 S26 S27 S30 S31 S32 S33 S34 S35 S42 S43 S44 TestATeamMovesItsOwnApplication"},
 	{"Faulty pods and nodes", "isolation", "S130 S131 S132 S133 S134 S135 S136 S222 S223 S224"},
@@ -48,11 +49,11 @@ var programs = []struct{ target, scenarios string }{
 	{"go-tpc", "S191"},
 	{"image-tools", "S223"},
 	{"mcs-conformance", "S103"},
-	{"miniflux", "S195 S196 S200"},
+	{"miniflux", "S195 S196 S200 S225"},
 	{"otelcol", "S222"},
 	{"otlp-receiver", "S69"},
 	{"policy-controller", "S200 S208 S209 S211 S213"},
-	{"s3-server", "S210 S211 S212 S213"},
+	{"s3-server", "S210 S211 S212 S213 S225"},
 	{"velero", "S56 S57 S58 S59 S62 S120 S121 S203"},
 }
 

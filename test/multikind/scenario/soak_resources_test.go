@@ -1,0 +1,143 @@
+package scenario
+
+import (
+	"fmt"
+	"io/fs"
+	"maps"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"text/tabwriter"
+	"time"
+
+	"tripod.dev/tripod/test/bench/report/stats"
+)
+
+const (
+	// levelingTime is the shortest soak that checks the resources. A shorter one ends before Events and moved rows expire.
+	levelingTime = 2 * time.Hour
+	// allowedGrowth is the limit for the last third of a soak, relative to the second. Steady growth from zero gives 1.67.
+	allowedGrowth = 1.2
+	mebibyte      = 1 << 20
+)
+
+// resourceHistory has one sample of each resource for each round.
+type resourceHistory map[string][]float64
+
+func (h resourceHistory) add(sample map[string]float64) {
+	for name, value := range sample {
+		h[name] = append(h[name], value)
+	}
+}
+
+// thirds returns the median of each third of a resource's samples.
+func (h resourceHistory) thirds(name string) (medians [3]float64) {
+	samples := h[name]
+	for i := range medians {
+		medians[i] = stats.Median(samples[i*len(samples)/3 : (i+1)*len(samples)/3])
+	}
+	return medians
+}
+
+// growing returns the resources that have not leveled off.
+func (h resourceHistory) growing() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(h)), func(name string) bool {
+		medians := h.thirds(name)
+		return medians[2] <= allowedGrowth*medians[1]
+	})
+}
+
+func (h resourceHistory) String() string {
+	var text strings.Builder
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "RESOURCE\tFIRST THIRD\tSECOND\tLAST")
+	for _, name := range slices.Sorted(maps.Keys(h)) {
+		medians := h.thirds(name)
+		fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%.0f\n", name, medians[0], medians[1], medians[2])
+	}
+	_ = table.Flush() // Writing to a strings.Builder never fails.
+	return text.String()
+}
+
+// measureResources samples the spared center. Its hub member becomes the leader first, so that the samples are comparable.
+func (s *soak) measureResources() map[string]float64 {
+	t, ctx := s.t, s.t.Context()
+	noError(t, s.LeadFrom(ctx, s.spared))
+	hub, err := s.metrics(ctx, s.spared)
+	noError(t, err)
+	disk := filepath.Join(s.Lab.Folder(s.spared), "disk", "lib")
+	sample := map[string]float64{
+		"hub goroutines":          hub["go_goroutines"],
+		"hub database, MiB":       hub["tripod_store_db_bytes"] / mebibyte,
+		"hub data directory, MiB": directoryMiB(filepath.Join(disk, "tripod-hub")),
+	}
+	for pod := range strings.FieldsSeq(s.kubectlIn(t, s.spared, "", "-n", "tripod-system", "get", "pods", "-o", "jsonpath={.items[*].metadata.name}")) {
+		agent, err := parseMetrics(s.kubectlIn(t, s.spared, "", "get", "--raw", "/api/v1/namespaces/tripod-system/pods/"+pod+":7080/proxy/metrics"))
+		noError(t, err)
+		sample["agent goroutines"] += agent["go_goroutines"]
+	}
+	status, err := s.Lab.Status(ctx)
+	noError(t, err)
+	for _, c := range status.Centers {
+		for _, p := range c.Processes {
+			if c.Name == s.spared && slices.Contains([]string{"hub", "agent", "guard"}, p.Name) {
+				memory, files := processUsage(p.PID)
+				sample[p.Name+" memory, MiB"] += memory
+				sample[p.Name+" open files"] += files
+			}
+		}
+	}
+	directories, err := filepath.Glob(filepath.Join(disk, "bank", "*", "*", "pg_wal"))
+	noError(t, err)
+	for _, wal := range directories {
+		sample["WAL of the cells, MiB"] += directoryMiB(wal)
+	}
+	const resources = 11
+	if len(sample) != resources || slices.Contains(slices.Collect(maps.Values(sample)), 0) {
+		t.Errorf("some of the %d resources could not be measured: %v", resources, sample)
+	}
+	for name, value := range sample {
+		sample[name] = math.Round(value)
+	}
+	s.tell(fmt.Sprintf("%s uses %v", s.spared, sample))
+	return sample
+}
+
+// processUsage returns the resident memory without mapped files, and the number of open files. Both are 0 if the process has ended.
+func processUsage(pid int) (mebibytes, files float64) {
+	var size, resident, shared float64
+	statm, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
+	_, _ = fmt.Sscan(string(statm), &size, &resident, &shared)
+	descriptors, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
+	return (resident - shared) * float64(os.Getpagesize()) / mebibyte, float64(len(descriptors))
+}
+
+// directoryMiB ignores the files that are deleted while it counts.
+func directoryMiB(directory string) (size float64) {
+	_ = filepath.Walk(directory, func(_ string, info fs.FileInfo, err error) error {
+		if err == nil {
+			size += float64(info.Size()) / mebibyte
+		}
+		return nil
+	})
+	return size
+}
+
+func TestResourceHistoryFindsSteadyGrowth(t *testing.T) {
+	history := resourceHistory{}
+	for round := range 45 {
+		history.add(map[string]float64{
+			"constant": 100,
+			"cache":    float64(min(round, 20)),
+			"sawtooth": float64(50 + 10*(round%5)),
+			"spike":    float64(100 + 900*(round/44)),
+			"leak":     float64(30 + round),
+		})
+	}
+	if got := history.growing(); !slices.Equal(got, []string{"leak"}) {
+		t.Errorf("these resources grow: %v\n%s", got, history)
+	}
+}
