@@ -2,7 +2,6 @@ package postgresql
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
@@ -35,6 +34,10 @@ func (d *Driver) prepareShutdown(ctx context.Context, set driver.Dataset, addres
 const switchSegment = `SELECT pg_switch_wal() FROM pg_settings
 	WHERE name = 'wal_segment_size' AND (pg_walfile_name_offset(pg_current_wal_lsn())).file_offset > setting::bigint / 3`
 
+// standbyIsBehind ignores archivers and logical consumers, which may confirm a position only every few seconds.
+const standbyIsBehind = `SELECT EXISTS (SELECT FROM pg_stat_replication
+	WHERE usename = '` + replicationUser + `' AND state = 'streaming' AND replay_lsn IS NOT NULL AND flush_lsn < $1::text::pg_lsn)`
+
 // awaitStreamingStandbys returns when they have the WAL that exists now. The shutdown would otherwise wait for them.
 func (s *session) awaitStreamingStandbys(ctx context.Context) error {
 	var position string
@@ -42,8 +45,8 @@ func (s *session) awaitStreamingStandbys(ctx context.Context) error {
 		return err
 	}
 	for tick := time.Tick(20 * time.Millisecond); ; {
-		standbys, err := s.standbys(ctx)
-		if err != nil || !slices.ContainsFunc(standbys, func(one standby) bool { return one.streaming && !one.holds(lsnOf(position)) }) {
+		var behind bool
+		if err := s.conn.QueryRow(ctx, standbyIsBehind, s.pollingMode(), position).Scan(&behind); err != nil || !behind {
 			return err
 		}
 		select {
