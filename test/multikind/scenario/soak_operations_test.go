@@ -118,12 +118,16 @@ func (s *soak) rotation(ctx context.Context) (*hubv1.RotateAuthorityResponse, er
 	return state, protojson.Unmarshal([]byte(text), state)
 }
 
-// advanceRotation takes the next step of docs/hub-runbook.md#rotate-the-ca. It does nothing while old certificates are in use.
 func (s *soak) advanceRotation(ctx context.Context) (string, error) {
 	state, err := s.rotation(ctx)
 	if err != nil {
 		return "", err
 	}
+	return "", s.takeRotationStep(ctx, state)
+}
+
+// takeRotationStep takes the next step of docs/hub-runbook.md#rotate-the-ca. It does nothing while old certificates are in use.
+func (s *soak) takeRotationStep(ctx context.Context, state *hubv1.RotateAuthorityResponse) (err error) {
 	s.tell(fmt.Sprintf("the rotation of the CA is in the stage %s, and waits for %q", state.GetStage(), state.GetWaits()))
 	switch stage := state.GetStage(); {
 	case stage == "settled", stage == "trust":
@@ -131,7 +135,7 @@ func (s *soak) advanceRotation(ctx context.Context) (string, error) {
 	case stage == "serve", len(state.GetWaits()) == 0:
 		_, err = s.Tripodctl(ctx, "hub", "certificates", "rotate-ca", "--finish")
 	}
-	return "", err
+	return err
 }
 
 // finishRotation completes the rotation that is in progress, and returns the fingerprint of the CA.
@@ -141,8 +145,7 @@ func (s *soak) finishRotation() (fingerprint string) {
 		if fingerprint = state.GetPresent(); err != nil || state.GetStage() == "settled" {
 			return "", err
 		}
-		_, err = s.advanceRotation(ctx)
-		return fmt.Sprint(state), err
+		return fmt.Sprint(state), s.takeRotationStep(ctx, state)
 	}))
 	return fingerprint
 }
