@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // preparationTimeout bounds prepareShutdown, which uses up the pause limit until the hub learns that clients
 // could still write during it. The checkpoint itself continues.
 const preparationTimeout = 3 * time.Second
 
-// prepareShutdown does work of a switchover while clients can still write. It ignores errors, because they only lengthen the pause.
+// prepareShutdown does work of a switchover while clients can still write. Its checkpoint leaves less for the shutdown's own.
+// It ignores errors, because they only lengthen the pause.
 func (d *Driver) prepareShutdown(ctx context.Context, set driver.Dataset, address string) {
 	timeout := preparationTimeout
 	if deadline, ok := ctx.Deadline(); ok {
@@ -44,15 +46,9 @@ func (s *session) awaitStreamingStandbys(ctx context.Context) error {
 	if err := s.conn.QueryRow(ctx, "SELECT pg_current_wal_flush_lsn()::text").Scan(&position); err != nil {
 		return err
 	}
-	for tick := time.Tick(20 * time.Millisecond); ; {
+	return retry.Poll(ctx, 20*time.Millisecond, func() (bool, error) {
 		var behind bool
-		if err := s.conn.QueryRow(ctx, standbyIsBehind, s.pollingMode(), position).Scan(&behind); err != nil || !behind {
-			return err
-		}
-		select {
-		case <-tick:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+		err := s.conn.QueryRow(ctx, standbyIsBehind, s.pollingMode(), position).Scan(&behind)
+		return !behind, err
+	})
 }
