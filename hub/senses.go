@@ -64,7 +64,7 @@ func (m *endpoints) openSenses(ctx context.Context) error {
 	s.vantages = term.NewVantages(missedTicks*m.lease.Tick, m.clock)
 	s.observations = fleetstate.NewObservations(missedTicks*m.lease.Tick, m.clock)
 	s.leaser = term.NewLeaser(term.LeaserConfig{
-		Lease: m.lease, Incarnation: m.store.Incarnation, Steady: s.leases.Steady, Proposer: proposer{m.store}, Roster: s.committed,
+		Lease: m.lease, Incarnation: m.store.Incarnation, Steady: s.leases.ShortSteady, Proposer: proposer{m.store}, Roster: s.committed,
 		NextApplied: m.store.NextApplied, Vantages: s.vantages, Observations: s.observations, Clock: m.clock, Logger: m.logger,
 	})
 	return m.openView(ctx)

@@ -31,8 +31,8 @@ type Leases interface {
 	// FenceIn returns the time until Fence reports expiry, assuming no further renewal below revision. It
 	// is 0 after the expiry.
 	FenceIn(cluster string, revision int64) time.Duration
-	// Steady returns how long the hub has renewed leases without a gap as long as a lease, as far as this
-	// member knows.
+	// Steady returns how long the hub has renewed leases without a gap as long as a regular lease, as far as
+	// this member knows.
 	Steady() time.Duration
 	// Prompt returns how long this member has applied every renewal without delay. It knows too little
 	// about the time before that.

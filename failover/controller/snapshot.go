@@ -186,13 +186,10 @@ func hold(h *v1alpha1.ClusterHold, now time.Time) string {
 	return why
 }
 
-// outage decides once per term whether the hub itself was down before the term, or had only just returned.
-// An agent that lost every member may need the whole grace period to reconnect, and so may all agents
-// after a partition from the whole hub.
+// outage decides once per term whether the term follows an outage of the hub.
 func (c *Controller) outage(youngest time.Duration) bool {
 	if c.afterOutage == nil {
-		out := youngest > 2*c.cfg.Engine.Suspect || c.cfg.Leases.Steady() < c.cfg.Engine.Grace
-		c.afterOutage = &out
+		c.afterOutage = new(c.cfg.Engine.AfterOutage(youngest, c.cfg.Leases.Steady()))
 	}
 	return *c.afterOutage
 }

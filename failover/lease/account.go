@@ -42,13 +42,13 @@ func (a *account) applied(r Renewal, wait time.Duration) {
 // one before: whoever is not renewed while the hub itself is out has not fallen
 // silent. The counts of two proposers differ by late at most, so this member's own
 // clock must say so too; if it has not been prompt for as long, what may be a lapse is
-// taken for one: then people decide.
-func (a *account) told(steady, wait, late, prompt, now time.Duration) {
+// taken for one: then people decide. paused is the part of the gap in which the hub renewed no cluster.
+func (a *account) told(steady, paused, wait, late, prompt, now time.Duration) {
 	gap := steady - a.steady
 	last, _ := a.last(0)
-	lapsed := gap > wait && now-last.AppliedAt > wait
+	lapsed := gap-paused > wait && now-last.AppliedAt > wait
 	if gap > prompt {
-		lapsed = gap > wait-late
+		lapsed = gap-paused > wait-late
 	}
 	if a.steady > 0 && lapsed {
 		a.lapsed, a.ever, a.back = now-gap, true, now

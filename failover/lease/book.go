@@ -30,7 +30,10 @@ type Book struct {
 
 	steady   time.Duration // for how long the hub had been renewing at the newest renewal
 	steadyAt time.Duration // when that was applied
-	pace     pace
+	// carried is how long the hub had been renewing before steady restarted at a pause that ended only short leases.
+	carried time.Duration
+	pace    pace
+	pause   pause
 }
 
 // NewBook starts an account at now: a member that has just started knows
@@ -53,7 +56,7 @@ func (b *Book) Restored(now time.Duration) {
 		b.full.Restored(now)
 	}
 	b.floor = max(b.floor, now)
-	b.steady, b.steadyAt, b.pace = 0, now, pace{since: now}
+	b.steady, b.steadyAt, b.carried, b.pace, b.pause = 0, now, 0, pace{since: now}, pause{}
 	for _, a := range b.accounts {
 		a.steady = 0 // who was renewed inside has no gap
 	}
@@ -71,15 +74,16 @@ func (b *Book) AppliedShort(clusters, short []string, revision int64, steady, no
 	if b.full != nil {
 		b.full.Applied(slices.DeleteFunc(slices.Clone(clusters), func(name string) bool { return slices.Contains(short, name) }), revision, steady, now)
 	}
+	b.count(steady, now)
 	b.pace.applied(steady, now, b.late(), b.config.Drift)
-	b.steady, b.steadyAt = b.reckoned(steady, now), now
+	paused := b.pause.applied(steady, b.late())
 	for _, name := range clusters {
 		a := b.accounts[name]
 		if a == nil {
 			a = &account{}
 			b.accounts[name] = a
 		}
-		a.told(steady, b.wait, b.late(), b.Prompt(now), now)
+		a.told(steady, paused, b.wait, b.late(), b.Prompt(now), now)
 		a.applied(Renewal{Revision: revision, AppliedAt: now}, b.wait)
 		b.hasLapses = b.hasLapses || a.ever
 	}
@@ -114,11 +118,25 @@ func (b *Book) forgetLapses(now time.Duration) {
 // it must be longer than an election, and Validate sees to that.
 func (b *Book) late() time.Duration { return b.config.TTL / 2 }
 
+// count advances the time for which the hub has been renewing. The proposer's count restarts at a pause of a short lease,
+// which one slow election can cause. A member that was prompt before has measured that pause, and can tell it from an outage.
+func (b *Book) count(steady, now time.Duration) {
+	next := b.reckoned(steady, now)
+	if next < b.steady {
+		if b.full != nil && b.Prompt(now) > b.full.config.TTL {
+			b.carried = max(0, b.Steady(now)-next)
+		} else {
+			b.carried = 0
+		}
+	}
+	b.steady, b.steadyAt = next, now
+}
+
 // reckoned is for how long the hub has been renewing at now, when a renewal says that
 // it was steady when that was proposed. The way of each renewal through the log
 // would be lost from the count, if this member did not go on counting by itself.
 func (b *Book) reckoned(steady, now time.Duration) time.Duration {
-	own := b.Steady(now) - drifted(now-b.steadyAt, b.config.Drift)
+	own := b.ShortSteady(now) - drifted(now-b.steadyAt, b.config.Drift)
 	if steady == 0 || own-steady > b.late() {
 		return steady
 	}
@@ -126,8 +144,17 @@ func (b *Book) reckoned(steady, now time.Duration) time.Duration {
 }
 
 // Steady is for how long, as far as this member knows, the hub has been renewing
-// leases, if only nobody's, without a pause of a TTL.
+// leases, if only nobody's, without a pause of a regular TTL.
 func (b *Book) Steady(now time.Duration) time.Duration {
+	since := now - b.steadyAt
+	if b.full == nil || since > b.full.config.TTL {
+		return b.ShortSteady(now)
+	}
+	return b.carried + b.steady + since
+}
+
+// ShortSteady is Steady for the shortest lease of the profile. Each renewal carries it.
+func (b *Book) ShortSteady(now time.Duration) time.Duration {
 	since := now - b.steadyAt
 	if since > b.config.TTL {
 		return 0

@@ -25,7 +25,7 @@ func (m *member) renew() {
 			names = append(names, places[b.cluster])
 		}
 	}
-	m.w.propose(m, entry{renewed: names, steady: m.book.Steady(m.now())}, func(_ metav1.Object, err error) {
+	m.w.propose(m, entry{renewed: names, steady: m.book.ShortSteady(m.now())}, func(_ metav1.Object, err error) {
 		if err != nil {
 			return
 		}

@@ -41,24 +41,24 @@ type member struct {
 
 // leading is what a member knows in one term.
 type leading struct {
-	since     time.Duration
-	outage    bool
-	judged    bool
-	reported  [centers]time.Duration
-	spoke     [centers]bool
-	heard     map[string]map[string]time.Duration
-	gapless   map[string]time.Duration
-	waiting   []beat
-	issuers   *lease.Issuers
-	observed  map[failover.Copy]seen
-	trails    [maxLanes]*trail.Book
-	progress  [maxLanes]trail.Progress
-	detection failover.Detection
-	busy      bool
-	careful   time.Duration // no turn before is a whole one
-	results   map[string]failover.Result
-	inWork    map[string]bool
-	lastSent  map[string]time.Duration
+	since       time.Duration
+	outage      bool
+	outageKnown bool
+	reported    [centers]time.Duration
+	spoke       [centers]bool
+	heard       map[string]map[string]time.Duration
+	gapless     map[string]time.Duration
+	waiting     []beat
+	issuers     *lease.Issuers
+	observed    map[failover.Copy]seen
+	trails      [maxLanes]*trail.Book
+	progress    [maxLanes]trail.Progress
+	detection   failover.Detection
+	busy        bool
+	careful     time.Duration // no turn before is a whole one
+	results     map[string]failover.Result
+	inWork      map[string]bool
+	lastSent    map[string]time.Duration
 }
 
 type seen struct {
@@ -311,8 +311,8 @@ func (m *member) fleet() failover.Fleet {
 		m.w.lanes[0].sites[i].reportAPIOutage(&s)
 		f.Sightings[name] = s
 	}
-	if !m.judged {
-		m.judged, m.outage = true, youngest > m.w.lease.TTL || m.book.Steady(m.now()) < m.w.engine.Grace
+	if !m.outageKnown {
+		m.outageKnown, m.outage = true, m.w.engine.AfterOutage(youngest, m.book.Steady(m.now()))
 	}
 	f.AfterOutage = m.outage
 	return f

@@ -77,11 +77,18 @@ func (l *Leases) FenceIn(cluster string, revision int64) time.Duration {
 }
 
 // Steady is for how long the hub has been renewing leases without a pause of a
-// TTL, as far as this member knows.
+// regular TTL, as far as this member knows.
 func (l *Leases) Steady() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.book.Steady(l.clock())
+}
+
+// ShortSteady is Steady for the shortest lease of the profile. Each renewal carries it.
+func (l *Leases) ShortSteady() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.book.ShortSteady(l.clock())
 }
 
 // Prompt is for how long this member has applied every renewal about when it was

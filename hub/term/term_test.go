@@ -85,7 +85,7 @@ func newDesk(t *testing.T) *desk {
 	d.observations = fleetstate.NewObservations(2*config.Tick, clock)
 	d.committed = fleetstate.NewCommitted(d.store, fleetstate.DefaultPrefix, clock, nil)
 	d.leaser = NewLeaser(LeaserConfig{
-		Steady: d.leases.Steady,
+		Steady: d.leases.ShortSteady,
 		Lease:  config, Incarnation: func() uint64 { return 1 }, Proposer: d.store, Roster: d.committed,
 		Vantages: d.vantages, Observations: d.observations, Clock: clock, Logger: slog.New(slog.DiscardHandler),
 	})

@@ -98,6 +98,14 @@ func (c Config) LeaseBound() time.Duration { return c.Transit() * 3 / 2 }
 // long has ended.
 func (c Config) Transit() time.Duration { return cmp.Or(c.Lease, 2*c.Suspect) }
 
+// AfterOutage is true if the hub was down before a term, or had only just returned. An agent that lost every member may need
+// the whole grace period to reconnect, and so may all agents after a partition from the whole hub. A pause that ends only
+// short leases closes no session, and is no outage. youngest is the age of the newest renewal of any cluster, and steady is how
+// long the hub has been renewing leases.
+func (c Config) AfterOutage(youngest, steady time.Duration) bool {
+	return youngest > c.Transit() || steady < c.Grace
+}
+
 // Validate rejects a configuration that could not tell an outage from a pause.
 func (c Config) Validate() error {
 	for name, d := range map[string]time.Duration{

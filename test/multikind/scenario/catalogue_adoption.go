@@ -5,6 +5,9 @@ func adoption() []Scenario {
 		{ID: "S47", Disaster: "Tripod is upgraded under load, rolled back, and upgraded again",
 			Passes: "No data is lost, and every mix of versions works. Only the upgrade of the database pods causes a switchover.",
 			Proofs: []Proof{sometimes("TestS47UpgradeAndBack")}},
+		{ID: "S227", Disaster: "The primary's center loses power three times during an upgrade: with mixed hub members, with mixed agents, and with old guards",
+			Passes: "Each failover is automatic, no data is lost, and the upgrade can be completed.",
+			Proofs: []Proof{sometimes("TestS227ACenterIsLostWhileVersionsAreMixed")}},
 		{ID: "S48", Disaster: "Tripod is [uninstalled](leaving.md), and the command is killed midway and repeated",
 			Passes: "The database continues as a plain PostgreSQL with all its data.",
 			variants: []variant{

@@ -114,7 +114,7 @@ func fleetWithWorkers(t *testing.T) *Fleet {
 	return fleetOf(t, withWorkers(lab.Config{}))
 }
 
-// fleetOf is fleet with the Workers and Volume of config. It replaces a shared lab that has others.
+// fleetOf is fleet with the Workers, Volume and Profile of config. It replaces a shared lab that has others.
 func fleetOf(t *testing.T, config lab.Config) *Fleet {
 	t.Helper()
 	f := repairedFleet(t, config)
@@ -134,7 +134,8 @@ func repairedFleet(t *testing.T, config lab.Config) *Fleet {
 	record(t)
 	start := time.Now()
 	tell := func(line string) { fmt.Printf("%7.1fs  %s\n", time.Since(start).Seconds(), line) }
-	if f := shared.fleet; f != nil && (f == onMariaDB || f == onMySQL || f == withoutLedger || f.config.Volume != config.Volume || !maps.Equal(f.config.Workers, config.Workers)) {
+	if f := shared.fleet; f != nil && (f == onMariaDB || f == onMySQL || f == withoutLedger ||
+		f.config.Volume != config.Volume || f.config.Profile != config.Profile || !maps.Equal(f.config.Workers, config.Workers)) {
 		discardLab(t)
 	}
 	shared.once.Do(func() {

@@ -11,7 +11,7 @@ import (
 // topics are the sections of the catalogue, each with the feature by which `make qualify` selects it.
 // A scenario is listed by its ID, or by its first test if it has no ID.
 var topics = []struct{ title, feature, scenarios string }{
-	{"A data center loses power", "failover", "S1 S2 S3 S20 S28 S29 S91 S170 S171"},
+	{"A data center loses power", "failover", "S1 S2 S3 S20 S28 S29 S91 S170 S171 S226"},
 	{"The network is partitioned", "failover", "S4 S5 S6 S7 S8 S12 S13 S85 S173 S174 S177"},
 	{"A database, node, disk or agent fails", "failover", "S14 S80 S81 S88 S89 S90 S92 S172 S175 S176 S178 TestAnyProcessKilled TestAClaimStaysOnItsNode"},
 	{"Split brain is prevented", "failover", "S15 S16 TestOrderedFailover"},
@@ -25,7 +25,7 @@ var topics = []struct{ title, feature, scenarios string }{
 	{"Faulty pods and nodes", "isolation", "S130 S131 S132 S133 S134 S135 S136 S222 S223 S224"},
 	{"Volumes and standby applications", "volumes", "S50 S51 S52 S53 S54 S55 S124 S125 S126 S127 S128"},
 	{"Backups", "backups", "S56 S57 S58 S59 S120 S121 S203 S210 S211 S213"},
-	{"Adopting, upgrading and removing Tripod", "install", "S47 S48 S49 S63 S64 S65 S148 S149 S193 S204 S205"},
+	{"Adopting, upgrading and removing Tripod", "install", "S47 S227 S48 S49 S63 S64 S65 S148 S149 S193 S204 S205"},
 	{"Hardened clusters", "install", "S208 S209"},
 	{"Other projects' applications", "applications", "S192 S196"},
 	{"CloudNativePG", "cloudnativepg", "S146 S147 S150"},

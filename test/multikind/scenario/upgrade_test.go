@@ -46,15 +46,7 @@ func (u *upgrade) play() {
 	_, _, before := u.pair(t)
 	placed, err := u.placedObjects(t.Context())
 	noError(t, err)
-	must(t)(u.create(t, `{apiVersion: v1, kind: Namespace, metadata: {name: mixed}}
----
-{apiVersion: tripod.dev/v1alpha1, kind: Placement, metadata: {name: notes, namespace: mixed},
- spec: {resources: [{apiVersion: v1, kind: ConfigMap, labelSelector: {matchLabels: {by: notes}}}]}}`))
-	u.clients, err = u.OpenBusiness(t.Context(), t.TempDir(), "upgrade")
-	noError(t, err)
-	u.clients.Start(t.Context())
-	measured(t, u.clients, "pay")
-	u.works("the release runs")
+	u.startClients()
 	u.operatedBy(u.next)
 	level := u.hubStatus(t).GetLevel()
 	began := traffic.Monotonic()
@@ -90,6 +82,21 @@ func (u *upgrade) play() {
 	u.guards(before.Status.Epoch)
 	u.operatedBy(u.old)
 	audit(t, u.clients)
+}
+
+// startClients starts the ledger's traffic, and creates the placement that works changes.
+func (u *upgrade) startClients() {
+	t := u.t
+	must(t)(u.create(t, `{apiVersion: v1, kind: Namespace, metadata: {name: mixed}}
+---
+{apiVersion: tripod.dev/v1alpha1, kind: Placement, metadata: {name: notes, namespace: mixed},
+ spec: {resources: [{apiVersion: v1, kind: ConfigMap, labelSelector: {matchLabels: {by: notes}}}]}}`))
+	var err error
+	u.clients, err = u.OpenBusiness(t.Context(), t.TempDir(), "upgrade")
+	noError(t, err)
+	u.clients.Start(t.Context())
+	measured(t, u.clients, "pay")
+	u.works("the release runs")
 }
 
 // operatedBy asks the hub with the tripodctl of another version. Exit code 2 is a report, too.
