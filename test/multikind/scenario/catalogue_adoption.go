@@ -8,6 +8,12 @@ func adoption() []Scenario {
 		{ID: "S227", Disaster: "The primary's center loses power three times during an upgrade: with mixed hub members, with mixed agents, and with old guards",
 			Passes: "Each failover is automatic, no data is lost, and the upgrade can be completed.",
 			Proofs: []Proof{sometimes("TestS227ACenterIsLostWhileVersionsAreMixed")}},
+		{ID: "S228", Disaster: "The outages of S227 hit an upgrade from 3a31c92 with three cells and a paused release order",
+			Passes: "No transfer is lost, and the order keeps its pods. After the upgrade, the order completes and slots move.",
+			Proofs: []Proof{sometimes("TestS228CellsAndAPausedReleaseAreUpgraded")}},
+		{ID: "S229", Disaster: "The outages of S227 hit an upgrade from 3a31c92 with MySQL",
+			Passes: "Each failover is automatic, no data is lost, and the upgrade can be completed.",
+			Proofs: []Proof{sometimes("TestS229MySQLIsUpgraded")}},
 		{ID: "S48", Disaster: "Tripod is [uninstalled](leaving.md), and the command is killed midway and repeated",
 			Passes: "The database continues as a plain PostgreSQL with all its data.",
 			variants: []variant{

@@ -34,15 +34,20 @@ func (f *Fleet) DeployCells(ctx context.Context, gateways bool) (*Bank, error) {
 	if err := b.applyShared(ctx); err != nil {
 		return nil, err
 	}
+	return b, b.createCells(ctx)
+}
+
+// createCells applies b.keySpace, and waits until every cell is ready in its home center.
+func (b *Bank) createCells(ctx context.Context) error {
 	manifest, err := json.Marshal(b.keySpace)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := b.apply(ctx, manifest); err != nil {
-		return nil, err
+		return err
 	}
-	f.tell("the hub creates three cells from the KeySpace " + keySpaceName + ", each with a database replica in every center")
-	return b, b.ReturnHome(ctx)
+	b.fleet.tell("the hub creates three cells from the KeySpace " + keySpaceName + ", each with a database replica in every center")
+	return b.ReturnHome(ctx)
 }
 
 // applyShared installs everything except the KeySpace, whose manifest it leaves in b.keySpace.

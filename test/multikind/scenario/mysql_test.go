@@ -17,10 +17,9 @@ import (
 // onMySQL is the shared fleet while its ledger is a MySQL.
 var onMySQL *Fleet
 
-// mysqlFleet returns the shared fleet, repaired, with the ledger of deploy/mysql.
-func mysqlFleet(t *testing.T) *Fleet {
+// mysqlInstallation returns the directory above MySQL's bin. Outside CI, it skips the test if there is none.
+func mysqlInstallation(t *testing.T) string {
 	installation := os.Getenv("TRIPOD_MYSQL")
-	record(t)
 	if installation == "" {
 		const missing = "MySQL is not installed: put micromamba on the PATH, or set TRIPOD_MYSQL to the directory above MySQL's bin"
 		if os.Getenv("CI") == "true" {
@@ -28,6 +27,13 @@ func mysqlFleet(t *testing.T) *Fleet {
 		}
 		t.Skip(missing)
 	}
+	return installation
+}
+
+// mysqlFleet returns the shared fleet, repaired, with the ledger of deploy/mysql.
+func mysqlFleet(t *testing.T) *Fleet {
+	record(t)
+	installation := mysqlInstallation(t)
 	start := time.Now()
 	tell := func(line string) { fmt.Printf("%7.1fs  %s\n", time.Since(start).Seconds(), line) }
 	if onMySQL == nil || shared.fleet != onMySQL {

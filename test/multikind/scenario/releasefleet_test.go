@@ -30,7 +30,11 @@ type releaseFleet struct {
 
 func fleetForReleases(t *testing.T) releaseFleet {
 	t.Helper()
-	f := fleet(t)
+	return withReleases(t, fleet(t))
+}
+
+func withReleases(t *testing.T, f *Fleet) releaseFleet {
+	t.Helper()
 	env, err := webapp.NewEnv(t.Context(), f, f.Lab, 45*time.Second)
 	noError(t, err)
 	return releaseFleet{f, env}

@@ -25,7 +25,7 @@ var topics = []struct{ title, feature, scenarios string }{
 	{"Faulty pods and nodes", "isolation", "S130 S131 S132 S133 S134 S135 S136 S222 S223 S224"},
 	{"Volumes and standby applications", "volumes", "S50 S51 S52 S53 S54 S55 S124 S125 S126 S127 S128"},
 	{"Backups", "backups", "S56 S57 S58 S59 S120 S121 S203 S210 S211 S213"},
-	{"Adopting, upgrading and removing Tripod", "install", "S47 S227 S48 S49 S63 S64 S65 S148 S149 S193 S204 S205"},
+	{"Adopting, upgrading and removing Tripod", "install", "S47 S227 S228 S229 S48 S49 S63 S64 S65 S148 S149 S193 S204 S205"},
 	{"Hardened clusters", "install", "S208 S209"},
 	{"Other projects' applications", "applications", "S192 S196"},
 	{"CloudNativePG", "cloudnativepg", "S146 S147 S150"},

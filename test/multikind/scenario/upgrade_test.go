@@ -29,6 +29,9 @@ func TestS47UpgradeAndBack(t *testing.T) {
 	}
 }
 
+// nextGuard is the image of the current commit's guard in a fleet that was booted on a release.
+const nextGuard = "tripod.dev/guard:next"
+
 // version is a folder of Tripod's programs, and the flags with which its tripodctl replaces an agent.
 type version struct{ programs, agentFlags string }
 
@@ -39,6 +42,8 @@ type upgrade struct {
 	old, next version
 	clients   *Business
 	step      int
+	// awaitClients returns when the application is healthy and its clients succeed.
+	awaitClients func()
 }
 
 func (u *upgrade) play() {
@@ -84,18 +89,31 @@ func (u *upgrade) play() {
 	audit(t, u.clients)
 }
 
-// startClients starts the ledger's traffic, and creates the placement that works changes.
+// startClients starts the traffic of the PostgreSQL ledger.
 func (u *upgrade) startClients() {
 	t := u.t
-	must(t)(u.create(t, `{apiVersion: v1, kind: Namespace, metadata: {name: mixed}}
----
-{apiVersion: tripod.dev/v1alpha1, kind: Placement, metadata: {name: notes, namespace: mixed},
- spec: {resources: [{apiVersion: v1, kind: ConfigMap, labelSelector: {matchLabels: {by: notes}}}]}}`))
 	var err error
 	u.clients, err = u.OpenBusiness(t.Context(), t.TempDir(), "upgrade")
 	noError(t, err)
 	u.clients.Start(t.Context())
 	measured(t, u.clients, "pay")
+	u.begin(u.awaitLedger)
+}
+
+func (u *upgrade) awaitLedger() {
+	t, ctx := u.t, u.t.Context()
+	noError(t, u.AwaitPlacements(ctx, 2*time.Minute))
+	noError(t, u.AwaitApplication(ctx, 2*time.Minute))
+	noError(t, u.clients.AwaitTransfers(ctx, 20, time.Minute))
+}
+
+// begin creates the placement that works changes, and checks the fleet before its upgrade.
+func (u *upgrade) begin(awaitClients func()) {
+	u.awaitClients = awaitClients
+	must(u.t)(u.create(u.t, `{apiVersion: v1, kind: Namespace, metadata: {name: mixed}}
+---
+{apiVersion: tripod.dev/v1alpha1, kind: Placement, metadata: {name: notes, namespace: mixed},
+ spec: {resources: [{apiVersion: v1, kind: ConfigMap, labelSelector: {matchLabels: {by: notes}}}]}}`))
 	u.works("the release runs")
 }
 
@@ -120,12 +138,18 @@ func installRelease(t *testing.T, released string) string {
 	return installed
 }
 
+// bootRelease boots a released commit with the PostgreSQL ledger.
 func bootRelease(t *testing.T, commit string) *upgrade {
+	u := bootEmptyRelease(t, commit)
+	noError(t, u.DeployOnRelease(t.Context()))
+	return u
+}
+
+func bootEmptyRelease(t *testing.T, commit string) *upgrade {
 	bin := must(t)(filepath.Abs(folder + "/bin"))
 	u := &upgrade{t: t, old: version{buildRelease(t, commit), "--rejoin --image tripod.dev/agent:dev"},
 		next: version{bin, "--upgrade --reset-values --image tripod.dev/agent:next"}}
 	u.Fleet = bootEmpty(t, installRelease(t, u.old.programs))
-	noError(t, u.DeployOnRelease(t.Context()))
 	for _, program := range []string{"agent", "guard"} {
 		noError(t, u.Lab.LoadImage(t.Context(), "tripod.dev/"+program+":next", filepath.Join(bin, "tripod-"+program)))
 	}
@@ -191,11 +215,7 @@ func (u *upgrade) agent(cluster string, v version) {
 // downgrade starts the released binary on one member of a fully upgraded hub. The binary must
 // refuse to run if the upgrade has raised the level of the command set, and must work otherwise.
 func (u *upgrade) downgrade(at string, releasedLevel uint32) {
-	noError(u.t, u.await(u.t.Context(), 90*time.Second, "the hub has raised its level as far as it can", func(ctx context.Context) (string, error) {
-		status, err := u.askHub(ctx, "")
-		return status.GetLevelWaits(), err
-	}))
-	if u.hubStatus(u.t).GetLevel() == releasedLevel {
+	if u.awaitLevel() == releasedLevel {
 		u.member(at, u.old)
 	} else {
 		saysError(u.t, u.replaceMember(at, u.old), "install the tripod-hub that the other members run")
@@ -203,20 +223,32 @@ func (u *upgrade) downgrade(at string, releasedLevel uint32) {
 	u.member(at, u.next)
 }
 
+// awaitLevel returns the level of the hub's command set once it has risen as far as it can.
+func (u *upgrade) awaitLevel() uint32 {
+	noError(u.t, u.await(u.t.Context(), 90*time.Second, "the hub has raised its level as far as it can", func(ctx context.Context) (string, error) {
+		status, err := u.askHub(ctx, "")
+		return status.GetLevelWaits(), err
+	}))
+	return u.hubStatus(u.t).GetLevel()
+}
+
 // guards gives the database new guards, which takes the one switchover of a rollout.
 func (u *upgrade) guards(epoch int64) {
 	t := u.t
-	must(t)(u.atHub(t, "-n", "pay", "set", "image", "statefulset/ledger-db", "guard=tripod.dev/guard:next"))
-	u.everywhere(5*time.Minute, "tripod.dev/guard:next Running", "-n", "pay", "get", "pod", "ledger-db-0", "-o",
-		"jsonpath={.spec.initContainers[0].image} {.status.phase}")
+	must(t)(u.atHub(t, "-n", "pay", "set", "image", "statefulset/ledger-db", "guard="+nextGuard))
+	u.awaitNextGuard("pay", "ledger-db-0")
 	u.works("the guards are new")
 	if _, _, d := u.pair(t); d.Status.Epoch != epoch+1 {
 		t.Errorf("from epoch %d to %d: want one switchover for the guards", epoch, d.Status.Epoch)
 	}
 }
 
+func (u *upgrade) awaitNextGuard(namespace, pod string) {
+	u.everywhere(5*time.Minute, nextGuard+" Running", "-n", namespace, "get", "pod", pod, "-o", "jsonpath={.spec.initContainers[0].image} {.status.phase}")
+}
+
 // works changes one placed object, adds one and deletes one, replaces a whole placement, and
-// wants all of that in every cluster, while the ledger's clients go on.
+// wants all of that in every cluster, while the application's clients go on.
 func (u *upgrade) works(now string) {
 	t, ctx := u.t, u.t.Context()
 	u.step++
@@ -240,9 +272,7 @@ func (u *upgrade) works(now string) {
 	u.everywhere(90*time.Second, fmt.Sprintf("changed=%[1]d new-%[1]d=%[1]d own-%[1]d=%[1]d ", u.step),
 		"-n", "mixed", "get", "configmaps", "-l", "by", "-o", "jsonpath={range .items[*]}{.metadata.name}={.data.step} {end}")
 	noError(t, u.AwaitClusters(ctx))
-	noError(t, u.AwaitPlacements(ctx, 2*time.Minute))
-	noError(t, u.AwaitApplication(ctx, 2*time.Minute))
-	noError(t, u.clients.AwaitTransfers(ctx, 20, time.Minute))
+	u.awaitClients()
 }
 
 // everywhere waits until kubectl prints want in every cluster.
