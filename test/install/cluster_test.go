@@ -23,33 +23,55 @@ const (
 	traces    = "kubectl $EAST get namespaces,clusterroles,clusterrolebindings -o name | sed -n /tripod/p"
 )
 
-// bootCluster gives the person a real cluster, reached by the flags in $EAST, and the
-// unpacked offline archive, whose images the cluster's node has.
+func labName() string { return cmp.Or(os.Getenv("TRIPOD_LAB_NAME"), "scenario") + "-install" }
+
+// powerOn starts or repairs a lab with one cluster in each center, and without Tripod.
+func powerOn(t *testing.T, centers ...string) *lab.Lab {
+	t.Helper()
+	l, err := lab.Up(t.Context(), lab.Config{Name: labName(), BinDir: "../../bin", Nodes: lab.NodesReal, Centers: centers, Hub: new(false)}, func(string) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
+// bootCluster boots one cluster, which the flags in $EAST select.
 func (p *person) bootCluster() *lab.Lab {
+	l := p.bootClusters("east-1")
+	p.export("EAST=--kubeconfig=" + l.Kubeconfig())
+	return l
+}
+
+// bootClusters gives the person real clusters, and the unpacked offline archive, whose images every node has.
+func (p *person) bootClusters(centers ...string) *lab.Lab {
 	t := p.t
 	t.Helper()
-	name := cmp.Or(os.Getenv("TRIPOD_LAB_NAME"), "scenario") + "-install"
 	down := func() {
-		if err := lab.Down(context.WithoutCancel(t.Context()), "", name, func(string) {}); err != nil {
+		if t.Failed() && os.Getenv("TRIPOD_KEEP_LAB") != "" {
+			return
+		}
+		if err := lab.Down(context.WithoutCancel(t.Context()), "", labName(), func(string) {}); err != nil {
 			t.Error(err)
 		}
 	}
 	down()
 	t.Cleanup(down)
-	l, err := lab.Up(t.Context(), lab.Config{Name: name, BinDir: "../../bin", Nodes: lab.NodesReal, Centers: []string{"east-1"}, Hub: new(false)}, func(string) {})
-	if err != nil {
-		t.Fatal(err)
-	}
-	enter := must(l.Command(t.Context(), "east-1", "true")).Args
-	p.export("EAST=--kubeconfig="+l.Kubeconfig(), "CONTAINERD_ADDRESS=/proc/"+enter[slices.Index(enter, "--target")+1]+"/root"+center.ContainerdSocket)
+	l := powerOn(t, centers...)
 	ctr := must(must(rootfs.FindCache()).Ensure(t.Context(), func(string) {})).Command(t.Context(), "ctr")
 	p.write("ctr", "#!/bin/sh\nexec '"+strings.Join(ctr.Args, "' '")+`' "$@"`)
 	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(p.try(`kubectl $EAST get pods -A; tail -n 15 ` + l.Folder("east-1") + `/logs/pods/*tripod*/*/*.log`))
+		for _, name := range centers {
+			if t.Failed() {
+				t.Log(p.try(fmt.Sprintf("kubectl --kubeconfig %s --context %s --request-timeout 5s get pods -A; tail -n 8 %s/logs/pods/*tripod*/*/*.log",
+					l.Kubeconfig(), lab.DirectContext(name), l.Folder(name))))
+			}
 		}
 	})
-	p.run(`tar -xf "$RELEASE"/*_offline.tar --strip-components 1; chmod +x ctr; PATH=$PWD:$PATH ./install.sh import`)
+	p.run(`tar -xf "$RELEASE"/*_offline.tar --strip-components 1; chmod +x ctr`)
+	for _, name := range centers {
+		enter := must(l.Command(t.Context(), name, "true")).Args
+		p.run("CONTAINERD_ADDRESS=/proc/" + enter[slices.Index(enter, "--target")+1] + "/root" + center.ContainerdSocket + " PATH=$PWD:$PATH ./install.sh import")
+	}
 	return l
 }
 
@@ -121,6 +143,7 @@ func TestByHelmAndKustomize(t *testing.T) {
 	p.run("helm $EAST uninstall tripod-agent --wait")
 
 	p.run(tripodctl + "join-token frankfurt-1 --region east --center east-1 > kustomize/example/token")
+	p.run(uncommentOptions + "kustomize/example/kustomization.yaml")
 	p.run(`sed -i "/PROXY/d; /^images/d; /newName/d; s/arm64/$ARCH/; s/TRIPOD_HUB=.*/TRIPOD_HUB=$HUB/" kustomize/example/kustomization.yaml`)
 	p.run("kubectl $EAST apply -k kustomize/example; " + rolledOut)
 	p.run("kubectl $EAST delete -k kustomize/example; helm $EAST -n tripod-hub uninstall a b c; kubectl $EAST delete namespace tripod-hub")

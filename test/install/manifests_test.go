@@ -73,21 +73,28 @@ func TestHelmAndTripodctlMakeTheSameObjects(t *testing.T) {
 	}
 }
 
+// uncommentOptions takes the path of a copy of the kustomize example.
+const uncommentOptions = `sed -i -E 's/^( *)# /\1/' `
+
 func TestTheKustomizeExampleSetsWhatValuesSet(t *testing.T) {
 	p := newPerson(t)
 	p.run(`cp -r "$SOURCE"/deploy/agent/kustomize/* .; echo x > example/token`)
 	p.write("base/agent.yaml", render(""))
-	manifests := []string{p.run("kubectl kustomize example"), render(joining + string(must(os.ReadFile("testdata/values.yaml"))))}
-	var kept [2][]any
-	for i, manifest := range manifests {
+	summarize := func(manifest string) []any {
 		all, pod := objects(t, manifest), podOf(t, manifest, "Deployment/tripod-agent").Spec
 		names := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return strings.HasPrefix(name, "Secret/") })
-		kept[i] = []any{names, all["Namespace/tripod-system"], pod.ImagePullSecrets, pod.NodeSelector, pod.Tolerations,
+		return []any{names, all["Namespace/tripod-system"], pod.ImagePullSecrets, pod.NodeSelector, pod.Tolerations,
 			pod.Containers[0].Image, pod.Containers[0].Resources}
 	}
-	if diff := cmp.Diff(kept[0], kept[1]); diff != "" {
-		t.Errorf("(-kustomize +values):\n%s", diff)
+	wantSameAs := func(values string) {
+		t.Helper()
+		if diff := cmp.Diff(summarize(p.run("kubectl kustomize example")), summarize(render(joining+values))); diff != "" {
+			t.Errorf("(-kustomize +values):\n%s", diff)
+		}
 	}
+	wantSameAs("registry: registry.example.test/tripod")
+	p.run(uncommentOptions + "example/kustomization.yaml")
+	wantSameAs(string(must(os.ReadFile("testdata/values.yaml"))))
 }
 
 func TestBothChartsAddLabelsAndAnnotationsToTheirPods(t *testing.T) {
