@@ -224,7 +224,7 @@ test-rbac: ## A million random (user, rules, request) triples against Kubernetes
 	$(HOST_TEST) ./hub/apiserver -run TestWhoMayAgreesWithRBAC -triples 1000000 -seed $(SEED) -v -timeout 60m
 
 .PHONY: test-release
-test-release: toolbox build clients release ## Check a release's contents, and install, run and remove it in every way; ONLY=Helm chooses
+test-release: toolbox build clients release $(if $(SHORT),,miniflux) ## Check a release's contents, and install, run and remove it in every way; ONLY=Helm chooses
 	@$(MAKE) --no-print-directory deps PACKAGES='skopeo procps'
 	$(AS_ROOT) $(HOST_TEST) ./test/install -count 1 -timeout 40m -v -run '$(ONLY)' $(SHORT) -release '$(abspath $(OUT))' -version $(RELEASE_VERSION) -platforms '$(PLATFORMS)'
 

@@ -31,8 +31,6 @@ var notRunVerbatim = map[section]string{
 	{"install", "Try it on one machine"}:             "test/install",
 	{"install", "Get a release"}:                     "test/install",
 	{"install", "Run the hub on machines"}:           "test/machines",
-	{"install", "Run the hub in clusters"}:           "test/install",
-	{"install", "Join with Helm"}:                    "test/install",
 	{"install", "Upgrade an agent"}:                  "test/install",
 	{"isolation", ""}:                                "S131 and test/access",
 	{"performance", ""}:                              "the commands run the benchmarks",
