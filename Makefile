@@ -10,9 +10,9 @@ ROUNDS ?= 1
 export CGO_ENABLED := 0
 export GOFLAGS := -trimpath -buildvcs=false -gcflags=all=-dwarf=false
 
-CONTROLLER_GEN := $(GO) run sigs.k8s.io/controller-tools/cmd/controller-gen@v0.21.0
+CONTROLLER_GEN := $(GO) run sigs.k8s.io/controller-tools/cmd/controller-gen@v0.23.0
 GOVULNCHECK_VERSION := v1.11.0
-GOLANGCI_LINT_VERSION := v2.15.0
+GOLANGCI_LINT_VERSION := v2.16.0
 GOLANGCI_LINT := bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
 
 # The lab and the tests take their programs from the toolbox: pinned Debian packages, unpacked into a cache.
@@ -35,7 +35,7 @@ CROSS_linux/arm64 := gcc-aarch64-linux-gnu libc6-dev-arm64-cross
 RELEASE_PACKAGES = gcc libc6-dev rpm pigz openssl ca-certificates $(foreach p,$(filter-out $(NATIVE),$(PLATFORMS)),$(CROSS_$(p)))
 
 # A Kubernetes built from its module does not know its version.
-KUBERNETES_VERSION := v1.36.3
+KUBERNETES_VERSION := v1.36.8
 VERSION := $(patsubst v%,%,$(shell git describe --tags --match 'v[0-9]*' --always --dirty 2>/dev/null || echo unknown))
 kubernetes_ldflags = -s -w -X k8s.io/component-base/version.gitVersion=$(1) \
 	-X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=$(word 2,$(subst ., ,$(1))) \

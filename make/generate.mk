@@ -4,8 +4,8 @@
 WEB := hub/console/web
 
 $(WEB)/node_modules/.package-lock.json: $(WEB)/package-lock.json
-	@command -v npm >/dev/null || $(MAKE) --no-print-directory deps PACKAGES='nodejs npm'
-	cd $(WEB) && npm ci
+	@command -v npm >/dev/null || { echo 'This target needs Node.js 26 or later, with npm.' >&2; exit 1; }
+	cd $(WEB) && npm ci --engine-strict
 
 .PHONY: console
 console: $(WEB)/node_modules/.package-lock.json ## Generate hub/console/dist from hub/console/web

@@ -3,11 +3,11 @@
 # proxy at the versions below; protoc comes from Debian (protobuf-compiler).
 set -eu
 cd "$(dirname "$0")/.."
-plugins=$PWD/bin/protoc-plugins
+plugins=$PWD/bin/protoc-plugins-$(git hash-object proto/generate.sh | cut -c 1-8) # A new version needs a new directory.
 mkdir -p "$plugins"
 make --no-print-directory deps PACKAGES='protobuf-compiler libprotobuf-dev'
-[ -x "$plugins/protoc-gen-go" ] || GOBIN=$plugins go install google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.11
-[ -x "$plugins/protoc-gen-go-grpc" ] || GOBIN=$plugins go install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.0
+[ -x "$plugins/protoc-gen-go" ] || GOBIN=$plugins go install google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.12
+[ -x "$plugins/protoc-gen-go-grpc" ] || GOBIN=$plugins go install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.2
 PATH=$plugins:$PATH protoc -I proto \
 	--go_out=proto --go_opt=module=tripod.dev/tripod/proto \
 	--go-grpc_out=proto --go-grpc_opt=module=tripod.dev/tripod/proto \
@@ -15,7 +15,7 @@ PATH=$plugins:$PATH protoc -I proto \
 
 # HTTP and JSON are a package of their own, so that only the hub links them.
 for plugin in protoc-gen-grpc-gateway protoc-gen-openapiv2; do
-	[ -x "$plugins/$plugin" ] || GOBIN=$plugins go install github.com/grpc-ecosystem/grpc-gateway/v2/$plugin@v2.27.7
+	[ -x "$plugins/$plugin" ] || GOBIN=$plugins go install github.com/grpc-ecosystem/grpc-gateway/v2/$plugin@v2.35.0
 done
 http=proto/hub/v1/hubhttp
 PATH=$plugins:$PATH protoc -I proto \

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"tripod.dev/tripod/syncer/rawjson"

@@ -44,7 +44,7 @@ func (s Server) Query(ctx context.Context, query string) (model.Value, []string,
 		return nil, nil, err
 	}
 	client := &proxyClient{server: s, base: base}
-	value, warnings, err := prometheus.NewAPI(client).Query(ctx, query, time.Time{})
+	value, warnings, _, err := prometheus.NewAPI(client).Query(ctx, query, time.Time{})
 	if err == nil || client.status == 0 {
 		return value, warnings, err
 	}

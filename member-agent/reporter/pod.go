@@ -1,7 +1,7 @@
 package reporter
 
 import (
-	"github.com/go-json-experiment/json"
+	"encoding/json/v2"
 	corev1 "k8s.io/api/core/v1"
 	podresource "k8s.io/component-helpers/resource"
 

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 )
 
 // Lenient accepts the same texts as encoding/json: API servers pass embedded JSON on

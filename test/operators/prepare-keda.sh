@@ -13,7 +13,7 @@ rm -rf _keda
 mkdir _keda
 cp -r --no-preserve=mode "$source"/{apis,config,controllers,pkg,version} _keda
 cd _keda
-printf 'module github.com/kedacore/keda/v2\n\ngo 1.26.0\n' >go.mod
+printf 'module github.com/kedacore/keda/v2\n\ngo 1.27.0\n' >go.mod
 find . \( -name '*_test.go' -o -name '*.md' \) -delete
 
 find pkg/scalers -maxdepth 1 -type f ! -name scaler.go ! -name cron_scaler.go -delete
@@ -23,6 +23,3 @@ rm pkg/scaling/resolver/{aws_secretmanager,azure_keyvault,gcp_secretmanager}_han
 sed -i -E -e '/scalers\/azure"/d' -e '/^\t{3}if triggerAuthSpec\.(Azure|GCP|Aws)/,/^\t{3}\}$/d' pkg/scaling/resolver/scale_resolvers.go
 sed -i '/^\tif spec.Destination.AzureEventGridTopic/,/^\t}$/d' pkg/eventemitter/eventemitter.go
 sed -i 's/authParams, podIdentity, err :=/_, _, err :=/' pkg/eventemitter/eventemitter.go
-
-# go.mod pins OpenTelemetry to Tripod's version, which does not have the newer semantic conventions.
-sed -i 's,semconv/v1.43.0,semconv/v1.40.0,' pkg/metricscollector/opentelemetry.go

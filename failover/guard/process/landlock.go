@@ -39,7 +39,7 @@ func landlockABI() int {
 
 // enforceLandlock restricts the calling thread.
 func (b *Sandbox) enforceLandlock() error {
-	attributes := unix.LandlockRulesetAttr{Access_fs: readAccess | writeAccess}
+	attributes := unix.LandlockRulesetAttr{Handled_access_fs: readAccess | writeAccess}
 	if landlockABI() >= signalScopeABI {
 		attributes.Scoped = unix.LANDLOCK_SCOPE_SIGNAL
 	}

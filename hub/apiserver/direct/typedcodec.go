@@ -5,7 +5,7 @@ import (
 	"io"
 	"reflect"
 
-	"github.com/go-json-experiment/json"
+	"encoding/json/v2"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/lru"

@@ -62,7 +62,7 @@ const (
 // runs from the same configuration.
 func StartPeer(ctx context.Context, c Config) (*Server, error) {
 	folder := filepath.Join(c.Folder, peerFolder)
-	s := &Server{name: "kube-apiserver v1.36.3 with etcd 3.6.8", ended: make(chan error, 2)}
+	s := &Server{name: "kube-apiserver v1.36.8 with etcd 3.6.18", ended: make(chan error, 2)}
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return nil, fmt.Errorf("make the peer's folder: %w", err)
 	}

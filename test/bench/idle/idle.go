@@ -73,7 +73,7 @@ func total(programs ...string) func(shares) float64 {
 }
 
 const (
-	peer       = "kube-apiserver v1.36.3 with etcd 3.6.8"
+	peer       = "kube-apiserver v1.36.8 with etcd 3.6.18"
 	releaseRow = "idle/beside-release"
 )
 

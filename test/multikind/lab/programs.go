@@ -54,7 +54,7 @@ type program struct {
 	when func(state) bool
 }
 
-const kubernetesVersion = "v1.36.3"
+const kubernetesVersion = "v1.36.8"
 
 func programs() []program {
 	always := func(state) bool { return true }

@@ -4,8 +4,6 @@
 package goapi
 
 import (
-	"bytes"
-	"go/token"
 	"go/types"
 	"os"
 	"path"
@@ -14,7 +12,6 @@ import (
 	"testing"
 
 	"golang.org/x/exp/apidiff"
-	"golang.org/x/tools/go/gcexportdata"
 	"golang.org/x/tools/go/packages"
 
 	"tripod.dev/tripod/test/released"
@@ -62,26 +59,6 @@ func load(t *testing.T, dir string) (importable []*types.Package) {
 		importable = append(importable, p.Types)
 	}
 	return importable
-}
-
-// encode leaves out source positions, which would contain paths of the machine.
-func encode(t *testing.T, api []*types.Package) []byte {
-	t.Helper()
-	var bundle bytes.Buffer
-	if err := gcexportdata.WriteBundle(&bundle, token.NewFileSet(), api); err != nil {
-		t.Fatal(err)
-	}
-	return released.Pipe(t, bundle.Bytes(), "xz")
-}
-
-func decode(t *testing.T, content []byte) []*types.Package {
-	t.Helper()
-	bundle := released.Pipe(t, content, "xz", "--decompress")
-	api, err := gcexportdata.ReadBundle(bytes.NewReader(bundle), token.NewFileSet(), map[string]*types.Package{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return api
 }
 
 // breaks lists the incompatible changes, sorted by name. A name looks like "hub.Config.Name".

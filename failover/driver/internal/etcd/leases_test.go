@@ -86,7 +86,7 @@ func TestARollbackRestoresTheRevokedLeases(t *testing.T) {
 	north.do(north.Fence, 2)
 	north.renews(lease, rpctypes.ErrLeaseNotFound)
 	north.renews(unused, nil)
-	north.renews(mixed, nil)
+	north.renews(mixed, rpctypes.ErrPermissionDenied) // The lease exists, but etcd lets only a writer of all its keys renew it.
 	south.do(south.Promote, 2, "south", "north")
 	south.do(south.Fence, 3)
 	north.Close() // the agent restarts
