@@ -49,13 +49,13 @@ func (s standing) problems() []string {
 func (s standing) Local() (*hubv1.MemberStatus, rpc.Leadership) {
 	now := s.Status(time.Now())
 	return &hubv1.MemberStatus{
-			AppliedIndex: now.AppliedIndex, Revision: now.Revision,
-			DbSizeBytes: now.DatabaseBytes, DbUsedBytes: now.UsedBytes, Problems: append(now.Problems, s.problems()...),
-			Level: s.store.Level(), Understands: s.store.Understands(),
-		}, rpc.Leadership{
-			Leader: now.Leader, Term: now.Term, Incarnation: now.Incarnation,
-			Level: s.store.Level(), LevelWaits: s.store.Membership().LevelWaits(),
-		}
+		AppliedIndex: now.AppliedIndex, Revision: now.Revision,
+		DbSizeBytes: now.DatabaseBytes, DbUsedBytes: now.UsedBytes, Problems: append(now.Problems, s.problems()...),
+		Level: s.store.Level(), Understands: s.store.Understands(),
+	}, rpc.Leadership{
+		Leader: now.Leader, Term: now.Term, Incarnation: now.Incarnation,
+		Level: s.store.Level(), LevelWaits: s.store.Membership().LevelWaits(),
+	}
 }
 
 // Members implements rpc.Store.

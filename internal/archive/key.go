@@ -18,7 +18,7 @@ const KeyField = "key"
 
 // NewKey generates a key.
 func NewKey() (Key, error) {
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateX25519Identity() //nolint:staticcheck // Released archivers and Debian's age accept only this kind of key.
 	if err != nil {
 		return "", err
 	}

@@ -33,9 +33,9 @@ var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // Pack returns text compressed, in memory of its own.
 func (p *Packer) Pack(text []byte) []byte {
-	how, encode := plain, s2.Encode
+	how, encode := plain, s2.Encode //nolint:staticcheck // S2 is the released wire format.
 	if dictionary := p.dictionary.Load(); dictionary != nil {
-		how, encode = withDictionary, dictionary.Encode
+		how, encode = withDictionary, dictionary.Encode //nolint:staticcheck // S2 is the released wire format.
 	} else {
 		p.learn(text)
 	}

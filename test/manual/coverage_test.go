@@ -16,10 +16,10 @@ type section struct{ page, heading string }
 // notRunVerbatim lists the sections whose commands no test takes from the page, each with the test that performs the same operation.
 // cmd/tripodctl/internal/cli still checks their tripodctl commands against the command tree.
 var notRunVerbatim = map[section]string{
-	{"archiving", ""}:                              "S210",
-	{"backups", "Retention"}:                       "Velero's own commands; S58 tests retention",
-	{"backups", "Recover files after a mistake"}:   "S59",
-	{"backups", "Fail over by restoring a backup"}: "S59",
+	{"archiving", ""}:                                "S210",
+	{"backups", "Retention"}:                         "Velero's own commands; S58 tests retention",
+	{"backups", "Recover files after a mistake"}:     "S59",
+	{"backups", "Fail over by restoring a backup"}:   "S59",
 	{"etcd", ""}:                                     "etcd's own commands; S24 and make test-etcd-standby",
 	{"cloudnativepg", ""}:                            "S146, S147 and S150",
 	{"databases", "Read the saved data"}:             "TestRegionLossOnPostgreSQL in member-agent/effector",
