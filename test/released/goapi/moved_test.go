@@ -13,15 +13,20 @@ import (
 // and does not compare the type's members.
 type moves struct {
 	was, now map[string]*types.Package
+	// imported are the packages that today's packages import, also those of other modules.
+	imported map[string]*types.Package
 }
 
 func newMoves(was, now []*types.Package) moves {
-	m := moves{was: map[string]*types.Package{}, now: map[string]*types.Package{}}
+	m := moves{was: map[string]*types.Package{}, now: map[string]*types.Package{}, imported: map[string]*types.Package{}}
 	for _, p := range was {
 		m.was[p.Path()] = p
 	}
 	for _, p := range now {
 		m.now[p.Path()] = p
+		for _, dependency := range p.Imports() {
+			m.imported[dependency.Path()] = dependency
+		}
 	}
 	return m
 }
@@ -153,6 +158,11 @@ func (m moves) same(old, current types.Type) bool {
 			today := m.now[p.Path()].Scope().Lookup(old.Obj().Name())
 			// No program can write the name of an unexported type.
 			return !old.Obj().Exported() || today != nil && types.Unalias(today.Type()).String() == current.String()
+		}
+		if p := old.Obj().Pkg(); p != nil && m.imported[p.Path()] != nil && old.TypeArgs() == nil {
+			if today := m.imported[p.Path()].Scope().Lookup(old.Obj().Name()); today != nil {
+				return types.Identical(today.Type(), current)
+			}
 		}
 	case *types.Pointer:
 		c, ok := current.(*types.Pointer)
