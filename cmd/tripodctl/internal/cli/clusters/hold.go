@@ -54,7 +54,7 @@ standbys. Use "tripodctl maintenance start" for that.`,
 			return nil
 		},
 	}
-	c.Flags().StringVar(&until, "until", "", "when the hold expires: a duration, or a time such as 2026-11-21T18:00:00Z")
+	c.Flags().StringVar(&until, "until", "", "when the hold expires: a duration, or a time as YYYY-MM-DDThh:mm:ssZ")
 	c.Flags().StringVar(&reason, "reason", "", "the reason for the hold, which other users will see")
 	c.Flags().BoolVar(&clearIt, "clear", false, "end the hold")
 	return c

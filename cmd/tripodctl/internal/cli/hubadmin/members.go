@@ -195,6 +195,6 @@ The removed member's certificates remain valid. Stop it, and empty its data dire
 			})
 		},
 	}
-	c.Flags().BoolVar(&request.Force, "force", false, "remove the member even if the hub would no longer survive the loss of a center")
+	c.Flags().BoolVar(&request.Force, "force", false, "remove the member even if the remaining members cannot survive the loss of a center")
 	return c
 }
