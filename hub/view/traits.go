@@ -2,12 +2,12 @@ package view
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"iter"
 	"slices"
 	"strings"
 
-	"encoding/json/jsontext"
-	"encoding/json/v2"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"tripod.dev/tripod/syncer/rawjson"

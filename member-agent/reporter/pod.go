@@ -2,6 +2,7 @@ package reporter
 
 import (
 	"encoding/json/v2"
+
 	corev1 "k8s.io/api/core/v1"
 	podresource "k8s.io/component-helpers/resource"
 

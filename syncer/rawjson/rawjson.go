@@ -5,13 +5,12 @@ package rawjson
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"io"
 	"slices"
 	"sync"
-
-	"encoding/json/jsontext"
-	"encoding/json/v2"
 )
 
 // Lenient accepts the same texts as encoding/json: API servers pass embedded JSON on

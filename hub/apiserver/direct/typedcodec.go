@@ -1,11 +1,11 @@
 package direct
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"io"
 	"reflect"
 
-	"encoding/json/v2"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/lru"
