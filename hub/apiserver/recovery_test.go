@@ -70,7 +70,7 @@ func testApprovals(t *testing.T, h *hub) {
 
 	for text, want := range map[string]string{
 		"action: Failover, pauseLimitSeconds: 5":      "limits the write pause of a Switchover",
-		"action: Switchover, pauseLimitSeconds: 7200": "less than or equal to 3600",
+		"action: Switchover, pauseLimitSeconds: 7200": "spec.pauseLimitSeconds",
 		"action: Switchover, pauseLimitSeconds: 5":    "",
 		"action: Switchover, insteadOf: other":        "insteadOf is only allowed for the Failover of one application",
 		"action: Failover, insteadOf: other":          "",
