@@ -25,11 +25,11 @@ programs: module ## Build the four programs into bin/
 	@$(call first_build,bin/tripod-hub,$(COMMANDS))
 	$(GO) build -ldflags '$(COMMAND_LDFLAGS)' -o bin/ $(COMMANDS)
 
-MODULE := failover/guard/postgresql/module/build.sh
+BUILD_MODULES := sh -c 'failover/guard/postgresql/module/build.sh && failover/guard/internal/servermodule/build.sh'
 
 .PHONY: module
-module: ## Compile the module that a guard loads into PostgreSQL
-	@$(if $(ON_LINUX),$(MODULE))
+module: ## Compile the modules that a guard loads into PostgreSQL, MariaDB and MySQL
+	@$(if $(ON_LINUX),$(BUILD_MODULES))
 
 .PHONY: build
 build: module ## Build every program into bin/, the lab's, too

@@ -9,7 +9,7 @@ check: ## Report what this machine lacks for the lab, and ask for sudo once
 toolbox: check ## Unpack the programs that the lab needs into ~/.cache/tripod; SETS=tests adds the databases
 	@$(GO) build -ldflags -w -o bin/ ./test/toolbox
 	@bin/toolbox prepare $(SETS)
-	@gcc -E -include stdio.h -x c /dev/null >/dev/null 2>&1 || { bin/toolbox prepare compiler && $(IN_TOOLBOX),compiler $(MODULE); }
+	@gcc -E -include stdio.h -x c /dev/null >/dev/null 2>&1 || { bin/toolbox prepare compiler && $(IN_TOOLBOX),compiler $(BUILD_MODULES); }
 
 # Only maintainers' targets install packages: releases, generated code and the browser.
 .PHONY: deps

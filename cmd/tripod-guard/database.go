@@ -47,6 +47,8 @@ func (d *database) addTo(fs *pflag.FlagSet) {
 	fs.StringVar(&d.place.Adopt, "adopt", "",
 		"directory on the volume with an existing database to take over; applies to the first entry in the Dataset's spec.members")
 	fs.StringVar(&d.place.AdoptBinlog, "adopt-binlog", "binlog", "base name of the binlog of the MySQL or MariaDB to take over; empty if it writes none")
+	fs.BoolVar(&d.place.DisableModule, "disable-mysql-module", false,
+		"run MySQL or MariaDB without the module that keeps KILL, SET GLOBAL and foreign replicas from bypassing the synchronous standby")
 	fs.StringVar(&d.user, "user", released.User, "operating system user that runs the database when tripod-guard is started as root")
 	for _, kind := range d.kinds {
 		if kind.Flags != nil {

@@ -31,13 +31,15 @@ mkdir "$out"
 
 # programs OS ARCH FOLDER. Agent and guard run in pods, so they are for Linux alone.
 programs() {
-	local commands=(./cmd/tripodctl ./cmd/tripod-hub) module=failover/guard/postgresql/module major
+	local commands=(./cmd/tripodctl ./cmd/tripod-hub) module=failover/guard/postgresql/module mysql=failover/guard/internal/servermodule major
 	if [ "$1" = linux ]; then
 		commands=(./cmd/...)
 		$module/build.sh "$2"
 		for major in ${POSTGRESQL:-15 16 17 18}; do
 			[ -f "$module/built/tripod_commits-$major-$2.so" ] || fail "the guard has no module for PostgreSQL $major on $2: see above; POSTGRESQL=15 asks for that one alone"
 		done
+		$mysql/build.sh "$2"
+		[ -f "$mysql/built/tripod_module-$2.so" ] || fail "the guard has no module for MariaDB and MySQL on $2: see above"
 	fi
 	GOOS=$1 GOARCH=$2 go build -ldflags "-s -w -X tripod.dev/tripod/hub.Version=$version -X main.version=$version" -o "$3/" "${commands[@]}"
 	tool sbom "$3"/* >"$out/${3##*/}.cdx.json"

@@ -57,6 +57,8 @@ type Place struct {
 	Apart bool
 	// Listens makes a drill's copy accept clients from the network.
 	Listens bool
+	// DisableModule runs MariaDB or MySQL without the guard's module.
+	DisableModule bool
 	// User runs the database; nil when the guard has no privileges to drop.
 	User      *syscall.Credential
 	Volume    *volume.Volume

@@ -169,7 +169,7 @@ func (f *mariadbs) acknowledgeAgain(name string) {
 func (f *mariadbs) crashTheStandbyDuringARevoke() {
 	f.t.Helper()
 	f.createAuditor()
-	must(f.t, f.root("north-2").Exec(f.t.Context(), "SET GLOBAL rpl_semi_sync_master_enabled = ON")) // it has no replica to wait for
+	must(f.t, f.root("north-2").Exec(f.t.Context(), setAsGuard+"rpl_semi_sync_master_enabled = ON")) // it has no replica to wait for
 	must(f.t, f.root("north-1").Exec(f.t.Context(), revokeAuditor))
 	f.awaitValue("north-2", awaitingAck, "1")
 	f.cutPower("north-2")

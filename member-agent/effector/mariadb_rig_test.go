@@ -58,10 +58,10 @@ func newMariaDBs(t *testing.T, names ...string) *mariadbs {
 	return newSemisyncFleet(t, server.Name, *mariadbPrograms, names)
 }
 
-func newSemisyncFleet(t *testing.T, driver, programs string, names []string) *mariadbs {
+func newSemisyncFleet(t *testing.T, driver, programs string, names []string, guardFlags ...string) *mariadbs {
 	f := &mariadbs{fleet: newFleet(t, names...), programs: programs}
 	f.commit(func() {
-		f.driver, f.guardFlags = driver, []string{"--driver=" + driver, "--user=nobody", "--programs=" + programs}
+		f.driver, f.guardFlags = driver, append([]string{"--driver=" + driver, "--user=nobody", "--programs=" + programs}, guardFlags...)
 		f.primary, f.epoch, f.syncSet = "north-1", 1, []string{"north-1"}
 		f.parameters = map[string]string{"innodb_buffer_pool_size": "32M", "max_connections": "40"}
 	})
@@ -112,6 +112,9 @@ func (f *mariadbs) open(login server.Login) *server.Client {
 func (f *mariadbs) client(name string) *server.Client {
 	return f.open(server.Login{Address: f.centers[name].address, User: passwords["client-user"], Password: passwords["client-password"], Logged: true})
 }
+
+// setAsGuard begins a SET GLOBAL that the guard's module allows.
+const setAsGuard = "SET " + server.GuardVariable + " = 1, GLOBAL "
 
 // root is a person in the database's container.
 func (f *mariadbs) root(name string) *server.Client {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -109,11 +110,10 @@ func TestMariaDBIsKilledAtItsDeadlineUnderLoad(t *testing.T) {
 	f.agree("north-2", "north-1")
 }
 
-// What MariaDB cannot promise: KILL ends the wait. It is counted, and the copy that alone holds the
+// Without the module, KILL ends the wait. It is counted, and the copy that alone holds the
 // transfer is not taken back without a person, although it was killed right after its answer.
 func TestMariaDBAnswersAKilledWaitAndThatNeedsAnApproval(t *testing.T) {
-	beyondCI(t)
-	f := formedMariaDBs(t)
+	f := newAdministeredPair(t, server.Name, withoutModule)
 	f.powerOff("north-2")
 	kill := func() {
 		answer := f.stuck("north-1", "")

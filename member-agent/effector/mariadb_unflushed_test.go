@@ -21,7 +21,7 @@ func (f *mariadbs) crashUnflushed(name string, write func()) {
 	f.transfers("north-1", 200) // InnoDB replaces the binlog position of a clone's source after 128 commits
 	f.agree("north-1", "north-2")
 	f.signal(name, syscall.SIGSTOP, 0, 1)
-	must(f.t, f.root(name).Exec(f.t.Context(), "SET GLOBAL innodb_flush_log_at_timeout = 2700, GLOBAL innodb_flush_log_at_trx_commit = 0"))
+	must(f.t, f.root(name).Exec(f.t.Context(), setAsGuard+"innodb_flush_log_at_timeout = 2700, GLOBAL innodb_flush_log_at_trx_commit = 0"))
 	write()
 	f.awaitValue("north-2", "@@gtid_slave_pos", f.value("north-1", "@@gtid_binlog_pos"))
 	f.cutPower(name)

@@ -46,7 +46,7 @@ func TestMariaDBKeepsAcknowledgedXAStatementsThroughACrashOfTheStandby(t *testin
 			f := newAdministeredPair(t, server.Name)
 			session := f.prepareXA("north-1", 1)
 			f.awaitValue("north-2", "@@gtid_slave_pos", f.value("north-1", "@@gtid_binlog_pos"))
-			must(t, f.root("north-2").Exec(t.Context(), "SET GLOBAL rpl_semi_sync_master_enabled = ON")) // it has no replica to wait for
+			must(t, f.root("north-2").Exec(t.Context(), setAsGuard+"rpl_semi_sync_master_enabled = ON")) // it has no replica to wait for
 			if verb == "PREPARE" {
 				f.prepareXA("north-1", 2)
 			} else {

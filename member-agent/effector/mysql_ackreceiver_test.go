@@ -50,6 +50,7 @@ func TestMySQLSurvivesTheEndOfABusyStandbysSession(t *testing.T) {
 func (f *mariadbs) floodWithAcknowledgements(name string) (session string) {
 	const comQuery, comBinlogDump, ackHeader = "\x03", "\x12", "\xef"
 	conn := dialMySQLWithoutPassword(f.t, f.centers[name].address, floodUser)
+	exchangeMySQLPacket(f.t, conn, mysqlPacket(0, comQuery+"SET "+server.GuardVariable+" = 1")) // The module would refuse the anonymous account.
 	exchangeMySQLPacket(f.t, conn, mysqlPacket(0, comQuery+"SET @rpl_semi_sync_replica = 1, @source_binlog_checksum = @@binlog_checksum"))
 	oldest, err := f.root(name).Row(f.t.Context(), "SHOW BINARY LOGS")
 	must(f.t, err)

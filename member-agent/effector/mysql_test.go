@@ -22,11 +22,15 @@ var mysqlPrograms = flag.String("mysql-programs", "", "the directory above bin o
 
 // newMySQLs is newMariaDBs for MySQL. Creating and cloning a MySQL is slow, so each test has several steps.
 func newMySQLs(t *testing.T, names ...string) *mariadbs {
+	requireMySQL(t)
+	return newSemisyncFleet(t, "mysql", *mysqlPrograms, names)
+}
+
+func requireMySQL(t *testing.T) {
 	if *mysqlPrograms == "" {
 		t.Skip("`make test-mysql` runs it")
 	}
 	inParallel(t)
-	return newSemisyncFleet(t, "mysql", *mysqlPrograms, names)
 }
 
 // tagTransactions returns a statement that tags a session's GTIDs. It has no effect on MySQL 8.0.
@@ -59,7 +63,7 @@ func TestWorkloadOnMySQL(t *testing.T) {
 func TestMySQLFailsOverAndKeepsErrantTransactions(t *testing.T) {
 	f := newMySQLs(t, "north-1", "north-2").form()
 	t.Log("commits have not always waited, so nothing proves that the primary's last transactions were never acknowledged")
-	must(t, f.root("north-1").Exec(t.Context(), "SET GLOBAL rpl_semi_sync_source_enabled = OFF"))
+	must(t, f.root("north-1").Exec(t.Context(), setAsGuard+"rpl_semi_sync_source_enabled = OFF"))
 	f.awaitValue("north-1", "@@rpl_semi_sync_source_enabled", "1")
 	f.until("north-1", "early acknowledgements", func(o *agentv1.DatasetObservation) bool { return o.GetAnswers().GetEarly() > 0 })
 	t.Log("the standby acknowledges transfers without applying them, and its relay log ends inside a transaction")
@@ -213,11 +217,11 @@ func TestMySQLPlannedOperations(t *testing.T) {
 	f.rotatesPasswords()
 	f.awaitValue("north-2", "@@super_read_only", "1")
 
-	t.Log("an administrator who switches off semi-synchronous replication is reported")
+	t.Log("a session that gets past the module and switches off semi-synchronous replication is reported")
 	if answers := f.observed("north-1").GetAnswers(); answers.GetEarly() > 0 {
 		t.Errorf("planned operations were reported as %v", answers)
 	}
-	must(t, f.root("north-1").Exec(t.Context(), "SET GLOBAL rpl_semi_sync_source_enabled = OFF"))
+	must(t, f.root("north-1").Exec(t.Context(), setAsGuard+"rpl_semi_sync_source_enabled = OFF"))
 	f.until("north-1", "early acknowledgements", func(o *agentv1.DatasetObservation) bool { return o.GetAnswers().GetEarly() > 0 })
 }
 

@@ -19,13 +19,19 @@ import (
 // These tests do what database administrators do, behind the guard's back.
 
 // newAdministeredPair returns a primary and its synchronous standby.
-func newAdministeredPair(t *testing.T, driver string) *mariadbs {
-	if driver != server.Name {
-		return newMySQLs(t, "north-1", "north-2").form()
+func newAdministeredPair(t *testing.T, driver string, guardFlags ...string) *mariadbs {
+	programs := *mariadbPrograms
+	if driver == server.Name {
+		beyondCI(t)
+	} else {
+		requireMySQL(t)
+		programs = *mysqlPrograms
 	}
-	beyondCI(t)
-	return formedMariaDBs(t)
+	return newSemisyncFleet(t, driver, programs, []string{"north-1", "north-2"}, guardFlags...).form()
 }
+
+// withoutModule is the guard's flag that leaves only its detection and repair.
+const withoutModule = "--disable-mysql-module"
 
 // forProduct adapts a statement in MariaDB's words to MySQL.
 func (f *mariadbs) forProduct(statement string) string {
@@ -46,12 +52,13 @@ func (f *mariadbs) requireRefusedPromotion(file string) {
 	}
 }
 
-func TestMariaDBLetsOnlyItsStandbyAcknowledge(t *testing.T) { testForeignReplica(t, server.Name) }
-func TestMySQLLetsOnlyItsStandbyAcknowledge(t *testing.T)   { testForeignReplica(t, "mysql") }
+func TestMariaDBUndoesBypassesWithoutTheModule(t *testing.T) { testUndoneBypasses(t, server.Name) }
+func TestMySQLUndoesBypassesWithoutTheModule(t *testing.T)   { testUndoneBypasses(t, "mysql") }
 
-func testForeignReplica(t *testing.T, driver string) {
-	f, ctx := newAdministeredPair(t, driver), t.Context()
+func testUndoneBypasses(t *testing.T, driver string) {
+	f, ctx := newAdministeredPair(t, driver, withoutModule), t.Context()
 	root := f.root("north-1")
+	f.awaitCheck("north-1", "ServerModule", withoutModule)
 	t.Log("the guard restores the settings that durability depends on")
 	durability := f.forProduct("concat_ws(' ', @@sync_binlog, @@innodb_flush_log_at_trx_commit, @@rpl_semi_sync_master_timeout)")
 	want := f.value("north-1", durability)
@@ -60,36 +67,16 @@ func testForeignReplica(t *testing.T, driver string) {
 	f.awaitCheck("north-1", "ManagedSettings", "sync_binlog")
 
 	t.Log("an asynchronous replica of the user's is left alone")
-	myCnf := "server-id=77\ninnodb-buffer-pool-size=32M\nreplicate-wild-do-table=ledger.%\n"
-	acknowledge := "SET GLOBAL rpl_semi_sync_slave_enabled = "
-	if driver != server.Name {
-		myCnf += "gtid-mode=ON\nenforce-gtid-consistency=ON\nplugin-load-add=semisync_replica.so"
-		acknowledge = "SET GLOBAL rpl_semi_sync_replica_enabled = "
-	}
-	own := newTakeoverRig(t, driver, imageLayout{"official", "data", myCnf}).startOriginal("north-1").root
-	must(t, root.All(ctx, "CREATE USER reports IDENTIFIED BY 'reports'", "GRANT REPLICATION SLAVE ON *.* TO reports"))
-	binlogs, err := root.Rows(ctx, "SHOW BINARY LOGS")
-	must(t, err)
-	end := binlogs[len(binlogs)-1]
-	host, port, _ := net.SplitHostPort(f.centers["north-1"].address)
-	must(t, own.All(ctx, "CREATE TABLE ledger.transfer (id int PRIMARY KEY)", f.forProduct(fmt.Sprintf(`CHANGE MASTER TO MASTER_HOST = '%s', MASTER_PORT = %s,
-		MASTER_USER = 'reports', MASTER_PASSWORD = 'reports', MASTER_SSL = 1, MASTER_CONNECT_RETRY = 1, MASTER_LOG_FILE = '%s', MASTER_LOG_POS = %s`,
-		host, port, end["Log_name"], end["File_size"])), "START REPLICA"))
-	ownHas := func(transfers int64) {
-		wait(t, time.Minute, "the user's replica has the transfers", func() bool {
-			row, _ := own.Row(ctx, "SELECT count(*) AS n FROM ledger.transfer")
-			return row.Int("n") == transfers
-		})
-	}
+	own := f.attachOwnReplica()
 	f.transfers("north-1", 2)
-	ownHas(2)
+	own.awaitTransfers(2)
 	if answers := f.observed("north-1").GetAnswers(); answers.GetEarly() > 0 {
 		t.Fatalf("an asynchronous replica was reported as %v", answers)
 	}
 
 	t.Log("a semi-synchronous one is locked out, on every server")
 	release := f.exhaustRootConnections("north-1")
-	must(t, own.All(ctx, "STOP REPLICA", acknowledge+"ON", "START REPLICA"))
+	must(t, own.All(ctx, "STOP REPLICA", own.acknowledge+"ON", "START REPLICA"))
 	f.awaitCheck("north-1", "ForeignReplicas", "reports@")
 	release()
 	f.until("north-1", "the zero-loss claim is withdrawn", func(o *agentv1.DatasetObservation) bool {
@@ -105,7 +92,7 @@ func testForeignReplica(t *testing.T, driver string) {
 	f.awaitValue("north-1", "SELECT max(at) < UTC_TIMESTAMP(6) - INTERVAL 1 SECOND FROM tripod.standbys", "1")
 	must(t, own.Exec(ctx, "START REPLICA"))
 	f.awaitValue("north-1", mayReplicate, "N")
-	must(t, own.All(ctx, "STOP REPLICA", acknowledge+"OFF"))
+	must(t, own.All(ctx, "STOP REPLICA", own.acknowledge+"OFF"))
 	f.switchOver("north-1", "north-2")
 	if former, current := f.value("north-1", mayReplicate), f.value("north-2", mayReplicate); former != current {
 		t.Fatalf("the permission to replicate is %s on the former primary, and %s on the new one", former, current)
@@ -118,12 +105,48 @@ func testForeignReplica(t *testing.T, driver string) {
 	f.awaitValue("north-1", f.forProduct("@@rpl_semi_sync_master_enabled + 0"), "1")
 	f.powerOff("north-2")
 	answer := f.stuck("north-1", "")
-	ownHas(3)
+	own.awaitTransfers(3)
 	if len(answer) > 0 {
 		t.Fatalf("the commit ended without the standby: %v", <-answer)
 	}
 	f.powerOff("north-1")
 	<-answer
+}
+
+// ownReplica is a user's replica of north-1, which Tripod does not manage.
+type ownReplica struct {
+	*server.Client
+	t *testing.T
+	// acknowledge is the statement that switches semi-synchronous replication, without its value.
+	acknowledge string
+}
+
+// attachOwnReplica starts an asynchronous replica with the account reports.
+func (f *mariadbs) attachOwnReplica() ownReplica {
+	t, ctx, root := f.t, f.t.Context(), f.root("north-1")
+	myCnf := "server-id=77\ninnodb-buffer-pool-size=32M\nreplicate-wild-do-table=ledger.%\n"
+	own := ownReplica{t: t, acknowledge: "SET GLOBAL rpl_semi_sync_slave_enabled = "}
+	if f.driver != server.Name {
+		myCnf += "gtid-mode=ON\nenforce-gtid-consistency=ON\nplugin-load-add=semisync_replica.so"
+		own.acknowledge = "SET GLOBAL rpl_semi_sync_replica_enabled = "
+	}
+	own.Client = newTakeoverRig(t, f.driver, imageLayout{"official", "data", myCnf}).startOriginal("north-1").root
+	must(t, root.All(ctx, "CREATE USER reports IDENTIFIED BY 'reports'", "GRANT REPLICATION SLAVE ON *.* TO reports"))
+	binlogs, err := root.Rows(ctx, "SHOW BINARY LOGS")
+	must(t, err)
+	end := binlogs[len(binlogs)-1]
+	host, port, _ := net.SplitHostPort(f.centers["north-1"].address)
+	must(t, own.All(ctx, "CREATE TABLE ledger.transfer (id int PRIMARY KEY)", f.forProduct(fmt.Sprintf(`CHANGE MASTER TO MASTER_HOST = '%s', MASTER_PORT = %s,
+		MASTER_USER = 'reports', MASTER_PASSWORD = 'reports', MASTER_SSL = 1, MASTER_CONNECT_RETRY = 1, MASTER_LOG_FILE = '%s', MASTER_LOG_POS = %s`,
+		host, port, end["Log_name"], end["File_size"])), "START REPLICA"))
+	return own
+}
+
+func (own ownReplica) awaitTransfers(count int64) {
+	wait(own.t, time.Minute, "the user's replica has the transfers", func() bool {
+		row, _ := own.Row(own.t.Context(), "SELECT count(*) AS n FROM ledger.transfer")
+		return row.Int("n") == count
+	})
 }
 
 // exhaustRootConnections opens sessions until MySQL refuses the account that the guard uses. MariaDB has no limit for root.
@@ -197,7 +220,7 @@ func TestMySQLRefusesToPromoteAStandbyWhosePositionWentBack(t *testing.T) {
 }
 
 func testPositionGoesBack(t *testing.T, driver string, statements ...string) {
-	f, ctx := newAdministeredPair(t, driver), t.Context()
+	f, ctx := newAdministeredPair(t, driver, withoutModule), t.Context()
 	f.transfers("north-1", 1)
 	f.agree("north-1", "north-2")
 	f.commit(func() { f.mayReturnTo = "nobody" }) // the agent does not restart a replica that has no primary

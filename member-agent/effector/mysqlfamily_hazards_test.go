@@ -9,8 +9,8 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-func TestMariaDBReportsAKilledCommitUntilTheStandbyHasIt(t *testing.T) {
-	f, ctx := newAdministeredPair(t, server.Name), t.Context()
+func TestMariaDBReportsAKilledCommitWithoutTheModule(t *testing.T) {
+	f, ctx := newAdministeredPair(t, server.Name, withoutModule), t.Context()
 	f.awaitCheck("north-1", traits.DataSafetyCheck, "")
 	f.cutPower("north-2")
 	answer, c := f.stuck("north-1", ""), f.client("north-1")

@@ -20,7 +20,9 @@ var semisyncSettings = []string{
 // semisyncDBADialect administers MariaDB and MySQL.
 func semisyncDBADialect(d *dba) dbaDialect {
 	timeout, limit, isolation, client, dump, dumpFlag := "max_statement_time", "1", "tx_isolation", "mariadb", "mariadb-dump", "--routines"
+	semisync, hangs := "rpl_semi_sync_master_", "time_ms > 200"
 	if d.driver != server.Name {
+		semisync, hangs = "rpl_semi_sync_source_", "time > 0"
 		timeout, limit, isolation, client, dump, dumpFlag = "max_execution_time", "1000", "transaction_isolation", "mysql", "mysqldump", "--set-gtid-purged=OFF"
 	}
 	command := func(ctx context.Context, name, binary string, args ...string) *exec.Cmd {
@@ -45,16 +47,18 @@ func semisyncDBADialect(d *dba) dbaDialect {
 		restore: func(ctx context.Context, name string) *exec.Cmd {
 			return command(ctx, name, client, "--init-command=SET autocommit = 1, "+timeout+" = 0", passwords["database"])
 		},
+		killStatement: "SELECT concat('KILL QUERY ', id) FROM information_schema.PROCESSLIST WHERE user = 'ledger' AND state LIKE 'Waiting for semi-sync%' AND " + hangs,
 		attachReplica: d.attachSemisyncReplica,
 	}
-	for _, setting := range slices.Concat(semisyncSettings, []string{timeout + " = " + limit, isolation + " = 'SERIALIZABLE'"}) {
+	ofProduct := []string{timeout + " = " + limit, isolation + " = 'SERIALIZABLE'", semisync + "enabled = OFF", semisync + "timeout = 1"}
+	for _, setting := range slices.Concat(semisyncSettings, ofProduct) {
 		dialect.settings = append(dialect.settings, "SET GLOBAL "+setting)
 	}
 	return dialect
 }
 
 // attachSemisyncReplica starts a server that receives the binlog without applying it. For half of the seeds that server
-// also acknowledges commits, until the guard locks it out.
+// offers to acknowledge commits, which the guard refuses.
 func (d *dba) attachSemisyncReplica() (stop func()) {
 	const name = "reports"
 	myCnf, acknowledge := "server-id=77\ninnodb-buffer-pool-size=32M\n", "SET GLOBAL rpl_semi_sync_slave_enabled = "
@@ -83,7 +87,5 @@ func (d *dba) attachSemisyncReplica() (stop func()) {
 		status, _ := replica.root.Row(ctx, "SHOW REPLICA STATUS")
 		return status["Slave_IO_Running"] == "Yes" || status["Replica_IO_Running"] == "Yes"
 	})
-	// The manual promises nothing for a failure in the moment before the guard notices such a replica.
-	d.writeMore(d.load.Cycle() / 2)
 	return replica.kill
 }

@@ -43,6 +43,8 @@ func postgresqlDBADialect(d *dba) dbaDialect {
 			"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE NOT active", "DROP DATABASE IF EXISTS staging; CREATE DATABASE staging"},
 		replicaMaintenance: []string{"CHECKPOINT", "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE NOT active; CHECKPOINT",
 			"ALTER SYSTEM RESET ALL; SELECT pg_reload_conf()"},
+		killStatement: `SELECT format('SELECT pg_cancel_backend(%s)', pid) FROM pg_stat_activity
+			WHERE usename = 'ledger' AND wait_event = 'SyncRep' AND clock_timestamp() - query_start > '200ms'`,
 		beginSnapshot: "BEGIN ISOLATION LEVEL REPEATABLE READ", checkpoint: "CHECKPOINT", resumeApply: "SELECT pg_wal_replay_resume() WHERE pg_is_in_recovery()",
 		dump: func(ctx context.Context, server string, tables ...string) *exec.Cmd {
 			dump := d.postgresqlClient(ctx, server, "pg_dump", "--clean", "--if-exists")

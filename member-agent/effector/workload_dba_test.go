@@ -24,6 +24,8 @@ type dbaDialect struct {
 	settings, stopReplication, primaryMaintenance, replicaMaintenance []string
 	// beginSnapshot starts a transaction that keeps its snapshot.
 	beginSnapshot string
+	// killStatement selects a statement that cancels a hanging commit.
+	killStatement string
 	// checkpoint and resumeApply are empty for a database that has no such statement.
 	checkpoint, resumeApply string
 	// dump writes the given tables, or the whole database, to standard output. restore reads such a dump from standard input.
@@ -43,8 +45,6 @@ type dba struct {
 	interruptedReplication bool
 	// blockedApplier is true if an activity of this round holds locks on the standby.
 	blockedApplier bool
-	// stoppedFlushing names the last server on which an activity has set innodb_flush_log_at_trx_commit.
-	stoppedFlushing string
 	// restored has the rows of restoredTable after the last restore.
 	restored []string
 	// lossApproved is true from an approval until the next verification.
@@ -62,6 +62,7 @@ var dbaActivitiesByName = map[string]func(*dba){
 	"restore":             (*dba).restoreDump,
 	"backup":              (*dba).startBackup,
 	"batch-job":           (*dba).startBatchJob,
+	"killed-commits":      (*dba).startKillingCommits,
 	"long-readers":        (*dba).startLongReaders,
 	"paused-apply":        (*dba).pauseStandby,
 	"extra-replica":       func(d *dba) { d.cleanups = append(d.cleanups, d.attachReplica()) },
@@ -153,9 +154,6 @@ func (d *dba) hold(server string, statements ...string) {
 func (d *dba) runSome(server string, alternatives []string, count int) {
 	for _, statements := range shuffled(d.random, alternatives)[:count] {
 		d.t.Logf("%s: %s", server, statements)
-		if strings.Contains(statements, "innodb_flush_log_at_trx_commit") {
-			d.stoppedFlushing = server
-		}
 		d.execute(server, strings.Split(statements, "; ")...)
 	}
 }
@@ -206,6 +204,23 @@ func (d *dba) startBackup() {
 		}
 	}()
 	d.cleanups = append(d.cleanups, func() { cancel(); <-done })
+}
+
+// startKillingCommits cancels the commits that hang, as a tool against long statements does.
+func (d *dba) startKillingCommits() {
+	db := d.family.admin(d.primary)
+	ctx, cancel := context.WithCancel(d.t.Context())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for tick := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-tick {
+			var kill string
+			if db.QueryRowContext(ctx, d.killStatement).Scan(&kill) == nil {
+				_, _ = db.ExecContext(ctx, kill) // The session or the server may have ended.
+			}
+		}
+	}()
+	d.cleanups = append(d.cleanups, func() { cancel(); <-done; db.Close() })
 }
 
 // restoreDump dumps a client's table, and restores it under another name.

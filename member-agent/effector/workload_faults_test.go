@@ -7,6 +7,7 @@ import (
 	"time"
 
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/workload"
 )
 
 // workloadFaultsByName are injected while the clients write. Each leaves every guard running.
@@ -168,7 +169,7 @@ func (r *workloadRig) makeStandbyLag() {
 }
 
 func (r *workloadRig) losePrimary() {
-	r.mayDiverge = !r.observed(r.primary).GetAnswers().GetEnforced() || r.driver == "mysql"
+	r.mayDiverge = !r.observed(r.primary).GetAnswers().GetEnforced() || r.family.dialect != workload.PostgreSQL
 	r.powerOff(r.primary)
 }
 

@@ -112,7 +112,7 @@ type workloadRig struct {
 	// run is the load of the current round.
 	run *workload.Run
 	// mayDiverge is true after a failover from a primary whose clients can end a commit's wait,
-	// as MariaDB's can, or that cannot be rewound, as MySQL.
+	// or that cannot always be rewound, as MariaDB and MySQL.
 	// A server that is ahead of the new primary then needs an approval.
 	mayDiverge bool
 	// dba is nil unless the flag -workload.dba is set.
@@ -211,9 +211,7 @@ func (r *workloadRig) awaitReplication() {
 		r.eventually(name+" streams from "+r.primary, func() bool {
 			o := r.observed(name)
 			obstacle := o.GetWaits()
-			if r.lostUnflushedCommits(r.primary) {
-				return true
-			}
+			r.requireFlushedCommits(r.primary)
 			if o.GetState() == "Diverged" && r.mayDiverge {
 				r.t.Logf("approving the re-clone of %s: %s", name, o.GetMessage())
 				obstacle = r.direct(name, agentv1.Verb_VERB_DISCARD, *workloadTimeout, nil).GetMessage()
@@ -226,25 +224,16 @@ func (r *workloadRig) awaitReplication() {
 				crashRecoveryCheck(o).GetProblem() == ""
 		})
 	}
-	if r.lostUnflushedCommits(r.primary) {
-		r.t.Logf("failing over, as the hub does: %s", r.observed(r.primary).GetMessage())
-		r.losePrimary()
-		r.promoteStandby()
-		r.awaitReplication()
-		return
-	}
 	set := []string{r.primary, r.standby}
 	r.order(r.primary, agentv1.Verb_VERB_SET_SYNC_SET, func(d *agentv1.Directive) { d.Role.SyncSet = set })
 	r.commit(func() { r.syncSet = set })
 }
 
-// lostUnflushedCommits reports the finding of a server's guard, and fails the test if the DBA has given no cause for it.
-func (r *workloadRig) lostUnflushedCommits(name string) bool {
-	finding, err := os.ReadFile(r.volume(name, "data", unflushedFile))
-	if err == nil && (r.dba == nil || r.dba.stoppedFlushing != name) {
-		r.t.Fatalf("%s has flushed every commit, but reports %s", name, finding)
+// requireFlushedCommits fails the test if a guard has found that InnoDB lacks commits. The module keeps the DBA from causing that.
+func (r *workloadRig) requireFlushedCommits(name string) {
+	if finding, err := os.ReadFile(r.volume(name, "data", unflushedFile)); err == nil {
+		r.t.Fatalf("%s should have flushed every commit, but reports %s", name, finding)
 	}
-	return err == nil
 }
 
 // compare checks the primary against the acknowledged operations, and waits until each replica

@@ -14,8 +14,9 @@ git archive "$commit" | tar -x -C "$source"
 mkdir "$source/bin"
 ln -s "$PWD/bin/headers" "$source/bin/headers"
 cd "$source"
-module=failover/guard/postgresql/module/build.sh
-[ ! -x $module ] || $module
+for module in failover/guard/postgresql/module failover/guard/internal/servermodule; do
+	[ ! -x $module/build.sh ] || $module/build.sh
+done
 CGO_ENABLED=0 go build -trimpath -buildvcs=false -o "$out.partial/" \
 	-ldflags "-s -w -X tripod.dev/tripod/hub.Version=$commit -X main.version=$commit" ./cmd/...
 mv "$out.partial" "$out"

@@ -27,7 +27,7 @@ var PostgreSQL = &Dialect{
 	identifierQuote:     `"`,
 	interrupted: func(err error) bool {
 		var answer *pgconn.PgError
-		return !errors.As(err, &answer) || strings.HasPrefix(answer.Code, "57P") // shutdown or crash
+		return !errors.As(err, &answer) || strings.HasPrefix(answer.Code, "57") // shutdown, crash or cancellation
 	},
 
 	series: "generate_series(1, {n}) AS seq",

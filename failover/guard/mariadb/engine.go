@@ -17,6 +17,7 @@ var flavor = mysqlfamily.Flavor{
 	SourcePrefix: "rpl_semi_sync_master_", ProcessList: "information_schema.PROCESSLIST", EventCatalog: "mysql.event", CommitState: "Commit",
 	ReloadTLS:    func(ctx context.Context, db *server.Client) error { return db.Exec(ctx, "FLUSH LOCAL SSL") },
 	AdmitClients: "SET GLOBAL init_connect = ''", Managed: managed, CountReceived: countReceived, CountLogged: countLogged,
+	RoleSettings: []string{"sync_relay_log"}, ServerBinary: func(string) string { return "sbin/mariadbd" },
 	CanCommit: func(context.Context, *server.Client) bool { return true }, // a waiting commit does not block a dump
 }
 
@@ -34,7 +35,8 @@ type engine struct {
 type instance = mysqlfamily.Instance
 
 func newEngine(p *place) *engine {
-	early := mysqlfamily.NewEarlyAnswers("Rpl_semi_sync_master_no_tx", "MariaDB's KILL statement can complete a commit before the synchronous standby has it")
+	early := mysqlfamily.NewEarlyAnswers("Rpl_semi_sync_master_no_tx",
+		"without tripod-guard's module, MariaDB's KILL statement can complete a commit before the synchronous standby has it")
 	return &engine{place: p, stopBackups: func() {}, Lifecycle: mysqlfamily.NewLifecycle(p.Place, flavor, early, &mysqlfamily.Tuner{Try: p.tryOptions})}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/mariadb/binlog"
 	"tripod.dev/tripod/internal/mysql/gtid"
 	"tripod.dev/tripod/internal/mysql/server"
 	"tripod.dev/tripod/internal/retry"
@@ -171,13 +172,21 @@ func resumeApplier(ctx context.Context, c *server.Client) error {
 }
 
 // countReceived implements mysqlfamily.Flavor.CountReceived.
-func countReceived(ctx context.Context, c *server.Client) (int64, error) {
+func countReceived(ctx context.Context, c *server.Client, deletedRelayLogs ...string) (int64, error) {
 	r, err := c.Replication(ctx)
 	if err != nil {
 		return 0, err
 	}
 	applied, err := readApplied(ctx, c)
-	return r.OnDisk(applied).Count(), err
+	received := r.OnDisk(applied)
+	log := binlog.Log{Whole: func(id gtid.ID, _ []byte) error {
+		received = received.With(id)
+		return nil
+	}}
+	for _, file := range deletedRelayLogs {
+		err = errors.Join(err, log.Read(ctx, file))
+	}
+	return received.Count(), err
 }
 
 // readApplied includes the transactions that changed nothing on the replica, which its binlog lacks.

@@ -26,6 +26,9 @@ func (p *place) quiesce(ctx context.Context, d *daemon) (release func(), _ error
 	if err == nil {
 		// A shutdown ends the sessions one by one. A statement that waits for the guard's locks could otherwise run for a moment.
 		err = p.setForAllSessions(ctx, d.Client, "tx_read_only", 1)
+	} else if p.HasModule() {
+		// The module cannot hold back a commit that the shutdown interrupts, so no client may be left to get its answer.
+		err = errors.Join(err, p.setForAllSessions(ctx, d.Client, "tx_read_only", 1), d.awaitAcknowledgements(ctx))
 	}
 	if err = errors.Join(accountsErr, err); err == nil {
 		return release, nil

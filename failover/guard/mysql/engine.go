@@ -28,6 +28,7 @@ var flavor = mysqlfamily.Flavor{
 	SourcePrefix: "rpl_semi_sync_source_", ProcessList: "performance_schema.processlist", EventCatalog: eventCatalog,
 	CommitState:  "waiting for handler commit",
 	ReloadTLS:    reloadTLS,
+	ServerBinary: serverBinary,
 	AdmitClients: admitClients, Managed: managed, CanCommit: canCommit, CountReceived: countReceived, CountLogged: countLogged,
 }
 

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/mysql/internal/binlog"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/mysql/gtidset"
 	"tripod.dev/tripod/internal/mysql/server"
@@ -126,10 +127,16 @@ func (r replica) awaitApplied(ctx context.Context, wanted gtidset.Set) error {
 }
 
 // countReceived implements mysqlfamily.Flavor.CountReceived.
-func countReceived(ctx context.Context, db *server.Client) (int64, error) {
+func countReceived(ctx context.Context, db *server.Client, deletedRelayLogs ...string) (int64, error) {
 	state, err := mysqlserver.ReadReplica(ctx, db)
+	received := state.OnDisk().Union(nil) // a copy, which the reader extends
 	if state.Threads.Confirms {
-		return state.OnDisk().Union(state.Retrieved).Count(), err
+		received = received.Union(state.Retrieved)
 	}
-	return state.OnDisk().Count(), err
+	reader := binlog.Reader{Visit: func(t binlog.Transaction) { received.Add(t.Source, t.Number, t.Number) }}
+	for _, file := range deletedRelayLogs {
+		_, readErr := reader.Read(ctx, file)
+		err = errors.Join(err, readErr)
+	}
+	return received.Count(), err
 }

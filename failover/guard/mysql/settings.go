@@ -33,6 +33,7 @@ var defaults = []string{
 // required are the settings that the guarantees depend on. They come last, and the last value counts.
 var required = []string{
 	"--plugin-load-add=auth_socket.so;mysql_clone.so;semisync_source.so;semisync_replica.so",
+	"--rpl-semi-sync-source=FORCE_PLUS_PERMANENT", // UNINSTALL PLUGIN would end all waits.
 	// Every replica logs every transaction, in the primary's order.
 	"--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--log-bin=" + binaryLogs, "--log-replica-updates", "--replica-preserve-commit-order",
 	"--binlog-checksum=CRC32", "--max-binlog-size=64M", "--log-bin-trust-function-creators",

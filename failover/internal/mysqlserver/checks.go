@@ -6,8 +6,10 @@ import "tripod.dev/tripod/failover/driver/traits"
 const (
 	// MissingTransactionsCheck fails while a replica is known to lack transactions. The guard then refuses to promote it.
 	MissingTransactionsCheck = traits.MissingTransactionsCheck
-	// ForeignReplicasCheck warns that the guard has disconnected a semi-synchronous replica that Tripod does not manage.
+	// ForeignReplicasCheck warns that the guard has refused or disconnected a semi-synchronous replica that Tripod does not manage.
 	ForeignReplicasCheck = "ForeignReplicas"
-	// ManagedSettingsCheck warns that the guard has restored a setting.
+	// ManagedSettingsCheck warns that the guard has ignored or undone a change of a setting.
 	ManagedSettingsCheck = "ManagedSettings"
+	// ServerModuleCheck warns that the server runs without the guard's module.
+	ServerModuleCheck = "ServerModule"
 )

@@ -69,6 +69,9 @@ type Login struct {
 // GuardSessionLock distinguishes the guard's sessions from those of an administrator who uses the same account.
 const GuardSessionLock = "tripod.guard."
 
+// GuardVariable is the user variable by which the guard's module recognizes the guard's sessions.
+const GuardVariable = "@tripod_guard"
+
 // Client asks one server. It connects when it needs to, and is safe for concurrent use.
 type Client struct{ db *sql.DB }
 
@@ -90,7 +93,7 @@ func (l Login) config() *mysql.Config {
 		cfg.Params["sql_log_bin"] = "0"
 	}
 	if l.Guard {
-		cfg.Params["@tripod_guard"] = "GET_LOCK(CONCAT('" + GuardSessionLock + "', CONNECTION_ID()), 0)"
+		cfg.Params[GuardVariable] = "GET_LOCK(CONCAT('" + GuardSessionLock + "', CONNECTION_ID()), 0)"
 	}
 	return cfg
 }

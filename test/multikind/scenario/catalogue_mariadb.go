@@ -6,9 +6,9 @@ func mariadbs() []Scenario {
 			Passes: "Failover is automatic, and no data is lost. The old primary later rejoins as a standby.",
 			Proofs: []Proof{sometimes("TestS70MariaDBLosesPower")}},
 		{ID: "S71", Disaster: "Clients use KILL on commits that are waiting for an unreachable standby",
-			Passes: "The status counts those commits, because a failover could lose them.",
+			Passes: "Those commits keep waiting, and the condition WritesWait stays True.",
 			variants: []variant{
-				{"The primary's center is then cut off", "There are never two primaries, and clients that did not use KILL lose no data."},
+				{"The primary's center is then cut off", "There are never two primaries, and no data is lost."},
 			},
 			Proofs: []Proof{sometimes("TestS71MariaDBIsCutOff")}},
 		{ID: "S72", Disaster: "A switchover, a drill and a password change run under load",

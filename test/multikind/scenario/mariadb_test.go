@@ -87,21 +87,25 @@ func TestS70MariaDBLosesPower(t *testing.T) {
 	audit(t, b)
 }
 
-// cancelCommits cancels every commit of the ledger's clients that waits in a center. Only the first
-// commit of a group waits for the standby, and that need not be the commit of a client that cancels.
-func (f *Fleet) cancelCommits(ctx context.Context, center string, config traffic.Config) error {
+// cancelCommits cancels every commit of the ledger's clients in a center. Only the first commit of a group waits for the
+// standby, and that need not be the commit of a client that cancels. The result is empty if one that has waited for a second keeps waiting.
+func (f *Fleet) cancelCommits(ctx context.Context, center string, config traffic.Config) (obstacle string, _ error) {
 	session, err := traffic.DialMariaDB(ctx, net.JoinHostPort(f.address(center), mariadb.Port), config)
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer session.HangUp()
-	var waiting string
-	err = session.QueryRowContext(ctx,
-		"SELECT coalesce(group_concat(id SEPARATOR ' '), '') FROM information_schema.PROCESSLIST WHERE info = 'COMMIT'").Scan(&waiting)
-	for id := range strings.FieldsSeq(waiting) {
+	var committing string
+	if err := session.QueryRowContext(ctx,
+		"SELECT coalesce(group_concat(id SEPARATOR ' '), '') FROM information_schema.PROCESSLIST WHERE info = 'COMMIT'").Scan(&committing); err != nil {
+		return "", err
+	}
+	for id := range strings.FieldsSeq(committing) {
 		_, _ = session.ExecContext(ctx, "KILL QUERY "+id) // its client may have gone meanwhile
 	}
-	return err
+	err = session.QueryRowContext(ctx, `SELECT IF(count(*) > 0, '', 'no killed commit waits') FROM information_schema.PROCESSLIST
+		WHERE state LIKE 'Waiting for semi-sync%' AND time_ms > 1000 AND LOCATE(concat(' ', id, ' '), ' `+committing+` ')`).Scan(&obstacle)
+	return obstacle, err
 }
 
 func TestS71MariaDBIsCutOff(t *testing.T) {
@@ -115,29 +119,22 @@ func TestS71MariaDBIsCutOff(t *testing.T) {
 	t.Cleanup(func() { setMinimum(context.WithoutCancel(t.Context()), 2) })
 	f.withoutStandIn(t)
 	primary, standby, _ := f.pair(t)
-	cancelling := mariadbBusiness(t, f, true)
-	noError(t, cancelling.AwaitTransfers(t.Context(), 50, time.Minute))
+	b := mariadbBusiness(t, f, true)
+	noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))
 	config, err := f.ledgerConfig(t.Context())
 	noError(t, err)
 	f.cut(t, [2]string{primary, standby})
-	noError(t, f.await(t.Context(), time.Minute, "the dataset counts commits that were answered early", func(ctx context.Context) (string, error) {
-		if err := f.cancelCommits(ctx, primary, config); err != nil {
-			return "", err
-		}
-		d, err := f.Dataset(ctx, primary, standby) // either may be cut off from the hub's leader
-		if err != nil {
-			return "", err
-		}
-		if c := meta.FindStatusCondition(d.Status.Conditions, v1alpha1.ConditionWritesWait); c == nil || c.Reason != "AcknowledgedEarly" {
-			return fmt.Sprint(c), nil
-		}
-		return "", nil
+	noError(t, f.await(t.Context(), time.Minute, "a commit keeps waiting after its KILL", func(ctx context.Context) (string, error) {
+		return f.cancelCommits(ctx, primary, config)
 	}))
 	f.inject(t, fault.Fault{Kind: fault.Heal})
-	noError(t, cancelling.AwaitTransfers(t.Context(), 50, time.Minute))
-	noError(t, cancelling.Stop())
+	noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))
+	d, err := f.Dataset(t.Context(), primary, standby)
+	noError(t, err)
+	if c := meta.FindStatusCondition(d.Status.Conditions, v1alpha1.ConditionWritesWait); c == nil || c.Reason != "Enforced" {
+		t.Errorf("the condition WritesWait is %v", c)
+	}
 
-	b := mariadbBusiness(t, f, false)
 	noError(t, f.AwaitApplication(t.Context(), 2*time.Minute))
 	noError(t, f.AwaitNoLossBeside(t.Context(), primary))
 	noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))

@@ -1,6 +1,9 @@
 package mysqlfamily
 
 import (
+	"log/slog"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +26,10 @@ type Checks struct {
 	refusal  string
 	hazard   string
 	warnings map[string]warning
+	// moduleProblem is empty while the server has the guard's module.
+	moduleProblem string
+	// changedSettings are the managed settings that a client has tried to change, in order.
+	changedSettings []string
 }
 
 type warning struct {
@@ -46,11 +53,39 @@ func (c *Checks) setHazard(text string) {
 	c.hazard = text
 }
 
+// setModuleError publishes why the guard's module does not protect the server. The error may be nil.
+func (c *Checks) setModuleError(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.moduleProblem = ""; err != nil {
+		c.moduleProblem = "SQL statements and foreign replicas can bypass the synchronous standby until tripod-guard notices them: " + err.Error()
+	}
+}
+
+func (c *Checks) warnOfSettings(names ...string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Now().After(c.warnings[mysqlserver.ManagedSettingsCheck].until) {
+		c.changedSettings = nil
+	}
+	c.changedSettings = slices.Compact(slices.Sorted(slices.Values(append(c.changedSettings, names...))))
+	c.warnLocked(mysqlserver.ManagedSettingsCheck, "tripod-guard keeps the values of these settings, because the durability of commits depends on them: "+
+		strings.Join(c.changedSettings, ", ")+". Remove them from the script or tool that runs SET GLOBAL")
+}
+
 func (c *Checks) warn(check, text string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.warnLocked(check, text)
+}
+
+// warnLocked logs a warning once, because a client may repeat its cause without a pause.
+func (c *Checks) warnLocked(check, text string) {
 	if c.warnings == nil {
 		c.warnings = map[string]warning{}
+	}
+	if last := c.warnings[check]; last.text != text || time.Now().After(last.until) {
+		slog.Warn("a preflight check has a warning", "check", check, "warning", text)
 	}
 	c.warnings[check] = warning{text, time.Now().Add(warningLifetime)}
 }
@@ -66,7 +101,8 @@ func (c *Checks) Tell(status *agentv1.GuardStatus) {
 		health.CommitsHang = c.slowCommits.Load()
 	}
 	status.Checks = append(status.Checks, &agentv1.CopyCheck{Name: mysqlserver.MissingTransactionsCheck, Problem: c.refusal},
-		&agentv1.CopyCheck{Name: traits.DataSafetyCheck, Problem: c.hazard, Advisory: true})
+		&agentv1.CopyCheck{Name: traits.DataSafetyCheck, Problem: c.hazard, Advisory: true},
+		&agentv1.CopyCheck{Name: mysqlserver.ServerModuleCheck, Problem: c.moduleProblem, Advisory: true})
 	for _, name := range []string{mysqlserver.ForeignReplicasCheck, mysqlserver.ManagedSettingsCheck} {
 		check := &agentv1.CopyCheck{Name: name, Advisory: true}
 		if w := c.warnings[name]; time.Now().Before(w.until) {

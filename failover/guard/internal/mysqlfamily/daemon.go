@@ -38,7 +38,7 @@ func (p *Place) initFileArguments(statements []string) ([]string, error) {
 	if len(statements) == 0 {
 		return nil, nil
 	}
-	file, script := p.Volume.Path("tripod", initFile), "SET sql_log_bin = 0;\n"+strings.Join(statements, ";\n")+";\nCOMMIT;\n"
+	file, script := p.Volume.Path("tripod", initFile), "SET sql_log_bin = 0, "+server.GuardVariable+" = 1;\n"+strings.Join(statements, ";\n")+";\nCOMMIT;\n"
 	return []string{"--init-file=" + file}, errors.Join(durable.WriteFile(file, []byte(script), 0o600), p.Own(file))
 }
 
@@ -52,7 +52,7 @@ func Launch(ctx context.Context, p *Place, spec process.Spec, setup ...string) (
 	}
 	spec.Args = slices.Concat(spec.Args, fixed, initArguments)
 	spec.Files[1], spec.Files[2] = os.Stderr, cmp.Or(spec.Files[2], os.Stderr)
-	child, err := p.Processes.Start(ctx, spec)
+	child, err := p.startServer(ctx, spec)
 	if err != nil {
 		return nil, err
 	}

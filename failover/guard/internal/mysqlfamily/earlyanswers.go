@@ -11,6 +11,7 @@ import (
 // confirmation. Those that a smaller sync set has let go are not early.
 type EarlyAnswers struct {
 	variable, unenforced string
+	module               *serverModule
 	// seen is the server's count at the last look, or paused while commits wait for nobody.
 	seen   atomic.Int64
 	unread atomic.Int64
@@ -23,7 +24,7 @@ type EarlyAnswers struct {
 
 const paused = -1
 
-// NewEarlyAnswers watches a status variable. unenforced says how a client can end a wait, and is empty if none can.
+// NewEarlyAnswers watches a status variable. unenforced says how a client can end a wait without the guard's module, and is empty if none can.
 func NewEarlyAnswers(variable, unenforced string) *EarlyAnswers {
 	return &EarlyAnswers{variable: variable, unenforced: unenforced, grown: make(chan struct{}, 1)}
 }
@@ -82,15 +83,19 @@ func (a *EarlyAnswers) add(n int64) {
 	}
 }
 
-// Prepare has nothing to do.
-func (*EarlyAnswers) Prepare(context.Context) {}
+// Prepare finds out whether the next server can load the guard's module.
+func (a *EarlyAnswers) Prepare(ctx context.Context) { a.module.prepare(ctx) }
 
 // Enforced reports whether clients are unable to end a commit's wait.
 func (a *EarlyAnswers) Enforced() (bool, string) {
+	enforced := a.unenforced == "" || a.module.usable.Load()
 	if incident := a.incident.Load(); incident != nil {
-		return a.unenforced == "", *incident
+		return enforced, *incident
 	}
-	return a.unenforced == "", a.unenforced
+	if enforced {
+		return true, ""
+	}
+	return false, a.unenforced
 }
 
 // Cancelled blocks until a wait has ended early, and returns how many have.

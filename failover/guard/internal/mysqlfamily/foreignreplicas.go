@@ -15,8 +15,8 @@ import (
 	"tripod.dev/tripod/internal/retry"
 )
 
-// A primary accepts the acknowledgement of any replica that offers one, and no setting restricts that. So the guard
-// disconnects every semi-synchronous replica that is not its standby, and revokes that account's permission to replicate.
+// A primary accepts the acknowledgement of any replica that offers one, and no setting restricts that. The guard's module refuses
+// the offer. If a foreign replica gets past that, the guard disconnects it, and revokes its account's permission to replicate.
 // Asynchronous replicas and change data capture clients stay connected.
 
 const (

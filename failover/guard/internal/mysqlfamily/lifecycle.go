@@ -25,13 +25,20 @@ type Flavor struct {
 	ReloadTLS func(context.Context, *server.Client) error
 	// Managed are the settings that the guard restores on every server.
 	Managed []Setting
+	// RoleSettings are further settings that only the guard may change. Their values depend on the server's role.
+	RoleSettings []string
+	// ServerBinary returns the path of the server below an installation.
+	ServerBinary func(installation string) string
 	// CanCommit is false while a restarted primary must not begin a commit that would wait for its standby.
 	CanCommit func(context.Context, *server.Client) bool
 	// CountReceived counts the transactions that a replica has applied, or has acknowledged and can still apply.
-	CountReceived func(context.Context, *server.Client) (int64, error)
+	// It also counts those in the given files of a deleted relay log.
+	CountReceived func(ctx context.Context, replica *server.Client, deletedRelayLogs ...string) (int64, error)
 	// CountLogged counts the transactions in a primary's binlog, including those that wait.
 	CountLogged func(context.Context, *server.Client) (int64, error)
 }
+
+func (f Flavor) semisyncSwitch() string { return f.SourcePrefix + "enabled" }
 
 // Lifecycle is the part of a guard.Engine that both products share. It implements guard.Gate.
 type Lifecycle struct {
@@ -48,6 +55,8 @@ type Lifecycle struct {
 // NewLifecycle starts nothing.
 func NewLifecycle(p *Place, flavor Flavor, early *EarlyAnswers, options *Tuner) *Lifecycle {
 	l := &Lifecycle{Early: early, Options: options, Checks: &Checks{}, place: p, flavor: flavor}
+	p.module = &serverModule{place: p, flavor: flavor, checks: l.Checks}
+	early.module = p.module
 	l.Checks.setRefusal(p.checkComplete())
 	return l
 }

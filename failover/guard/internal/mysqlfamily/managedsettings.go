@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/mysql/server"
 )
 
@@ -21,6 +21,7 @@ type Setting struct{ Name, Value string }
 func (s Setting) statement() string { return "SET GLOBAL " + s.Name + " = " + s.Value }
 
 // ManagedSettings restores the settings that durability depends on, after an administrator has changed them.
+// That is possible only without the guard's module, or in a session that poses as the guard.
 type ManagedSettings struct {
 	db *server.Client
 	// fixed settings never change, and dynamic ones depend on the server's role.
@@ -28,6 +29,8 @@ type ManagedSettings struct {
 	// mu is held while a dynamic setting changes, so that a restore cannot undo the guard's own change.
 	mu      sync.Mutex
 	dynamic map[string]Setting
+	// asynchronous is true once the guard has kept the replica from acknowledging, until it lets it do so.
+	asynchronous atomic.Bool
 }
 
 // Set changes a setting. If keep is true, the guard restores this value from now on.
@@ -44,6 +47,7 @@ func (m *ManagedSettings) Set(ctx context.Context, s Setting, keep bool) error {
 
 // SetAcknowledging sets a replica's semi-synchronous switch. A replica that must not acknowledge is kept from doing so.
 func (m *ManagedSettings) SetAcknowledging(ctx context.Context, name string, on bool) error {
+	m.asynchronous.Store(!on)
 	return m.Set(ctx, boolSetting(name, on), !on)
 }
 
@@ -98,10 +102,9 @@ func (in *Instance) SetSemisync(ctx context.Context, on bool) error {
 // KeepsSemisync is true once SetSemisync has made commits wait.
 func (in *Instance) KeepsSemisync() bool { return in.Settings.keeps(in.semisyncSwitch()) }
 
-func (in *Instance) semisyncSwitch() string { return in.lifecycle.flavor.SourcePrefix + "enabled" }
+func (in *Instance) semisyncSwitch() string { return in.lifecycle.flavor.semisyncSwitch() }
 
 func (in *Instance) restoreSettings(ctx context.Context) {
-	var restored []string
 	KeepUp(ctx, time.Second, "restore the managed settings", func() error {
 		changed, err := in.Settings.restore(ctx)
 		if len(changed) == 0 {
@@ -111,9 +114,7 @@ func (in *Instance) restoreSettings(ctx context.Context) {
 		if slices.Contains(changed, in.semisyncSwitch()) {
 			in.lifecycle.Early.Suspect("an administrator switched semi-synchronous replication off")
 		}
-		restored = slices.Compact(slices.Sorted(slices.Values(append(restored, changed...))))
-		in.lifecycle.Checks.warn(mysqlserver.ManagedSettingsCheck, fmt.Sprintf("tripod-guard has restored these settings, because the durability "+
-			"of commits depends on them: %s. Remove them from the script or tool that runs SET GLOBAL", strings.Join(restored, ", ")))
+		in.lifecycle.Checks.warnOfSettings(changed...)
 		return err
 	})
 }

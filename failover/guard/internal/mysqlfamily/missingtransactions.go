@@ -10,6 +10,7 @@ import (
 	"os"
 
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
+	"tripod.dev/tripod/failover/guard/internal/servermodule"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/server"
@@ -136,7 +137,7 @@ type highWaterMark struct {
 // restarts both replication threads, and both products do on RESET REPLICA and on a change of the source.
 // Calls must not overlap.
 func (in *Instance) trackPosition(ctx context.Context) error {
-	p, mark := in.lifecycle.place, &in.received
+	p := in.lifecycle.place
 	defer func() { in.lifecycle.Checks.setRefusal(p.checkComplete()) }()
 	status, err := in.Row(ctx, "SHOW REPLICA STATUS")
 	if err != nil {
@@ -145,10 +146,46 @@ func (in *Instance) trackPosition(ctx context.Context) error {
 	if err := errors.Join(in.checkFilters(status), in.requestClone(ctx, status)); err != nil {
 		return err
 	}
+	deleted, err := in.readDeletedRelayLog(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot read the relay log that an administrator has deleted: %w", err)
+	}
 	position, err := in.lifecycle.flavor.CountReceived(ctx, in.Client)
 	if err != nil {
 		return fmt.Errorf("cannot read the replica's position: %w", err)
 	}
+	err = in.comparePosition(position)
+	for _, file := range deleted {
+		if err == nil {
+			err = os.Remove(file)
+		}
+	}
+	return err
+}
+
+// readDeletedRelayLog raises the high-water mark to the end of the files that the module has kept, and returns them.
+// They include what the replica has received since the last poll.
+func (in *Instance) readDeletedRelayLog(ctx context.Context) ([]string, error) {
+	p := in.lifecycle.place
+	if files, err := p.Series(servermodule.DeletedRelayLogs); len(files) == 0 || in.Settings.asynchronous.Load() {
+		return files, err
+	}
+	// This waits for a deletion in progress, which could have split a transaction.
+	_, err := in.Row(ctx, "SHOW REPLICA STATUS")
+	files, listErr := p.Series(servermodule.DeletedRelayLogs)
+	if err := errors.Join(err, listErr); err != nil {
+		return nil, err
+	}
+	position, err := in.lifecycle.flavor.CountReceived(ctx, in.Client, files...)
+	if err == nil {
+		in.received.position = max(in.received.position, position)
+	}
+	return files, err
+}
+
+// comparePosition keeps lostTransactionsFile for as long as the position is below the high-water mark.
+func (in *Instance) comparePosition(position int64) error {
+	p, mark := in.lifecycle.place, &in.received
 	recorded, err := p.readGap(lostTransactionsFile)
 	switch {
 	case err != nil:
@@ -165,7 +202,7 @@ func (in *Instance) trackPosition(ctx context.Context) error {
 		}
 		return os.RemoveAll(p.Data(lostTransactionsFile))
 	}
-	if recorded == nil {
+	if recorded == nil || recorded.Position < mark.position {
 		err = p.writeGap(lostTransactionsFile, gap{Position: mark.position, Reason: fmt.Sprintf("it has lost %d transactions that it had received, "+
 			"probably when an administrator restarted or reset replication (its position fell from %d to %d)", mark.position-position, mark.position, position)})
 	}

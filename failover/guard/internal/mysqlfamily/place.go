@@ -43,6 +43,8 @@ type Place struct {
 	guardPassword string
 	// acknowledging is incremented before and after the guard connects to its primary as a semi-synchronous replica.
 	acknowledging atomic.Int64
+	// module is nil unless the place has a Lifecycle.
+	module *serverModule
 }
 
 // NewPlace prepares the volume. Admin is initially the name of the guard's OS user.

@@ -9,12 +9,9 @@ set -eu
 cd "$(dirname "$0")"
 source=$(cd ../../../.. && pwd)
 headers=$source/bin/headers
-case $(uname -m) in x86_64) machine=amd64 ;; aarch64) machine=arm64 ;; *) machine=$(uname -m) ;; esac
-compiler=gcc installed=/usr/include
-if [ "${1:-$machine}" != "$machine" ]; then
-	machine=$1 headers=$headers/$1 installed=
-	case $1 in amd64) compiler=x86_64-linux-gnu-gcc ;; arm64) compiler=aarch64-linux-gnu-gcc ;; *) compiler=$1-linux-gnu-gcc ;; esac
-fi
+. ../../compiler.sh
+installed=/usr/include
+[ "$machine" = "$native" ] || headers=$headers/$machine installed=
 
 # unpack_conda DIRECTORY unpacks the headers of PostgreSQL 16. Those for x86-64 also fit arm64: the
 # sizes and alignments are equal, and the module uses nothing else of pg_config.h that differs.
@@ -46,13 +43,10 @@ include() {
 
 build() {
 	include "$1" >/dev/null || fetch "$1" || return 1
-	# No library is linked: one module serves glibc and musl.
-	$compiler -std=gnu99 -O2 -Wall -Werror -fPIC -shared -nostdlib -Wl,--build-id=none -Wl,-z,now -I"$(include "$1")" -o "$2.new" source/*.c &&
-		mv "$2.new" "$2"
+	compile "$2" -I"$(include "$1")"
 }
 
 for major in 15 16 17 18; do
 	out=built/tripod_commits-$major-$machine.so
-	if [ -f "$out" ] && [ -z "$(find source build.sh -type f -newer "$out")" ]; then continue; fi
-	build "$major" "$out" || echo "tripod-guard will have no module for PostgreSQL $major: see above" >&2
+	is_current "$out" || build "$major" "$out" || echo "tripod-guard will have no module for PostgreSQL $major: see above" >&2
 done
