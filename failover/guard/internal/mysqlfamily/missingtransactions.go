@@ -148,7 +148,7 @@ func (in *Instance) trackPosition(ctx context.Context) error {
 	}
 	deleted, err := in.readDeletedRelayLog(ctx)
 	if err != nil {
-		return fmt.Errorf("cannot read the relay log that an administrator has deleted: %w", err)
+		return fmt.Errorf("cannot read the relay log that an administrator has deleted, which is kept in %s.*: %w", p.Data(servermodule.DeletedRelayLogs), err)
 	}
 	position, err := in.lifecycle.flavor.CountReceived(ctx, in.Client)
 	if err != nil {

@@ -2,7 +2,6 @@ package mysqlfamily
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"log/slog"
 	"os"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -103,34 +101,34 @@ func (m *serverModule) start(ctx context.Context, spec process.Spec) (*process.P
 	if err != nil {
 		return nil, err
 	}
-	output, loaded := spec.Files[1], make(chan struct{})
-	markLoaded := sync.OnceFunc(func() { close(loaded) })
-	go func() { // until the server has exited
+	waiting, stopWaiting := context.WithTimeout(ctx, loadTimeout)
+	defer stopWaiting()
+	var loaded atomic.Bool
+	go func(output io.Writer) { // until the server has exited
+		defer stopWaiting()
 		defer reader.Close()
 		servermodule.ReadReports(reader, output, func(event servermodule.Event, detail string) {
-			if event == servermodule.Loaded {
-				markLoaded()
+			if m.handle(event, detail); event == servermodule.Loaded {
+				loaded.Store(true)
+				stopWaiting()
 			}
-			m.handle(event, detail)
 		})
-	}()
+	}(spec.Files[1])
 	spec.Files[1] = writer
 	child, err := m.place.Processes.Start(ctx, m.preload(spec))
 	writer.Close()
 	if err != nil {
 		return nil, err
 	}
-	select {
-	case <-loaded:
+	if <-waiting.Done(); loaded.Load() {
 		return child, nil
-	case <-child.Done():
-	case <-ctx.Done():
-	case <-time.After(loadTimeout):
 	}
 	child.Signal(syscall.SIGKILL)
-	<-child.Done()
+	if <-child.Done(); ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
 	m.usable.Store(false)
-	return nil, cmp.Or(ctx.Err(), fmt.Errorf("%s has not loaded %s; see the pod's log for the cause", m.place.Product, m.path()))
+	return nil, fmt.Errorf("%s has not loaded %s; see the pod's log for the cause", m.place.Product, m.path())
 }
 
 func (m *serverModule) handle(event servermodule.Event, detail string) {
