@@ -58,7 +58,8 @@ func TestMySQLUndoesBypassesWithoutTheModule(t *testing.T)   { testUndoneBypasse
 func testUndoneBypasses(t *testing.T, driver string) {
 	f, ctx := newAdministeredPair(t, driver, withoutModule), t.Context()
 	root := f.root("north-1")
-	f.awaitCheck("north-1", "ServerModule", withoutModule)
+	f.awaitCheck("north-1", "CommitModule", withoutModule)
+	f.awaitCheck("north-2", "CommitModule", withoutModule)
 	t.Log("the guard restores the settings that durability depends on")
 	durability := f.forProduct("concat_ws(' ', @@sync_binlog, @@innodb_flush_log_at_trx_commit, @@rpl_semi_sync_master_timeout)")
 	want := f.value("north-1", durability)

@@ -31,7 +31,7 @@ func (f *mariadbs) requireHeld(name string, answer chan error) {
 
 func (f *mariadbs) requireEnforced(name string) {
 	f.t.Helper()
-	f.awaitCheck(name, "ServerModule", "")
+	f.awaitCheck(name, "CommitModule", "")
 	if answers := f.observed(name).GetAnswers(); !answers.GetEnforced() || answers.GetEarly() > 0 {
 		f.t.Fatalf("%s reports %v", name, answers)
 	}

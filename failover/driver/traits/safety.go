@@ -5,7 +5,7 @@ package traits
 const (
 	// DataSafetyCheck is for any driver or guard that needs no name of its own.
 	DataSafetyCheck = "DataSafety"
-	// CommitModuleCheck fails for a PostgreSQL primary whose clients can end their wait for a synchronous standby.
+	// CommitModuleCheck fails for a database that lacks its guard's module, so that clients can bypass the synchronous standby.
 	CommitModuleCheck = "CommitModule"
 	// WritePermissionsCheck and StoreVersionCheck fail for an etcd cluster whose fence would not stop every client.
 	WritePermissionsCheck = "WritePermissions"

@@ -10,6 +10,4 @@ const (
 	ForeignReplicasCheck = "ForeignReplicas"
 	// ManagedSettingsCheck warns that the guard has ignored or undone a change of a setting.
 	ManagedSettingsCheck = "ManagedSettings"
-	// ServerModuleCheck warns that the server runs without the guard's module.
-	ServerModuleCheck = "ServerModule"
 )

@@ -58,7 +58,8 @@ func (c *Checks) setModuleError(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.moduleProblem = ""; err != nil {
-		c.moduleProblem = "SQL statements and foreign replicas can bypass the synchronous standby until tripod-guard notices them: " + err.Error()
+		c.moduleProblem = "SQL statements and foreign replicas can bypass the synchronous standby, because the server runs without tripod-guard's module (" +
+			err.Error() + "). Remove that cause, and restart the pod"
 	}
 }
 
@@ -90,6 +91,13 @@ func (c *Checks) warnLocked(check, text string) {
 	c.warnings[check] = warning{text, time.Now().Add(warningLifetime)}
 }
 
+// isSynchronous is true if the Dataset's commits wait for a standby. A primary knows its standbys before it knows the mode.
+func isSynchronous(status *agentv1.GuardStatus) bool {
+	mode := status.GetKnown().GetProtection()
+	return mode == agentv1.Protection_PROTECTION_ZERO_LOSS || mode == agentv1.Protection_PROTECTION_MAX_AVAILABILITY ||
+		!status.GetStandby() && len(status.GetWaitsFor())+len(status.GetQuorum()) > 0
+}
+
 // Hear changes nothing.
 func (*Checks) Hear(*agentv1.GuardCommand) {}
 
@@ -101,8 +109,10 @@ func (c *Checks) Tell(status *agentv1.GuardStatus) {
 		health.CommitsHang = c.slowCommits.Load()
 	}
 	status.Checks = append(status.Checks, &agentv1.CopyCheck{Name: mysqlserver.MissingTransactionsCheck, Problem: c.refusal},
-		&agentv1.CopyCheck{Name: traits.DataSafetyCheck, Problem: c.hazard, Advisory: true},
-		&agentv1.CopyCheck{Name: mysqlserver.ServerModuleCheck, Problem: c.moduleProblem, Advisory: true})
+		&agentv1.CopyCheck{Name: traits.DataSafetyCheck, Problem: c.hazard, Advisory: true})
+	if isSynchronous(status) {
+		status.Checks = append(status.Checks, &agentv1.CopyCheck{Name: traits.CommitModuleCheck, Problem: c.moduleProblem, Advisory: true})
+	}
 	for _, name := range []string{mysqlserver.ForeignReplicasCheck, mysqlserver.ManagedSettingsCheck} {
 		check := &agentv1.CopyCheck{Name: name, Advisory: true}
 		if w := c.warnings[name]; time.Now().Before(w.until) {
