@@ -2,6 +2,8 @@ package effector_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -204,4 +206,36 @@ func testCloneGeneratedValues(t *testing.T, f *mariadbs, physical bool) {
 	for table, want := range map[string]string{"local": "2026-01-01", "utc": "2025-12-31", "mixed": "2025-12-31,2026-01-01"} {
 		f.awaitValue("north-2", "SELECT group_concat(day ORDER BY day) FROM ledger."+table, want)
 	}
+}
+
+// sql_select_limit cuts off the answers that mariadb-backup needs. The dump then looks for the XA transaction in the binlog before the crash.
+func TestMariaDBClonesAPreparedTransactionFromBeforeATornOne(t *testing.T) {
+	beyondCI(t)
+	f, ctx := formedMariaDBs(t, "south-1"), t.Context()
+	f.prepareXA("north-1", 1).Close()
+	f.powerOff("south-1")
+	f.powerOff("north-2")
+	answer, client := make(chan error), f.client("north-1")
+	go func() { answer <- client.Exec(ctx, "INSERT INTO ledger.transfer SELECT seq FROM ledger.seq_1000_to_50000") }()
+	f.awaitValue("north-1", "SELECT count(*) FROM information_schema.PROCESSLIST WHERE state LIKE 'Waiting for semi-sync%'", "1")
+	f.cutPower("north-1")
+	<-answer
+	binlogs, _ := filepath.Glob(f.volume("north-1", "data", "binlog.0?????"))
+	info, err := os.Stat(slices.Max(binlogs))
+	must(t, err)
+	must(t, os.Truncate(slices.Max(binlogs), info.Size()-50000))
+	f.comeBack("north-1")
+	f.comeBack("north-2")
+	f.awaitCommit("north-1")
+
+	must(t, f.root("north-1").Exec(ctx, "SET GLOBAL sql_select_limit = 100"))
+	f.eraseVolume("south-1")
+	f.comeBack("south-1")
+	f.waitState("south-1", "Streaming")
+	f.requirePrepared("south-1", "x1")
+	if log := f.guardLog("south-1"); !strings.Contains(log, "sql_select_limit") {
+		t.Errorf("the guard does not name the setting that prevents a physical clone:\n%s", log)
+	}
+	must(t, f.client("north-1").Exec(ctx, completeXA("COMMIT", 1)))
+	f.agree("north-1", "north-2", "south-1")
 }

@@ -97,6 +97,11 @@ func streamBaseBackup(ctx context.Context, job binlogarchive.BackupJob) (positio
 			return position, fmt.Errorf("the database's image lacks %s. Use an image with the package mariadb-backup", path)
 		}
 	}
+	db := server.Open(job.Login)
+	defer db.Close()
+	if err := checkSelectLimit(ctx, db); err != nil {
+		return position, err
+	}
 	// By default the redo log is copied once a second, and a busy server overwrites a small one sooner.
 	tool := binlogarchive.Tool(ctx, job.Programs, "bin/mariadb-backup", "--no-defaults", "--backup", "--stream=mbstream", "--log-copy-interval=50",
 		"--target-dir="+job.Directory, "--socket="+job.Login.Address, "--user="+job.Login.User, "--skip-ssl")

@@ -106,7 +106,26 @@ func (b *backup) serve(ctx context.Context) error {
 	return errors.Join(err, pruneErr)
 }
 
+// errSelectLimit would otherwise show as a segmentation fault. mariadb-backup cannot set that variable for its own session.
+var errSelectLimit = fmt.Errorf("mariadb-backup cannot read the server's variables while the global sql_select_limit is below %d", minSelectLimit)
+
+// minSelectLimit exceeds the number of rows of SHOW VARIABLES.
+const minSelectLimit = 1000
+
+func checkSelectLimit(ctx context.Context, db *server.Client) error {
+	row, err := db.Row(ctx, "SELECT 1 FROM DUAL WHERE @@GLOBAL.sql_select_limit < ?", minSelectLimit)
+	if row != nil {
+		return errSelectLimit
+	}
+	return err
+}
+
 func (b *backup) take(ctx context.Context) (result backupResult, err error) {
+	if err := checkSelectLimit(ctx, b.db); errors.Is(err, errSelectLimit) {
+		return backupResult{NeedsDump: err.Error()}, nil
+	} else if err != nil {
+		return result, err
+	}
 	err = retry.Poll(ctx, mysqlfamily.PollInterval, func() (bool, error) {
 		err := b.commits.poll(ctx, b.db)
 		return !b.commits.waiting || b.commits.stalledFor() >= stallThreshold, err

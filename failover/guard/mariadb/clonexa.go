@@ -154,12 +154,19 @@ func (c clone) fetchBinlog(ctx context.Context, first int64, end logOffset) ([]s
 	if err != nil {
 		return nil, err
 	}
+	const relayLogWriteFailure = 1595
+	startedIn := first
 	err = retry.Poll(ctx, 20*time.Millisecond, func() (bool, error) {
 		row, err := c.fresh.Row(ctx, "SHOW SLAVE STATUS")
-		if err == nil && row.Int("Last_IO_Errno") != 0 {
-			err = errors.New(row["Last_IO_Error"])
-		}
 		file := binlogNumber(row["Master_Log_File"])
+		switch failure := row.Int("Last_IO_Errno"); {
+		case failure == relayLogWriteFailure && file > startedIn:
+			// The thread stops after a file that a crash has cut off inside a transaction. A new thread continues with the next file.
+			startedIn = file
+			return false, c.fresh.All(ctx, "STOP SLAVE IO_THREAD", "START SLAVE IO_THREAD")
+		case failure != 0:
+			return false, errors.New(row["Last_IO_Error"])
+		}
 		return file > end.file || file == end.file && row.Int("Read_Master_Log_Pos") >= end.offset, err
 	})
 	if err := errors.Join(err, c.fresh.Exec(ctx, "STOP SLAVE IO_THREAD")); err != nil {
