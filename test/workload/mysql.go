@@ -21,8 +21,9 @@ func mysqlDialect() *Dialect {
 	d.objects = slices.DeleteFunc(slices.Clone(d.objects), func(o objectKind) bool { return o.kind == "sequence" })
 	d.noSequences, d.storageEngines = true, nil
 	d.interrupted = func(err error) bool {
-		const offlineMode = 3032
-		return MariaDB.interrupted(err) || errors.Is(err, &mysql.MySQLError{Number: offlineMode})
+		// A KILL just before a commit makes its hook before_commit fail.
+		const offlineMode, hookFailed = 3032, 3100
+		return MariaDB.interrupted(err) || errors.Is(err, &mysql.MySQLError{Number: offlineMode}) || errors.Is(err, &mysql.MySQLError{Number: hookFailed})
 	}
 	return &d
 }
