@@ -137,7 +137,8 @@ func (r *workloadRig) powerCycle(name string) {
 // killServer kills the database's main process, as the OOM killer does. The guard keeps running.
 func (r *workloadRig) killServer(name string) {
 	pid := r.serverProcess(name)
-	if r.hasMemoryTables {
+	// The guard restarts a primary whose waiting commit blocks the standby's clone, or its login after an interruption.
+	if r.hasMemoryTables || r.dba != nil && r.dba.interruptedReplication {
 		r.eventually("a database server runs in "+name, func() bool {
 			pid = r.serverProcess(name)
 			return pid != 0
