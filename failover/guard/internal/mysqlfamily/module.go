@@ -59,7 +59,7 @@ func (m *serverModule) install() error {
 		return err
 	}
 	if installed, _ := nofollow.ReadFile(m.path()); bytes.Equal(installed, library) {
-		return nil
+		return m.place.Own(m.path()) // the database's user may have changed
 	}
 	return durable.WritePrepared(m.path(), library, 0o600, m.place.Own)
 }
