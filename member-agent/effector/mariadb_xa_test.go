@@ -216,7 +216,9 @@ func TestMariaDBClonesAPreparedTransactionFromBeforeATornOne(t *testing.T) {
 	f.powerOff("south-1")
 	f.powerOff("north-2")
 	answer, client := make(chan error), f.client("north-1")
-	go func() { answer <- client.Exec(ctx, "INSERT INTO ledger.transfer SELECT seq FROM ledger.seq_1000_to_50000") }()
+	go func() {
+		answer <- client.Exec(ctx, "INSERT INTO ledger.transfer SELECT seq FROM ledger.seq_1000_to_50000")
+	}()
 	f.awaitValue("north-1", "SELECT count(*) FROM information_schema.PROCESSLIST WHERE state LIKE 'Waiting for semi-sync%'", "1")
 	f.cutPower("north-1")
 	<-answer
