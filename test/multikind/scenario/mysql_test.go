@@ -112,7 +112,11 @@ func TestS141MySQLIsDrilledVerifiedAndRolledOut(t *testing.T) {
 	t.Run("drill", func(t *testing.T) { drillUnderLoad(t, b) })
 	t.Run("verify", func(t *testing.T) { t.Log(must(t)(f.Tripodctl(t.Context(), "verify", application))) })
 	f.rollsUnder(t, b, func(string) { f.changeSettingAndPasswords(t) })
-	says(t, must(t)(f.Tripodctl(t.Context(), "preflight", application)), "TimeZones")
+	f.remoteFollows(t) // It restarts to follow the new primary.
+	report, err := f.Tripodctl(t.Context(), "preflight", application)
+	if says(t, report, "TimeZones"); err != nil {
+		t.Errorf("%v\n%s", err, report)
+	}
 }
 
 func TestS142MySQLLosesItsStandby(t *testing.T) {
