@@ -301,7 +301,7 @@ func testExactTargets(t *testing.T, newFleet func(*testing.T, ...string) *mariad
 	r.remove()
 
 	t.Log("a replay fails on a row that was inserted outside the binlog")
-	must(t, root.All(ctx, "SET sql_log_bin = 0", "INSERT INTO ledger.other VALUES (2)", "SET sql_log_bin = 1", "DELETE FROM ledger.other WHERE id = 2"))
+	must(t, root.All(ctx, setUnlogged, "INSERT INTO ledger.other VALUES (2)", "SET sql_log_bin = 1", "DELETE FROM ledger.other WHERE id = 2"))
 	if a.newRestore(store, archive.Target{Time: a.ship("north-1", 0)}).runUntil("ready") == nil {
 		t.Error("a restore succeeded although the SQL thread had stopped")
 	}

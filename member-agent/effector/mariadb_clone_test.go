@@ -164,7 +164,7 @@ func TestMariaDBBackupOfAStalledPrimaryBlocksAccountStatementsButNotTheGuard(t *
 	f.emptyVolume("north-2")
 	answer := f.stuck("north-1", "")
 	// This session requests a backup and never reads it, so mariadb-backup stops at the spool's window.
-	must(t, f.root("north-1").All(t.Context(), "SET sql_log_bin = 0", "USE tripod", ballast))
+	must(t, f.root("north-1").All(t.Context(), setUnlogged, "USE tripod", ballast))
 	recipient := f.open(server.Login{Address: f.centers["north-1"].address, User: server.ReplicationUser, Password: passwords["replication-password"]})
 	must(t, recipient.Exec(t.Context(), "DO GET_LOCK(concat('tripod.backup.', CONNECTION_ID(), '.0'), 0), GET_LOCK('tripod.backup', 0)"))
 	f.awaitSpool("north-1", true)

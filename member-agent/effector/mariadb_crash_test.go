@@ -328,7 +328,7 @@ func TestMariaDBFindsEveryKindOfDifferenceAfterACrash(t *testing.T) {
 		"UPDATE shop.`notes 账` SET note = '' WHERE id = 2": "the rows of `shop`.`notes 账`",
 	}
 	for statement := range planted {
-		must(t, f.root("north-2").All(t.Context(), "SET sql_log_bin = 0", statement))
+		must(t, f.root("north-2").All(t.Context(), setUnlogged, statement))
 	}
 	must(t, f.root("north-2").Exec(t.Context(), "FLUSH LOCAL ENGINE LOGS")) // ALTER SEQUENCE does not flush InnoDB's redo log
 	f.cutPower("north-2")

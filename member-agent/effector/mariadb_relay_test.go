@@ -56,7 +56,7 @@ func TestMariaDBPromotesAStandbyThatLacksAMyISAMRow(t *testing.T) {
 	must(t, primary.All(t.Context(), "CREATE TABLE ledger.visits (id int PRIMARY KEY, n int) ENGINE = MyISAM", "INSERT INTO ledger.visits VALUES (1, 0), (2, 0)"))
 	f.awaitValue("north-2", "SELECT count(*) FROM ledger.visits", "2")
 	f.commit(func() { f.mayReturnTo = "nobody" }) // the agent does not restart a replica that has no primary
-	must(t, standby.All(t.Context(), "SET STATEMENT sql_log_bin = 0 FOR DELETE FROM ledger.visits WHERE id = 2", "FLUSH TABLES WITH READ LOCK"))
+	must(t, standby.All(t.Context(), setUnlogged, "DELETE FROM ledger.visits WHERE id = 2", "FLUSH TABLES WITH READ LOCK"))
 	must(t, primary.Exec(t.Context(), "UPDATE ledger.visits SET n = 1"))
 	f.transfers("north-1", 3)
 	f.powerOff("north-1")
@@ -95,7 +95,7 @@ func testCloneAfterApplyFailure(t *testing.T, f *mariadbs, _ bool) {
 		"CREATE TABLE ledger.`rates ü` (rate float, twice float AS (2 * rate / 4), fixed float(12, 2)) WITH SYSTEM VERSIONING",
 		"INSERT INTO ledger.`rates ü` (rate, fixed) VALUES (16777215, 1234567.89), (1234567.9, 0.1), (-3.40282346e38, NULL), (1.2345678e-30, 0)",
 		"CREATE VIEW ledger.rates AS SELECT rate FROM ledger.`rates ü`"))
-	must(t, f.root("north-1").All(t.Context(), "SET STATEMENT sql_log_bin = 0 FOR CREATE USER local_only", "ALTER USER local_only IDENTIFIED BY 'x'"))
+	must(t, f.root("north-1").All(t.Context(), setUnlogged, "CREATE USER local_only", "SET sql_log_bin = 1", "ALTER USER local_only IDENTIFIED BY 'x'"))
 	f.waitState("north-2", "Copying")
 	answer := f.stuck("north-1", "")
 	f.awaitClone("north-2")

@@ -91,8 +91,13 @@ func (f *mariadbs) form(others ...string) *mariadbs {
 func (f *mariadbs) awaits(standbys ...string) {
 	f.t.Helper()
 	f.commit(func() { f.syncSet = append([]string{f.primary}, standbys...) })
-	if got := f.must(f.primary, agentv1.Verb_VERB_SET_SYNC_SET, nil).GetObservation().GetAcknowledges(); !slices.Equal(got, standbys[:min(1, len(standbys))]) {
-		f.t.Fatalf("%s is told to wait for %v, and waits for %v", f.primary, standbys, got)
+	var o *agentv1.DatasetObservation
+	wait(f.t, time.Minute, "the primary is observed after the change", func() bool { // The hub also repeats the directive if that query times out.
+		o = f.must(f.primary, agentv1.Verb_VERB_SET_SYNC_SET, nil).GetObservation()
+		return o.GetState() != "Unknown"
+	})
+	if !slices.Equal(o.GetAcknowledges(), standbys[:min(1, len(standbys))]) {
+		f.t.Fatalf("%s is told to wait for %v, and reports %v", f.primary, standbys, o)
 	}
 }
 
@@ -115,6 +120,9 @@ func (f *mariadbs) client(name string) *server.Client {
 
 // setAsGuard begins a SET GLOBAL that the guard's module allows.
 const setAsGuard = "SET " + server.GuardVariable + " = 1, GLOBAL "
+
+// setUnlogged keeps the session's writes out of the binlog, which the guard's module allows only to a session that poses as the guard.
+const setUnlogged = "SET " + server.Unlogged
 
 // root is a person in the database's container.
 func (f *mariadbs) root(name string) *server.Client {

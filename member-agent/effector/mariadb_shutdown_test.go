@@ -41,7 +41,7 @@ func TestMariaDBSwitchesOverWhileClientsAlterAccounts(t *testing.T) {
 func TestMariaDBComparesAFormerPrimaryThatShutDownWithoutItsLocks(t *testing.T) {
 	beyondCI(t)
 	f := formedMariaDBs(t)
-	must(t, f.root("north-1").All(t.Context(), "SET STATEMENT sql_log_bin = 0 FOR CREATE USER unlogged", "LOCK TABLES mysql.global_priv WRITE"))
+	must(t, f.root("north-1").All(t.Context(), setUnlogged, "CREATE USER unlogged", "LOCK TABLES mysql.global_priv WRITE"))
 	f.switchOver("north-1", "north-2")
 	f.awaitClone("north-1")
 	f.awaitValue("north-1", "SELECT count(*) FROM mysql.global_priv WHERE user = 'unlogged'", "0")

@@ -93,7 +93,7 @@ func TestMariaDBPromotesAStandbyThatHasCommittedAnXATransactionOutOfOrder(t *tes
 			}
 			f.cutPower("south-1")
 			blocker := f.root("north-2")
-			must(t, blocker.All(ctx, "SET sql_log_bin = 0", "BEGIN", "INSERT INTO ledger.transfer VALUES (-1)"))
+			must(t, blocker.All(ctx, setUnlogged, "BEGIN", "INSERT INTO ledger.transfer VALUES (-1)"))
 			must(t, f.client("north-1").Exec(ctx, "INSERT INTO ledger.transfer VALUES (-1)"))
 			must(t, session.Exec(ctx, "XA COMMIT 'x'"))
 			f.awaitValue("north-2", "SELECT count(*) FROM information_schema.PROCESSLIST WHERE state = 'Waiting for prior transaction to commit'", "1")
@@ -164,7 +164,7 @@ func testClonePreparedXA(t *testing.T, f *mariadbs, _ bool) {
 
 	t.Log("the crash check finds a prepared transaction that the replica lacks")
 	f.awaitValue("north-2", xaTransfers, "-2,-3,-102,-103")
-	must(t, f.root("north-2").All(ctx, "SET sql_log_bin = 0", completeXA("ROLLBACK", 1), "FLUSH LOCAL ENGINE LOGS"))
+	must(t, f.root("north-2").All(ctx, setUnlogged, completeXA("ROLLBACK", 1), "FLUSH LOCAL ENGINE LOGS"))
 	f.cutPower("north-2")
 	f.comeBack("north-2")
 	f.awaitClone("north-2")

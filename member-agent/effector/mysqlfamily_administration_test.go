@@ -269,8 +269,9 @@ func TestMySQLRejoinsAFormerPrimaryWhoseExtraCommitWasNeverAcknowledged(t *testi
 	f.keptAside("north-1", filepath.Base(slices.Max(binlogs)))
 }
 
-func TestMySQLReclonesItsStandbyAfterADumpWasRestored(t *testing.T) {
-	f, ctx := newAdministeredPair(t, "mysql"), t.Context()
+// dumpAnotherMySQL returns a dump with mysqldump's defaults, which turns off the binlog and sets gtid_purged. It has three rows in ledger.archive.
+func (f *mariadbs) dumpAnotherMySQL() []byte {
+	t, ctx := f.t, f.t.Context()
 	rig := newTakeoverRig(t, "mysql", imageLayout{"official", "data", "gtid-mode=ON\nenforce-gtid-consistency=ON\ninnodb-buffer-pool-size=32M"})
 	old := rig.startOriginal("north-1")
 	must(t, old.root.All(ctx, "CREATE TABLE ledger.archive (id int PRIMARY KEY)", "INSERT INTO ledger.archive VALUES (1), (2), (3)"))
@@ -278,9 +279,19 @@ func TestMySQLReclonesItsStandbyAfterADumpWasRestored(t *testing.T) {
 		"-S", filepath.Join(rig.centers["north-1"].dir, "run", "mysqld.sock"), "ledger").Output()
 	must(t, err)
 	old.kill()
+	return dump
+}
+
+func (f *mariadbs) mysqlShell(name string) *exec.Cmd {
+	return exec.Command(filepath.Join(f.programs, "bin", "mysql"), "--no-defaults", "-uroot", "-S", f.volume(name, "run", "mysql.sock"), "ledger")
+}
+
+func TestMySQLReclonesItsStandbyAfterADumpWasRestoredWithoutTheModule(t *testing.T) {
+	f, ctx := newAdministeredPair(t, "mysql", withoutModule), t.Context()
+	dump := f.dumpAnotherMySQL()
 
 	t.Log("while the dump is being loaded, the standby acknowledges commits but is no failover target")
-	load := exec.Command(filepath.Join(f.programs, "bin", "mysql"), "--no-defaults", "-uroot", "-S", f.volume("north-1", "run", "mysql.sock"), "ledger")
+	load := f.mysqlShell("north-1")
 	input, err := load.StdinPipe()
 	must(t, err)
 	must(t, load.Start())
@@ -433,7 +444,7 @@ func TestMariaDBNeverPromotesAStandbyThatHasSkippedATransaction(t *testing.T) {
 			must(t, f.root("north-2").Exec(t.Context(), "STOP SLAVE SQL_THREAD"))
 			f.transfers("north-1", 3)
 			f.powerOff("north-1")
-			must(t, f.root("north-2").All(t.Context(), inMainDomain, "FLUSH STATUS", "SET GLOBAL sql_slave_skip_counter = 1", "START SLAVE SQL_THREAD"))
+			must(t, f.root("north-2").All(t.Context(), inMainDomain, "FLUSH STATUS", setAsGuard+"sql_slave_skip_counter = 1", "START SLAVE SQL_THREAD"))
 			f.awaitValue("north-2", "SELECT count(*) FROM ledger.transfer", "3")
 			if restarted {
 				f.powerOff("north-2")

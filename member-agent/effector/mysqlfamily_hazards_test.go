@@ -1,6 +1,7 @@
 package effector_test
 
 import (
+	"fmt"
 	"os"
 	"testing"
 
@@ -36,6 +37,28 @@ func TestMariaDBRepairsAStandbyWithAReplicationFilter(t *testing.T) {
 
 func TestMySQLRepairsAStandbyWithAReplicationFilter(t *testing.T) {
 	testReplicationFilter(t, "mysql", "CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (ledger.transfer)")
+}
+
+func TestMariaDBReclonesAStandbyThatHasConnectedAtAnOffset(t *testing.T) {
+	testConnectionAtAnOffset(t, server.Name, "MASTER_USE_GTID = no")
+}
+
+func TestMySQLReclonesAStandbyThatHasConnectedAtAnOffset(t *testing.T) {
+	testConnectionAtAnOffset(t, "mysql", "SOURCE_AUTO_POSITION = 0")
+}
+
+func testConnectionAtAnOffset(t *testing.T, driver, withoutGTIDs string) {
+	f, ctx := newAdministeredPair(t, driver), t.Context()
+	f.agree("north-1", "north-2")
+	binlogs, err := f.root("north-1").Rows(ctx, "SHOW BINARY LOGS")
+	must(t, err)
+	last := binlogs[len(binlogs)-1]
+	change := f.forProduct(fmt.Sprintf("CHANGE MASTER TO %s, MASTER_LOG_FILE = '%s', MASTER_LOG_POS = %s", withoutGTIDs, last["Log_name"], last["File_size"]))
+	must(t, f.root("north-2").All(ctx, "STOP REPLICA", change, "START REPLICA"))
+	f.awaitClone("north-2")
+	f.awaitWrites("north-1")
+	f.agree("north-1", "north-2")
+	f.awaitCheck("north-2", traits.MissingTransactionsCheck, "")
 }
 
 func testReplicationFilter(t *testing.T, driver, filter string) {

@@ -102,7 +102,7 @@ func (r *verifyRig) createAccounts() {
 
 // findsDamagedAccounts takes a session of the replica that does not write to the binlog.
 func (r *verifyRig) findsDamagedAccounts(unlogged *sql.DB, more ...string) {
-	r.inSession(unlogged, "SET sql_log_bin = 0", "ALTER USER clerk IDENTIFIED BY 'two'", "DROP USER gone", "REVOKE SELECT ON ledger.booking FROM clerk",
+	r.inSession(unlogged, setUnlogged, "ALTER USER clerk IDENTIFIED BY 'two'", "DROP USER gone", "REVOKE SELECT ON ledger.booking FROM clerk",
 		"ALTER USER author ACCOUNT LOCK", "SET time_zone = '+00:00'", "DELETE FROM booking WHERE id = 1", "INSERT INTO booking (id, at) VALUES (1, '2025-12-31 19:00')")()
 	r.requireFindings(append(more, "the password of clerk@%", "account gone@%", "the grant to clerk@% on table ledger.booking", "account author@%",
 		r.table("booking"))...)

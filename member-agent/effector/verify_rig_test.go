@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,6 +24,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	_ "github.com/jackc/pgx/v5/stdlib"
 
+	"tripod.dev/tripod/internal/mysql/server"
 	"tripod.dev/tripod/internal/verify"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -74,7 +76,10 @@ func (r *verifyRig) superuser(name string, logged bool) *sql.DB {
 	_, port, _ := net.SplitHostPort(r.centers[name].address)
 	driver, source := "pgx", fmt.Sprintf("host=%s port=%s user=postgres dbname=ledger default_query_exec_mode=simple_protocol", run, port)
 	if r.mariadb {
-		driver, source = "mysql", fmt.Sprintf("root@unix(%s/mariadb.sock)/ledger?sql_log_bin=%t", run, logged)
+		driver, source = "mysql", fmt.Sprintf("root@unix(%s/mariadb.sock)/ledger", run)
+		if !logged {
+			source += "?autocommit=" + url.QueryEscape("1, "+server.Unlogged)
+		}
 		must(r.t, mysql.SetLogger(&mysql.NopLogger{}))
 	}
 	db, err := sql.Open(driver, source)

@@ -44,8 +44,9 @@ func semisyncDBADialect(d *dba) dbaDialect {
 			}
 			return command(ctx, name, dump, append(args, tables...)...)
 		},
+		// The restore turns off the binlog, as myloader does by default.
 		restore: func(ctx context.Context, name string) *exec.Cmd {
-			return command(ctx, name, client, "--init-command=SET autocommit = 1, "+timeout+" = 0", passwords["database"])
+			return command(ctx, name, client, "--init-command=SET sql_log_bin = 0, autocommit = 1, "+timeout+" = 0", passwords["database"])
 		},
 		killStatement: "SELECT concat('KILL QUERY ', id) FROM information_schema.PROCESSLIST WHERE user = 'ledger' AND state LIKE 'Waiting for semi-sync%' AND " + hangs,
 		attachReplica: d.attachSemisyncReplica,

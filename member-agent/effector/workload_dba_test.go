@@ -192,35 +192,35 @@ func (d *dba) pauseStandby() {
 	})
 }
 
-// startBackup dumps a replica in a loop. DDL and faults make some of the dumps fail.
-func (d *dba) startBackup() {
-	server := shuffled(d.random, []string{d.standby, asynchronousReplica})[0]
+// repeat runs a step in the background until the next cleanup.
+func (d *dba) repeat(interval time.Duration, step func(context.Context)) {
 	ctx, cancel := context.WithCancel(d.t.Context())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for tick := time.Tick(time.Second); ctx.Err() == nil; <-tick {
-			_ = d.dump(ctx, server).Run()
+		for tick := time.Tick(interval); ctx.Err() == nil; <-tick {
+			step(ctx)
 		}
 	}()
 	d.cleanups = append(d.cleanups, func() { cancel(); <-done })
 }
 
+// startBackup dumps a replica in a loop. DDL and faults make some of the dumps fail.
+func (d *dba) startBackup() {
+	server := shuffled(d.random, []string{d.standby, asynchronousReplica})[0]
+	d.repeat(time.Second, func(ctx context.Context) { _ = d.dump(ctx, server).Run() })
+}
+
 // startKillingCommits cancels the commits that hang, as a tool against long statements does.
 func (d *dba) startKillingCommits() {
 	db := d.family.admin(d.primary)
-	ctx, cancel := context.WithCancel(d.t.Context())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for tick := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-tick {
-			var kill string
-			if db.QueryRowContext(ctx, d.killStatement).Scan(&kill) == nil {
-				_, _ = db.ExecContext(ctx, kill) // The session or the server may have ended.
-			}
+	d.repeat(50*time.Millisecond, func(ctx context.Context) {
+		var kill string
+		if db.QueryRowContext(ctx, d.killStatement).Scan(&kill) == nil {
+			_, _ = db.ExecContext(ctx, kill) // The session or the server may have ended.
 		}
-	}()
-	d.cleanups = append(d.cleanups, func() { cancel(); <-done; db.Close() })
+	})
+	d.cleanups = append(d.cleanups, func() { db.Close() })
 }
 
 // restoreDump dumps a client's table, and restores it under another name.

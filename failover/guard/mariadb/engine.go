@@ -17,7 +17,7 @@ var flavor = mysqlfamily.Flavor{
 	SourcePrefix: "rpl_semi_sync_master_", ProcessList: "information_schema.PROCESSLIST", EventCatalog: "mysql.event", CommitState: "Commit",
 	ReloadTLS:    func(ctx context.Context, db *server.Client) error { return db.Exec(ctx, "FLUSH LOCAL SSL") },
 	AdmitClients: "SET GLOBAL init_connect = ''", Managed: managed, CountReceived: countReceived, CountLogged: countLogged,
-	RoleSettings: []string{"sync_relay_log"}, ServerBinary: func(string) string { return "sbin/mariadbd" },
+	Protected: protected, ServerBinary: func(string) string { return "sbin/mariadbd" },
 	CanCommit: func(context.Context, *server.Client) bool { return true }, // a waiting commit does not block a dump
 }
 
@@ -139,7 +139,7 @@ func (e *engine) arrange(domain uint32, options map[string]string) ([]string, er
 // prepareSystemTables upgrades them if the binaries or the guard are newer, and fills in the time zones.
 func (e *engine) prepareSystemTables(ctx context.Context, d *daemon, upgrade bool) error {
 	if upgrade {
-		if err := e.upgrade(ctx); err != nil {
+		if err := e.upgrade(ctx, d.Client); err != nil {
 			return err
 		}
 	}

@@ -31,8 +31,12 @@ func newPlace(at guard.Place) (*place, error) {
 
 // adminTool describes a client that logs in as the guard does.
 func (p *place) adminTool(program string, args ...string) process.Spec {
-	spec := p.Tool(program, append(args, "--socket="+p.Socket(), "--user="+p.Local().User, "--skip-ssl")...)
-	spec.User, spec.Env = nil, append(spec.Env, "MYSQL_PWD="+p.Local().Password)
+	return p.localTool(p.Local(), program, args...)
+}
+
+func (p *place) localTool(login server.Login, program string, args ...string) process.Spec {
+	spec := p.Tool(program, append(args, "--socket="+p.Socket(), "--user="+login.User, "--skip-ssl")...)
+	spec.User, spec.Env = nil, append(spec.Env, "MYSQL_PWD="+login.Password)
 	return spec
 }
 
@@ -41,5 +45,5 @@ func (p *place) adminTool(program string, args ...string) process.Spec {
 // of routines, and would fail on a trigger or an event that has one.
 func (p *place) load(ctx context.Context, from process.Spec) error {
 	return p.Processes.Pipe(ctx, from, p.adminTool("bin/mariadb", "--binary-mode", "--comments", "--max-allowed-packet=1G", "--database=mysql",
-		"--init-command=SET sql_log_bin = 0, tx_read_only = 0"))
+		"--init-command=SET tx_read_only = 0, "+server.Unlogged))
 }

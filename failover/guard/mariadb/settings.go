@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/servermodule"
 	"tripod.dev/tripod/internal/mysql/server"
 )
 
@@ -44,6 +45,13 @@ var managed = []mysqlfamily.Setting{
 	{Name: "binlog_format", Value: "'ROW'"}, {Name: "binlog_checksum", Value: "'CRC32'"}, {Name: "gtid_strict_mode", Value: "1"},
 	{Name: "rpl_semi_sync_master_wait_point", Value: "'AFTER_SYNC'"}, {Name: "rpl_semi_sync_master_wait_no_slave", Value: "1"},
 	{Name: "rpl_semi_sync_master_timeout", Value: "315360000000"},
+}
+
+// protected are the settings with which a client could keep a write from the standby, or make a replica skip one.
+// The skip counter can be set with and without the keyword GLOBAL.
+var protected = servermodule.Settings{
+	Global:  []string{"sync_relay_log", "gtid_slave_pos", "sql_slave_skip_counter", "slave_exec_mode", "replicate_events_marked_for_skip"},
+	Session: []string{"sql_log_bin", "sql_slave_skip_counter"},
 }
 
 // freshID is a server's or a domain's ID that no other has, but for a chance of one in 2^32.

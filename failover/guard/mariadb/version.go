@@ -55,13 +55,20 @@ func (p *place) needsUpgrade(ctx context.Context) (bool, error) {
 }
 
 // upgrade brings the system tables of the running copy to the version of the binaries. Each copy
-// does that for itself, outside the binlog.
-func (p *place) upgrade(ctx context.Context) error {
+// does that for itself, outside the binlog. mariadb-upgrade cannot set the guard's variable, so it
+// gets a temporary account, which the guard's module recognizes by its name.
+func (p *place) upgrade(ctx context.Context, db *server.Client) error {
 	installed, err := p.version(ctx)
 	if err != nil {
 		return err
 	}
-	if _, err := p.Processes.Output(ctx, p.adminTool("bin/mariadb-upgrade", "--force", "--upgrade-system-tables", "--skip-write-binlog"), ""); err != nil {
+	login := server.Login{User: "tripod_upgrade", Password: server.RandomPassword()}
+	account := login.User + "@localhost"
+	err = db.All(ctx, fmt.Sprintf("CREATE OR REPLACE USER %s IDENTIFIED BY '%s'", account, login.Password), "GRANT ALL ON *.* TO "+account+" WITH GRANT OPTION")
+	if err == nil {
+		_, err = p.Processes.Output(ctx, p.localTool(login, "bin/mariadb-upgrade", "--force", "--upgrade-system-tables", "--skip-write-binlog"), "")
+	}
+	if err := errors.Join(err, db.Exec(ctx, "DROP USER IF EXISTS "+account)); err != nil {
 		return fmt.Errorf("cannot upgrade the system tables to MariaDB %s: %w", installed, err)
 	}
 	return p.recordVersion(p.Data(), installed)

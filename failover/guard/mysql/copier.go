@@ -75,7 +75,7 @@ func removeBuild(directory string) error {
 
 // loadTimeZones only logs a failure, because the preflight check TimeZones reports it.
 func (c copier) loadTimeZones(ctx context.Context) {
-	client := c.Tool("bin/mysql", "--socket="+c.Socket(), "--user="+c.Admin, "--binary-mode", "--init-command=SET sql_log_bin = 0", "mysql")
+	client := c.Tool("bin/mysql", "--socket="+c.Socket(), "--user="+c.Admin, "--binary-mode", "--init-command=SET "+server.Unlogged, "mysql")
 	converter := c.Tool("bin/mysql_tzinfo_to_sql")
 	converter.Args = []string{"/usr/share/zoneinfo"} // it does not accept --no-defaults
 	if err := c.Processes.Pipe(ctx, converter, client); err != nil {

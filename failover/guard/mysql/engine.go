@@ -29,7 +29,7 @@ var flavor = mysqlfamily.Flavor{
 	CommitState:  "waiting for handler commit",
 	ReloadTLS:    reloadTLS,
 	ServerBinary: serverBinary,
-	AdmitClients: admitClients, Managed: managed, CanCommit: canCommit, CountReceived: countReceived, CountLogged: countLogged,
+	AdmitClients: admitClients, Managed: managed, Protected: protected, CanCommit: canCommit, CountReceived: countReceived, CountLogged: countLogged,
 }
 
 // engine implements guard.Engine.

@@ -15,6 +15,7 @@ import (
 	"syscall"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
+	"tripod.dev/tripod/failover/guard/internal/servermodule"
 	"tripod.dev/tripod/failover/guard/process"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
 )
@@ -55,6 +56,13 @@ var managed = []mysqlfamily.Setting{
 	{Name: "sync_binlog", Value: "1"}, {Name: "innodb_flush_log_at_trx_commit", Value: "1"}, {Name: "binlog_checksum", Value: "'CRC32'"},
 	{Name: "rpl_semi_sync_source_wait_point", Value: "'AFTER_SYNC'"}, {Name: "rpl_semi_sync_source_wait_no_replica", Value: "1"},
 	{Name: "rpl_semi_sync_source_timeout", Value: "315360000000"},
+}
+
+// protected are the settings with which a client could keep a write from the standby, or make a replica skip one.
+// A primary needs gtid_next to replay the output of mysqlbinlog.
+var protected = servermodule.Settings{
+	Global:  []string{"gtid_purged", "replica_exec_mode", "slave_exec_mode"},
+	Session: []string{"sql_log_bin"}, ReplicaSession: []string{"gtid_next"},
 }
 
 // serverBinary is relative to the installation.

@@ -72,6 +72,9 @@ const GuardSessionLock = "tripod.guard."
 // GuardVariable is the user variable by which the guard's module recognizes the guard's sessions.
 const GuardVariable = "@tripod_guard"
 
+// Unlogged is the part of a SET statement that keeps a session's writes out of the binlog, despite the guard's module.
+const Unlogged = GuardVariable + " = 1, sql_log_bin = 0"
+
 // Client asks one server. It connects when it needs to, and is safe for concurrent use.
 type Client struct{ db *sql.DB }
 
@@ -88,13 +91,14 @@ func (l Login) config() *mysql.Config {
 	if !l.Local {
 		cfg.Net, cfg.TLS = "tcp", l.Trust.ClientConfig(l.Address)
 	}
-	cfg.Params = map[string]string{"autocommit": "1, " + SessionSettings} // the driver joins them into one SET statement
+	assignments := SessionSettings
 	if !l.Logged {
-		cfg.Params["sql_log_bin"] = "0"
+		assignments += ", " + Unlogged
 	}
 	if l.Guard {
-		cfg.Params[GuardVariable] = "GET_LOCK(CONCAT('" + GuardSessionLock + "', CONNECTION_ID()), 0)"
+		assignments += ", " + GuardVariable + " = GET_LOCK(CONCAT('" + GuardSessionLock + "', CONNECTION_ID()), 0)"
 	}
+	cfg.Params = map[string]string{"autocommit": "1, " + assignments} // The driver would send several parameters in any order.
 	return cfg
 }
 

@@ -22,7 +22,7 @@ func TestS79ADifferentReplicaIsFoundAndRecloned(t *testing.T) {
 	}
 	f.verify(t, 0, "Equal")
 
-	f.rootSQL(t, standby, "SET sql_log_bin = 0; UPDATE rates SET rate = 2 WHERE id = 421")
+	f.rootSQL(t, standby, "SET @tripod_guard = 1, sql_log_bin = 0; UPDATE rates SET rate = 2 WHERE id = 421")
 	report := f.verify(t, 2, "ledger-db in "+standby+" differs from the primary: table ledger.rates, id = 421")
 
 	f.inject(t, fault.Fault{Kind: fault.Kill, Process: "agent", Center: standby})

@@ -71,7 +71,7 @@ func (c *Checks) warnOfSettings(names ...string) {
 	}
 	c.changedSettings = slices.Compact(slices.Sorted(slices.Values(append(c.changedSettings, names...))))
 	c.warnLocked(mysqlserver.ManagedSettingsCheck, "tripod-guard keeps the values of these settings, because the durability of commits depends on them: "+
-		strings.Join(c.changedSettings, ", ")+". Remove them from the script or tool that runs SET GLOBAL")
+		strings.Join(c.changedSettings, ", ")+". Remove them from the script or tool that sets them")
 }
 
 func (c *Checks) warn(check, text string) {

@@ -38,7 +38,7 @@ func (p *Place) initFileArguments(statements []string) ([]string, error) {
 	if len(statements) == 0 {
 		return nil, nil
 	}
-	file, script := p.Volume.Path("tripod", initFile), "SET sql_log_bin = 0, "+server.GuardVariable+" = 1;\n"+strings.Join(statements, ";\n")+";\nCOMMIT;\n"
+	file, script := p.Volume.Path("tripod", initFile), "SET "+server.Unlogged+";\n"+strings.Join(statements, ";\n")+";\nCOMMIT;\n"
 	return []string{"--init-file=" + file}, errors.Join(durable.WriteFile(file, []byte(script), 0o600), p.Own(file))
 }
 

@@ -186,7 +186,7 @@ func (f *foreignReplicas) replicateRevokes(ctx context.Context) error {
 		return nil
 	}
 	connected, err := f.Row(ctx, `SELECT 1 FROM tripod.standbys JOIN tripod.awaited USING (cluster) WHERE at > UTC_TIMESTAMP(6) - INTERVAL 1 SECOND
-		UNION SELECT 1 FROM DUAL WHERE NOT @@`+f.semisyncSwitch())
+		UNION SELECT 1 FROM DUAL WHERE NOT @@`+f.lifecycle.flavor.semisyncSwitch())
 	if connected == nil {
 		return err
 	}

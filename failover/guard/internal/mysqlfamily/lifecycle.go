@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"tripod.dev/tripod/failover/guard/internal/servermodule"
 	"tripod.dev/tripod/internal/mysql/server"
 	"tripod.dev/tripod/internal/retry"
 )
@@ -25,8 +26,8 @@ type Flavor struct {
 	ReloadTLS func(context.Context, *server.Client) error
 	// Managed are the settings that the guard restores on every server.
 	Managed []Setting
-	// RoleSettings are further settings that only the guard may change. Their values depend on the server's role.
-	RoleSettings []string
+	// Protected are further settings that only the guard may change.
+	Protected servermodule.Settings
 	// ServerBinary returns the path of the server below an installation.
 	ServerBinary func(installation string) string
 	// CanCommit is false while a restarted primary must not begin a commit that would wait for its standby.

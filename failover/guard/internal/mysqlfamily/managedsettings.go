@@ -96,13 +96,13 @@ func restoreAll(ctx context.Context, db *server.Client, settings []Setting) (cha
 
 // SetSemisync makes a primary's commits wait for an acknowledgement, or stops that.
 func (in *Instance) SetSemisync(ctx context.Context, on bool) error {
-	return in.Settings.Set(ctx, boolSetting(in.semisyncSwitch(), on), on)
+	return in.Settings.Set(ctx, boolSetting(in.lifecycle.flavor.semisyncSwitch(), on), on)
 }
 
 // KeepsSemisync is true once SetSemisync has made commits wait.
-func (in *Instance) KeepsSemisync() bool { return in.Settings.keeps(in.semisyncSwitch()) }
-
-func (in *Instance) semisyncSwitch() string { return in.lifecycle.flavor.semisyncSwitch() }
+func (in *Instance) KeepsSemisync() bool {
+	return in.Settings.keeps(in.lifecycle.flavor.semisyncSwitch())
+}
 
 func (in *Instance) restoreSettings(ctx context.Context) {
 	KeepUp(ctx, time.Second, "restore the managed settings", func() error {
@@ -111,7 +111,7 @@ func (in *Instance) restoreSettings(ctx context.Context) {
 			return err
 		}
 		slog.Warn("restoring settings that were changed at run time", "settings", changed)
-		if slices.Contains(changed, in.semisyncSwitch()) {
+		if slices.Contains(changed, in.lifecycle.flavor.semisyncSwitch()) {
 			in.lifecycle.Early.Suspect("an administrator switched semi-synchronous replication off")
 		}
 		in.lifecycle.Checks.warnOfSettings(changed...)

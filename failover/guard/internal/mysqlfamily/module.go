@@ -79,11 +79,12 @@ func (m *serverModule) try(ctx context.Context) error {
 }
 
 func (m *serverModule) preload(spec process.Spec) process.Spec {
-	names := slices.Concat(m.flavor.RoleSettings, []string{m.flavor.semisyncSwitch()})
+	protected := m.flavor.Protected
+	protected.Global = slices.Concat(protected.Global, []string{m.flavor.semisyncSwitch()})
 	for _, setting := range m.flavor.Managed {
-		names = append(names, setting.Name)
+		protected.Global = append(protected.Global, setting.Name)
 	}
-	spec.Env = servermodule.Environment(spec.Env, m.path(), m.place.Product, names)
+	spec.Env = servermodule.Environment(spec.Env, m.path(), m.place.Product, protected)
 	return spec
 }
 

@@ -29,11 +29,20 @@ func Library() ([]byte, error) {
 	return content, err
 }
 
+// Settings names the system variables that only sessions with the user variable @tripod_guard can change.
+type Settings struct {
+	// Global are the variables whose global values are protected.
+	Global []string
+	// Session are the variables whose session values are protected, and ReplicaSession those for which that
+	// applies only while the server is read-only. Tripod's own accounts can change both.
+	Session, ReplicaSession []string
+}
+
 // Environment returns env with the variables that load the module at path. The product is MariaDB or MySQL.
-// Only sessions that have the user variable @tripod_guard can then change the global values of the settings.
-func Environment(env []string, path, product string, settings []string) []string {
+func Environment(env []string, path, product string, settings Settings) []string {
 	const preload = "LD_PRELOAD="
-	env = append(slices.Clone(env), "TRIPOD_PRODUCT="+product, "TRIPOD_MANAGED_SETTINGS="+strings.Join(settings, " "))
+	env = append(slices.Clone(env), "TRIPOD_PRODUCT="+product, "TRIPOD_GLOBAL_SETTINGS="+strings.Join(settings.Global, " "),
+		"TRIPOD_SESSION_SETTINGS="+strings.Join(settings.Session, " "), "TRIPOD_REPLICA_SESSION_SETTINGS="+strings.Join(settings.ReplicaSession, " "))
 	if i := slices.IndexFunc(env, func(v string) bool { return strings.HasPrefix(v, preload) }); i >= 0 {
 		env[i] += " " + path
 		return env
@@ -49,7 +58,7 @@ const (
 	Loaded Event = "loaded"
 	// Unsupported means that the server lacks something. The detail is the failed condition.
 	Unsupported Event = "unsupported"
-	// IgnoredSetting means that a SET GLOBAL had no effect. The detail is the variable.
+	// IgnoredSetting means that a SET had no effect. The detail is the variable.
 	IgnoredSetting Event = "setting"
 	// RefusedReplica means that a replica was not allowed to acknowledge commits. The detail is its account.
 	RefusedReplica Event = "replica"

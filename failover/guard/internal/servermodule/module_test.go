@@ -29,7 +29,7 @@ func TestReportsAreSeparatedFromTheServersOutput(t *testing.T) {
 }
 
 func TestTheLibrariesOfAnImageStayPreloaded(t *testing.T) {
-	env := servermodule.Environment([]string{"LD_PRELOAD=/lib/jemalloc.so"}, "/module.so", "MySQL", nil)
+	env := servermodule.Environment([]string{"LD_PRELOAD=/lib/jemalloc.so"}, "/module.so", "MySQL", servermodule.Settings{})
 	if env[0] != "LD_PRELOAD=/lib/jemalloc.so /module.so" {
 		t.Errorf("the environment is %q", env)
 	}
@@ -46,7 +46,7 @@ func TestAnUnknownBinaryRunsAndIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	shell := exec.Command("/bin/sh", "-c", "/bin/sh -c 'echo child'")
-	shell.Env = servermodule.Environment(nil, path, "MariaDB", []string{"sync_binlog"})
+	shell.Env = servermodule.Environment(nil, path, "MariaDB", servermodule.Settings{Global: []string{"sync_binlog"}})
 	output, err := shell.Output()
 	reports, other := reportsIn(string(output))
 	if err != nil || other != "child\n" || len(reports) != 1 || !strings.HasPrefix(reports[0], string(servermodule.Unsupported)) {

@@ -63,14 +63,6 @@ void report(const char *event, const char *detail)
 		return; /* The guard has gone, and the server is about to be killed. */
 }
 
-bool is_guard(void)
-{
-	long long value;
-	int is_null;
-
-	return get_user_var_int("tripod_guard", &value, &is_null) == 0 && !is_null;
-}
-
 __attribute__((constructor)) static void install(void)
 {
 	const char *product = getenv("TRIPOD_PRODUCT");
@@ -81,6 +73,6 @@ __attribute__((constructor)) static void install(void)
 
 	/* The server's children inherit LD_PRELOAD, and must be left alone. */
 	unsetenv("TRIPOD_PRODUCT");
-	if (install_settings() && install_replicas() && install_relay_logs() && (!is_mariadb || install_waits()))
+	if (install_accounts() && install_settings() && install_replicas() && install_relay_logs() && (!is_mariadb || install_waits()))
 		report("loaded", "");
 }

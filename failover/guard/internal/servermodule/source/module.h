@@ -10,6 +10,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <string.h>
 
 #define SERVER(symbol) __asm__(symbol) __attribute__((weak))
 
@@ -26,11 +27,17 @@
 	} while (0)
 #define WRAP(vtable, method, wrapper) REQUIRE(replace_slot(find_slot(vtable, method), wrapper))
 
+#define HAS_PREFIX(text, prefix) (strncmp(text, prefix, strlen(prefix)) == 0)
+
 /* THD is the server's session. */
 typedef struct THD THD;
 
 /* It returns 0 if the current session has the user variable. */
 extern int get_user_var_int(const char *name, long long *value, int *is_null) SERVER("get_user_var_int");
+
+/* raise_error makes the current statement fail. */
+extern void raise_error(unsigned code, const char *message, unsigned long flags) SERVER("my_message_sql");
+#define ER_SPECIFIC_ACCESS_DENIED_ERROR 1227
 
 /* find_slot returns the entry of a vtable that points to the method, or NULL. */
 void **find_slot(void **vtable, void *method);
@@ -44,6 +51,12 @@ void report(const char *event, const char *detail);
 /* is_guard is true if the current session is the guard's. It takes a lock of that session. */
 bool is_guard(void);
 
+/* account_of returns the user name of a session's account, or "". */
+struct account {
+	char name[400];
+} account_of(THD *);
+
+bool install_accounts(void);
 bool install_settings(void);
 bool install_replicas(void);
 bool install_relay_logs(void);
