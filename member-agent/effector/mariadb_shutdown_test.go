@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -49,9 +50,53 @@ func TestMariaDBComparesAFormerPrimaryThatShutDownWithoutItsLocks(t *testing.T) 
 
 // MariaDB's recovery cannot undo DROP TRIGGER. It usually refuses to cut that statement off the binlog, but not always, so it must not run.
 func TestMariaDBDoesNotRewindASchemaChangeBehindAWaitingCommit(t *testing.T) {
-	beyondCI(t)
-	f := formedMariaDBs(t)
-	const triggers = "SELECT count(*) FROM information_schema.TRIGGERS WHERE trigger_name = 'kept'"
+	f := newAdministeredPair(t, server.Name, withoutModule)
+	f.failOverWhileATriggerIsDropped()
+	if r := f.direct("north-1", agentv1.Verb_VERB_FOLLOW, time.Minute, nil); r.GetOutcome() == agentv1.Outcome_OUTCOME_DONE {
+		t.Fatalf("the former primary has rejoined without an approval, and has %s of 1 triggers", f.value("north-1", triggers))
+	}
+	f.waitState("north-1", "Diverged")
+	if saved, _ := filepath.Glob(f.volume("north-1", "tripod", "aside", "*", "binlog.*")); len(saved) > 0 {
+		t.Errorf("a rewind has begun, and has saved %v", saved)
+	}
+	f.must("north-1", agentv1.Verb_VERB_DISCARD, nil)
+	f.awaitValue("north-1", triggers, "1")
+}
+
+func TestMariaDBRejoinsAFormerPrimaryWhoseSchemaChangeWasNeverAcknowledged(t *testing.T) {
+	f := newAdministeredPair(t, server.Name)
+	f.failOverWhileATriggerIsDropped()
+	f.waitState("north-1", "Streaming")
+	f.transfers("north-2", 1)
+	f.agree("north-2", "north-1")
+	f.awaitValue("north-1", triggers, "1")
+	f.keptAside("north-1", "binlog.0?????")
+}
+
+// The restart commits the transfer that was waiting, so no recovery can roll it back.
+func TestMariaDBRejoinsARestartedPrimaryWhoseLastCommitWasNeverAcknowledged(t *testing.T) {
+	f := newAdministeredPair(t, server.Name)
+	f.transfers("north-1", 3)
+	f.cutPower("north-2")
+	f.stuck("north-1", "")
+	f.cutPower("north-1")
+	f.comeBack("north-1")
+	f.awaitValue("north-1", "SELECT count(*) FROM ledger.transfer", "4")
+	f.cutPower("north-1")
+	f.comeBack("north-2")
+	f.failOver("north-2")
+	f.transfers("north-2", 1)
+	f.comeBack("north-1")
+	f.waitState("north-1", "Streaming")
+	f.agree("north-2", "north-1")
+	f.keptAside("north-1", "binlog.0?????")
+}
+
+const triggers = "SELECT count(*) FROM information_schema.TRIGGERS WHERE trigger_name = 'kept'"
+
+// failOverWhileATriggerIsDropped ends with the return of north-1, which alone has logged that statement and a transfer before it.
+func (f *mariadbs) failOverWhileATriggerIsDropped() {
+	t := f.t
 	client, root := f.client("north-1"), f.root("north-1")
 	must(t, client.All(t.Context(), "CREATE TABLE ledger.audited (id int PRIMARY KEY)", "CREATE TRIGGER ledger.kept AFTER INSERT ON ledger.audited FOR EACH ROW DO 1"))
 	f.awaitValue("north-2", triggers, "1")
@@ -68,13 +113,4 @@ func TestMariaDBDoesNotRewindASchemaChangeBehindAWaitingCommit(t *testing.T) {
 	f.comeBack("north-2")
 	f.failOver("north-2")
 	f.comeBack("north-1")
-	if r := f.direct("north-1", agentv1.Verb_VERB_FOLLOW, time.Minute, nil); r.GetOutcome() == agentv1.Outcome_OUTCOME_DONE {
-		t.Fatalf("the former primary has rejoined without an approval, and has %s of 1 triggers", f.value("north-1", triggers))
-	}
-	f.waitState("north-1", "Diverged")
-	if saved, _ := filepath.Glob(f.volume("north-1", "tripod", "aside", "*", "binlog.*")); len(saved) > 0 {
-		t.Errorf("a rewind has begun, and has saved %v", saved)
-	}
-	f.must("north-1", agentv1.Verb_VERB_DISCARD, nil)
-	f.awaitValue("north-1", triggers, "1")
 }

@@ -58,7 +58,7 @@ func (e *engine) start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err == nil && primary {
 		err = e.RefuseUnflushedPrimary()
 	}
-	if err := errors.Join(err, e.checkTrusted()); err != nil {
+	if err := errors.Join(err, e.CheckNotDiscarded(), e.checkTrusted()); err != nil {
 		return err
 	}
 	own, err := e.checkLastStop(ctx, !primary && s.GetPrimaryAddress() == "")

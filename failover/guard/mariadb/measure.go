@@ -45,6 +45,9 @@ func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found
 		return nil, extra, fmt.Errorf("cannot parse the source's GTID history: %w", err)
 	}
 	own, unapplied, err := c.holds(ctx)
+	if err == nil {
+		own.history, err = c.withoutDiscarded(own.history)
+	}
 	if err != nil {
 		return nil, extra, err
 	}
@@ -70,8 +73,18 @@ func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found
 	return found, extra, err
 }
 
+// withoutDiscarded leaves out the transactions that a rewind has given up.
+func (p *place) withoutDiscarded(h gtid.History) (gtid.History, error) {
+	kept, err := p.Discarded()
+	if kept == "" {
+		return h, err
+	}
+	return gtid.Parse(kept)
+}
+
 // tail is the part of a binlog after a fork.
 type tail struct {
+	fork  gtid.History
 	files []string
 	bytes int64
 	// hasDDL is true if a transaction is more than row changes.
@@ -80,6 +93,7 @@ type tail struct {
 
 // after reads the binlog from the fork on, and shows each later transaction.
 func (p *place) after(ctx context.Context, fork gtid.History, show func(statements []string)) (t tail, err error) {
+	t.fork = fork
 	var log binlog.Log
 	log.Whole = func(id gtid.ID, events []byte) error {
 		if !fork.Holds(id) {
@@ -101,14 +115,16 @@ func (p *place) after(ctx context.Context, fork gtid.History, show func(statemen
 // Rewind keeps the logs after the fork aside, and lets MariaDB recover as a replica: that takes
 // back the transactions that InnoDB had only prepared, and no others. It fails if more is left
 // after the fork. A recovery that is cut short can be repeated, so the copy is never torn.
-// Harmless errant transactions are removed from the history instead.
+// Harmless errant transactions are removed from the history instead. What cannot be taken back
+// is left to a clone, if the driver has proven that it was never acknowledged.
 func (c copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch int64) (torn bool, err error) {
 	found, extra, err := c.measure(ctx, source)
 	if err == nil && found.GetHarmless() {
 		theirs, _ := gtid.Parse(string(source.GetFacts())) // measure has parsed it
 		return c.forgetErrantTransactions(ctx, theirs)
 	}
-	if err == nil && extra.hasDDL { // The recovery could cut that statement off the binlog, and would keep its effect.
+	mayDiscard := source.GetBeganWithEveryAcknowledgedCommit() && found.GetCommits() > 0
+	if err == nil && extra.hasDDL && !mayDiscard { // The recovery could cut that statement off the binlog, and would keep its effect.
 		return false, fmt.Errorf("the transactions after GTID %s include a schema change or an account statement, which MariaDB cannot roll back",
 			found.GetForkPosition())
 	}
@@ -120,10 +136,16 @@ func (c copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch i
 	if err != nil {
 		return false, fmt.Errorf("cannot save a copy of the diverged binlog: %w", err)
 	}
+	if mayDiscard && (extra.hasDDL || string(found.GetFacts()) != server.Unclean) {
+		return false, c.Discard(extra.fork.String())
+	}
 	if err := c.recoverAsReplica(ctx); err != nil {
 		return false, err
 	}
 	left, err := c.Measure(ctx, source)
+	if err == nil && mayDiscard && left.GetCommits() > 0 {
+		return false, c.Discard(extra.fork.String())
+	}
 	if err == nil && (left.GetCommits() > 0 || left.GetForeign()) {
 		err = fmt.Errorf("%d transactions after GTID %s were already committed on the replica", left.GetCommits(), left.GetForkPosition())
 	}

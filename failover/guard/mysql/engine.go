@@ -105,7 +105,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 // prepareFiles cuts a torn event off the relay log, on which the applier would fail, and marks the data as used.
 func (e *engine) prepareFiles(ctx context.Context) (contents, error) {
 	own, err := e.readContents(ctx)
-	if err := errors.Join(err, e.checkVersion(ctx), e.checkNotDiscarded()); err != nil {
+	if err := errors.Join(err, e.checkVersion(ctx), e.CheckNotDiscarded()); err != nil {
 		return own, err
 	}
 	if own.lastRelayLog != "" {

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
-	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/guard/mysql/internal/binlog"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
 	"tripod.dev/tripod/internal/durable"
@@ -16,9 +14,6 @@ import (
 	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
-
-// discardedGTIDs is a file in the data directory. It lists the errant transactions that the next clone may discard.
-const discardedGTIDs = "tripod.discarded-gtids"
 
 // Rewind removes harmless errant transactions from the history. MySQL cannot roll back any others, so Rewind saves
 // their binlog files, and leaves a replica that needs a clone. The driver requests that only for transactions that
@@ -59,28 +54,15 @@ func (c copier) discardErrantTransactions(ctx context.Context, theirs gtidset.Se
 	if unlogged := errant.Subtract(logged); len(unlogged) > 0 {
 		return fmt.Errorf("the transactions %.200s are not in the replica's binlog", unlogged.String())
 	}
-	const reason = "the former primary had transactions that were never acknowledged"
-	if err := durable.WriteFile(c.Data(mysqlfamily.ApplyFailureFile), []byte(reason), 0o600); err != nil {
-		return err
-	}
-	return durable.WriteFile(c.Data(discardedGTIDs), []byte(errant.String()), 0o600)
+	return c.Discard(errant.String())
 }
 
 func (p place) readDiscardedGTIDs() (gtidset.Set, error) {
-	text, err := nofollow.ReadFile(p.Data(discardedGTIDs))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	text, err := p.Discarded()
+	if err != nil {
 		return nil, err
 	}
-	return gtidset.Parse(string(text))
-}
-
-// checkNotDiscarded keeps a server from running with transactions that a measurement no longer reports.
-func (p place) checkNotDiscarded() error {
-	if !mysqlfamily.Exists(p.Data(discardedGTIDs)) {
-		return nil
-	}
-	return fmt.Errorf("the replica must be cloned again, because it has transactions that were never acknowledged. "+
-		"If no other replica is left, delete the file %s in the replica's pod to start it with them", p.Data(discardedGTIDs))
+	return gtidset.Parse(text)
 }
 
 // forgetErrantTransactions resets gtid_executed to what the source has too, which deletes the binlog. The relay log stays.

@@ -2683,6 +2683,9 @@ type SourceFacts struct {
 	Lineage []byte `protobuf:"bytes,9,opt,name=lineage,proto3" json:"lineage,omitempty"`
 	// facts are whatever else the engine needs.
 	Facts []byte `protobuf:"bytes,10,opt,name=facts,proto3" json:"facts,omitempty"`
+	// began_with_every_acknowledged_commit is true if the driver has proven that no client was told of a commit
+	// that the source lacks. A rewind may then give up commits that it cannot roll back, and leave a copy that needs a clone.
+	BeganWithEveryAcknowledgedCommit bool `protobuf:"varint,11,opt,name=began_with_every_acknowledged_commit,json=beganWithEveryAcknowledgedCommit,proto3" json:"began_with_every_acknowledged_commit,omitempty"`
 	// postgresql: the facts. history holds the ended timelines of the source, oldest first.
 	SystemIdentifier string         `protobuf:"bytes,2,opt,name=system_identifier,json=systemIdentifier,proto3" json:"system_identifier,omitempty"`
 	Timeline         int64          `protobuf:"varint,3,opt,name=timeline,proto3" json:"timeline,omitempty"`
@@ -2763,6 +2766,13 @@ func (x *SourceFacts) GetFacts() []byte {
 		return x.Facts
 	}
 	return nil
+}
+
+func (x *SourceFacts) GetBeganWithEveryAcknowledgedCommit() bool {
+	if x != nil {
+		return x.BeganWithEveryAcknowledgedCommit
+	}
+	return false
 }
 
 func (x *SourceFacts) GetSystemIdentifier() string {
@@ -3452,7 +3462,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\aoptions\x18\x01 \x03(\v2(.tripod.agent.v1.SetOptions.OptionsEntryR\aoptions\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb1\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x81\x04\n" +
 	"\vSourceFacts\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x1a\n" +
 	"\bposition\x18\x05 \x01(\tR\bposition\x12\x1d\n" +
@@ -3461,7 +3471,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\tcopy_rate\x18\b \x01(\tR\bcopyRate\x12\x18\n" +
 	"\alineage\x18\t \x01(\fR\alineage\x12\x14\n" +
 	"\x05facts\x18\n" +
-	" \x01(\fR\x05facts\x12+\n" +
+	" \x01(\fR\x05facts\x12N\n" +
+	"$began_with_every_acknowledged_commit\x18\v \x01(\bR beganWithEveryAcknowledgedCommit\x12+\n" +
 	"\x11system_identifier\x18\x02 \x01(\tR\x10systemIdentifier\x12\x1a\n" +
 	"\btimeline\x18\x03 \x01(\x03R\btimeline\x126\n" +
 	"\ahistory\x18\x04 \x03(\v2\x1c.tripod.agent.v1.TimelineEndR\ahistory\x12C\n" +

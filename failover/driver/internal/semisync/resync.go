@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
@@ -162,11 +164,12 @@ func (r *resync) mend(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if chosen.refusal != "" && r.mayDiscard() {
-		// This rewind only saves the binlog. A guard that cannot do that refuses, and the approval is still needed.
-		if err := r.copy.Rewind(ctx, r.source); err == nil {
+	if !r.discard && r.mayDiscard() {
+		// After a failure, for example of an older guard, the approval may still be needed.
+		if needsClone, err := r.discardUnacknowledged(ctx); err == nil && needsClone {
 			chosen = choice{method: driver.MethodCopy}
-		} else if ctx.Err() != nil {
+		} else if err == nil || ctx.Err() != nil {
+			r.result.Method = driver.MethodRewind
 			return err
 		}
 	}
@@ -193,10 +196,21 @@ func (r *resync) mend(ctx context.Context) error {
 	return &driver.Diverged{Dataset: r.copy.Call.Dataset.Key(), Divergence: r.result.Divergence, Reason: chosen.refusal}
 }
 
-// mayDiscard is true for a former MySQL primary whose errant transactions were provably never acknowledged.
+// mayDiscard is true for a former primary whose errant transactions were provably never acknowledged.
 func (r *resync) mayDiscard() bool {
-	return r.result.Divergence.Measured && string(r.found.GetFacts()) == mysqlserver.NoRollback &&
+	return r.result.Divergence.Measured && r.found.GetCommits() > 0 && !r.found.GetHarmless() &&
 		neverAcknowledged(r.copy.Status, r.copy.Call, r.sourceIntact)
+}
+
+// discardUnacknowledged makes the guard save the binlog, and roll back what it can. It leaves the rest to a clone.
+func (r *resync) discardUnacknowledged(ctx context.Context) (needsClone bool, err error) {
+	proven := proto.CloneOf(r.source)
+	proven.BeganWithEveryAcknowledgedCommit = true
+	if err := r.copy.Rewind(ctx, proven); err != nil {
+		return false, err
+	}
+	left, err := r.copy.Measure(ctx, r.source)
+	return applyFailure(left) != "", err
 }
 
 func (r *resync) measure(ctx context.Context) (choice, error) {
