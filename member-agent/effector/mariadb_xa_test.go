@@ -241,3 +241,31 @@ func TestMariaDBClonesAPreparedTransactionFromBeforeATornOne(t *testing.T) {
 	must(t, f.client("north-1").Exec(ctx, completeXA("COMMIT", 1)))
 	f.agree("north-1", "north-2", "south-1")
 }
+
+// The MEMORY table requires a dump, which needs the purged binlog. XA COMMIT would in turn wait for the clone.
+func TestMariaDBNamesTheWayOutIfAPreparedTransactionBlocksItsStandbysClone(t *testing.T) {
+	f, ctx := newAdministeredPair(t, server.Name), t.Context()
+	root := f.root("north-1")
+	must(t, root.Exec(ctx, "CREATE TABLE ledger.cache (id int PRIMARY KEY) ENGINE = MEMORY"))
+	f.prepareXA("north-1", 1).Close()
+	must(t, root.Exec(ctx, "FLUSH LOCAL BINARY LOGS"))
+	f.transfers("north-1", 1)
+	wait(t, time.Minute, "the binlog of the prepared transaction is purged", func() bool {
+		binlogs, _ := filepath.Glob(f.volume("north-1", "data", "binlog.0?????"))
+		must(t, root.Exec(ctx, "PURGE BINARY LOGS TO ?", filepath.Base(slices.Max(binlogs))))
+		return len(binlogs) == 1
+	})
+	f.emptyVolume("north-2")
+	f.cutPower("north-1")
+	f.comeBack("north-1")
+	f.comeBack("north-2")
+	f.until("north-2", "it names the way out", func(o *agentv1.DatasetObservation) bool { return strings.Contains(o.GetWaits(), "Available") })
+
+	f.awaits()
+	f.awaitWrites("north-1")
+	must(t, f.client("north-1").Exec(ctx, completeXA("COMMIT", 1)))
+	f.waitState("north-2", "Streaming")
+	f.awaits("north-2")
+	f.awaitValue("north-2", xaTransfers, "-1,-101")
+	f.agree("north-1", "north-2")
+}

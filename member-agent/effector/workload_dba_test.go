@@ -121,6 +121,9 @@ func (d *dba) mayAbortSwitchover() bool {
 // It gives up on statements that are blocked.
 func (d *dba) openSession(server string, statements ...string) (closeSession func()) {
 	d.poll(fmt.Sprintf("%s runs %.100q", server, statements), func() error {
+		if d.run != nil && d.run.Ended() && strings.Contains(d.observed(d.standby).GetWaits(), completeXAAdvice) {
+			d.awaitReplication() // The restarted primary refuses writes until then.
+		}
 		ctx, cancel := context.WithTimeout(d.t.Context(), dbaStatementTimeout)
 		defer cancel()
 		db := d.family.admin(server)

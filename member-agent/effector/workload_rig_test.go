@@ -216,15 +216,24 @@ func (r *workloadRig) awaitReplication() {
 				r.t.Logf("approving the re-clone of %s: %s", name, o.GetMessage())
 				obstacle = r.direct(name, agentv1.Verb_VERB_DISCARD, *workloadTimeout, nil).GetMessage()
 			}
-			if r.dba != nil && strings.Contains(obstacle, "Run XA COMMIT or XA ROLLBACK") {
+			if r.dba != nil && strings.Contains(obstacle, completeXAAdvice) {
 				r.t.Logf("completing the prepared transactions, as %s asks: %s", name, obstacle)
+				if name == r.standby { // An operator lets the primary commit alone until the standby has caught up.
+					r.setSyncSet(r.primary)
+				}
 				r.dba.renewPreparedTransactions()
 			}
 			return o.GetState() == "Streaming" && o.GetEpoch() == r.epoch && slices.Contains(r.observed(r.primary).GetStreaming(), name) &&
 				crashRecoveryCheck(o).GetProblem() == ""
 		})
 	}
-	set := []string{r.primary, r.standby}
+	r.setSyncSet(r.primary, r.standby)
+}
+
+// completeXAAdvice is in the status of a MariaDB replica whose dump cannot include a prepared transaction.
+const completeXAAdvice = "Run XA COMMIT or XA ROLLBACK"
+
+func (r *workloadRig) setSyncSet(set ...string) {
 	r.order(r.primary, agentv1.Verb_VERB_SET_SYNC_SET, func(d *agentv1.Directive) { d.Role.SyncSet = set })
 	r.commit(func() { r.syncSet = set })
 }

@@ -82,7 +82,8 @@ func (c clone) copyPreparedXA(ctx context.Context, before xaState) error {
 		}
 		if first > before.committed.file-back {
 			return fmt.Errorf("cannot clone the prepared XA transaction %s, because the source's binlog does not have it. "+
-				"Run XA COMMIT or XA ROLLBACK for it on the primary", slices.Min(slices.Collect(maps.Keys(unseen))))
+				"Run XA COMMIT or XA ROLLBACK for it on the primary. If writes are blocked, first run the command in the Dataset's condition Available",
+				slices.Min(slices.Collect(maps.Keys(unseen))))
 		}
 	}
 }
