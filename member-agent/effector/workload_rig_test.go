@@ -208,6 +208,7 @@ func (r *workloadRig) writeMore(n int) {
 // awaitReplication returns when both replicas stream, neither has a crash check outstanding, and the primary waits for the standby.
 func (r *workloadRig) awaitReplication() {
 	for _, name := range []string{r.standby, asynchronousReplica} {
+		renewed := false // The advice stays in the status until a clone has succeeded.
 		r.eventually(name+" streams from "+r.primary, func() bool {
 			o := r.observed(name)
 			obstacle := o.GetWaits()
@@ -216,12 +217,14 @@ func (r *workloadRig) awaitReplication() {
 				r.t.Logf("approving the re-clone of %s: %s", name, o.GetMessage())
 				obstacle = r.direct(name, agentv1.Verb_VERB_DISCARD, *workloadTimeout, nil).GetMessage()
 			}
-			if r.dba != nil && strings.Contains(obstacle, completeXAAdvice) {
+			if r.dba != nil && !renewed && strings.Contains(obstacle, completeXAAdvice) {
 				r.t.Logf("completing the prepared transactions, as %s asks: %s", name, obstacle)
+				r.verifyPrimary()
 				if name == r.standby { // An operator lets the primary commit alone until the standby has caught up.
 					r.setSyncSet(r.primary)
 				}
 				r.dba.renewPreparedTransactions()
+				renewed = true
 			}
 			return o.GetState() == "Streaming" && o.GetEpoch() == r.epoch && slices.Contains(r.observed(r.primary).GetStreaming(), name) &&
 				crashRecoveryCheck(o).GetProblem() == ""
@@ -248,9 +251,7 @@ func (r *workloadRig) requireFlushedCommits(name string) {
 // compare checks the primary against the acknowledged operations, and waits until each replica
 // has the primary's contents. A replica that has skipped a transaction never does.
 func (r *workloadRig) compare() {
-	var primary *workload.Contents
-	r.poll("the primary can be read", func() (err error) { primary, err = r.read(r.primary); return err })
-	must(r.t, r.verify(primary))
+	primary := r.verifyPrimary()
 	for _, name := range []string{r.standby, asynchronousReplica} {
 		r.poll(name+" has the contents of "+r.primary, func() error {
 			replica, err := r.read(name)
@@ -265,11 +266,15 @@ func (r *workloadRig) compare() {
 	}
 }
 
-func (r *workloadRig) verify(primary *workload.Contents) error {
+// verifyPrimary also tells the clients the outcome of their interrupted operations.
+func (r *workloadRig) verifyPrimary() (primary *workload.Contents) {
+	r.poll("the primary can be read", func() (err error) { primary, err = r.read(r.primary); return err })
+	verify := r.load.Verify
 	if r.dba != nil {
-		return r.dba.verify(primary)
+		verify = r.dba.verify
 	}
-	return r.load.Verify(primary)
+	must(r.t, verify(primary))
+	return primary
 }
 
 func (r *workloadRig) read(name string) (*workload.Contents, error) {
