@@ -43,6 +43,10 @@ func TestMariaDBIgnoresChangesOfManagedSettings(t *testing.T) {
 
 func TestMySQLIgnoresChangesOfManagedSettings(t *testing.T) {
 	f := testManagedSettings(t, "mysql", "rpl_semi_sync_source_wait_no_replica = OFF")
+	must(t, f.root("north-1").Exec(t.Context(), "SET GLOBAL binlog_format = STATEMENT")) // On a replica, MySQL itself refuses this.
+	if format := f.value("north-1", "@@GLOBAL.binlog_format"); format != "ROW" {
+		t.Errorf("the primary's binlog_format is %s", format)
+	}
 	if err := f.root("north-1").Exec(t.Context(), "UNINSTALL PLUGIN rpl_semi_sync_source"); err == nil {
 		t.Error("an administrator has removed the plugin for semi-synchronous replication")
 	}

@@ -61,7 +61,7 @@ var managed = []mysqlfamily.Setting{
 // protected are the settings with which a client could keep a write from the standby, or make a replica skip one.
 // A primary needs gtid_next to replay the output of mysqlbinlog.
 var protected = servermodule.Settings{
-	Global:  []string{"gtid_purged", "replica_exec_mode", "slave_exec_mode"},
+	Global:  []string{"binlog_format", "gtid_purged", "replica_exec_mode", "slave_exec_mode"},
 	Session: []string{"sql_log_bin"}, ReplicaSession: []string{"gtid_next"},
 }
 
