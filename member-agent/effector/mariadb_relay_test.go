@@ -306,6 +306,9 @@ func TestMariaDBClonesAFormerPrimaryWhoseRecoveryCompletesASchemaChange(t *testi
 	f.failOver("north-2")
 	f.comeBack("north-1")
 	f.waitState("north-1", "Streaming")
+	if clones := f.clones("north-1"); clones != 1 {
+		t.Errorf("north-1 was cloned %d times, want 1", clones)
+	}
 	f.keptAside("north-1", "binlog.0?????")
 	f.transfers("north-2", 1)
 	f.agree("north-2", "north-1")
