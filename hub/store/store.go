@@ -34,6 +34,10 @@ const handOver = 2 * time.Second
 // it dials a member anew: one that lost its power left its connections open.
 const replyElections = 6
 
+// appendsInFlight is how many appends may await their answers from one follower. Between regions, lease renewals and commit
+// notifications alone fill Raft's default of two, and each commit of a failover would then wait for a second round trip.
+const appendsInFlight = 4
+
 // Store is one member's part of the replicated store. All methods may be called
 // concurrently, from New until Run has returned.
 type Store struct {
@@ -133,8 +137,10 @@ func join(s *Store, metrics *fsm.Metrics) error {
 	}
 	s.transport = peering.NewConfirmingTransport(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: s.layer, MaxPool: 3, Timeout: replyElections * cfg.Timing.Election, Logger: logbridge.RaftLogTo(s.log), MsgpackUseNewTimeFormat: true,
+		MaxRPCsInFlight: appendsInFlight,
 	}), s.disk.Recent.Early.Await)
 	s.transport.Heard, s.machine.OnCommit = s.intro.Acquaintances.Heard, s.transport.NotifyCommit
+	s.transport.Idle = peering.IdleAppends{Interval: cfg.Timing.IdleAppend, EntryAfter: s.disk.Recent.EntryAfter}
 	changes := make(chan bool, 64)
 	cfg.Dial = s.layer.Router.Dial
 	s.peers = peering.NewPeers(cfg, s.book)

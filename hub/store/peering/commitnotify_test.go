@@ -15,17 +15,14 @@ func twoEntries() *raft.AppendEntriesRequest {
 }
 
 func TestCommitNotification(t *testing.T) {
-	empty := func(commit uint64) *raft.AppendEntriesRequest {
-		return &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 7, PrevLogTerm: 3, LeaderCommitIndex: commit}
-	}
 	for name, test := range map[string]struct {
 		last      *raft.AppendEntriesRequest
 		committed entryID
 		want      *raft.AppendEntriesRequest
 	}{
-		"the last sent entry is committed":            {twoEntries(), entryID{7, 3}, empty(7)},
-		"an empty request was sent before the commit": {empty(5), entryID{7, 3}, empty(7)},
-		"the follower has already been notified":      {empty(7), entryID{7, 3}, nil},
+		"the last sent entry is committed":            {twoEntries(), entryID{7, 3}, emptyAppend(7)},
+		"an empty request was sent before the commit": {emptyAppend(5), entryID{7, 3}, emptyAppend(7)},
+		"the follower has already been notified":      {emptyAppend(7), entryID{7, 3}, nil},
 		"a later entry is still uncommitted":          {twoEntries(), entryID{6, 3}, nil},
 		"the committed entry has not been sent":       {twoEntries(), entryID{8, 3}, nil},
 		"another leader has replaced the sent entry":  {twoEntries(), entryID{7, 4}, nil},

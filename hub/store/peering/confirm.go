@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -20,6 +21,7 @@ type ConfirmingTransport struct {
 	stored func(index uint64, stop <-chan struct{}) error
 	// Heard notes what a follower acknowledged, for the day on which it has forgotten it.
 	Heard func(name string, term, index uint64)
+	Idle  IdleAppends
 
 	mu   sync.Mutex
 	acks map[raft.ServerID]ack
@@ -45,6 +47,8 @@ type pipeline struct {
 	closed    chan struct{}
 	once      sync.Once
 	workers   sync.WaitGroup
+	// unanswered counts the requests whose responses Raft has not received.
+	unanswered atomic.Int64
 	// notify wakes the goroutine that sends commit notifications.
 	notify chan struct{}
 
@@ -56,6 +60,9 @@ type pipeline struct {
 
 // AppendEntries implements raft.AppendPipeline; Raft calls it from one goroutine.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if last := p.omit(args); last != nil {
+		return last, nil
+	}
 	defer p.wakeNotifier() // The entries may have been committed since Raft built the request.
 	p.sending.Lock()
 	defer p.sending.Unlock()
@@ -63,6 +70,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 }
 
 func (p *pipeline) sendLocked(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	p.unanswered.Add(1)
 	future, err := p.AppendPipeline.AppendEntries(args, resp)
 	p.last = future
 	return future, err
@@ -84,6 +92,7 @@ func (p *pipeline) handOn() {
 			}
 			select {
 			case p.answers <- answer:
+				p.unanswered.Add(-1)
 			case <-p.closed:
 				return
 			}

@@ -28,6 +28,9 @@ type RecentLog struct {
 	mu      sync.RWMutex
 	Entries []raft.Log // the end of the log, ascending and without gaps
 	Bytes   int
+	// newest is the index that was stored last. grown is closed when it changes, and is nil while nobody waits.
+	newest uint64
+	grown  chan struct{}
 }
 
 func NewRecentLog(log *GuardedLog, limit int) *RecentLog {
@@ -88,8 +91,28 @@ func (r *RecentLog) remember(entries []*raft.Log) {
 		}
 		r.Entries = append(r.Entries, *e)
 		r.Bytes += size(e)
+		r.newest = e.Index
+	}
+	if r.grown != nil {
+		close(r.grown)
+		r.grown = nil
 	}
 	r.forget(func() bool { return r.Bytes > r.limit })
+}
+
+// EntryAfter returns a channel that is closed when an entry after index has been stored.
+func (r *RecentLog) EntryAfter(index uint64) <-chan struct{} {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.newest > index {
+		stored := make(chan struct{})
+		close(stored)
+		return stored
+	}
+	if r.grown == nil {
+		r.grown = make(chan struct{})
+	}
+	return r.grown
 }
 
 // forget drops entries from the beginning as long as it is due, and none that is not

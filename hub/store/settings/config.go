@@ -44,9 +44,11 @@ type Timing struct {
 	// busy machine is late by as much (decision 0017).
 	LeaderLease time.Duration
 	// Commit bounds how late an idle follower learns that an entry is committed, if the leader
-	// has not notified it immediately. An idle leader sends an empty append this often. With fewer, the
-	// followers' last contacts would lie further apart than their turns in an election do.
+	// has not notified it immediately.
 	Commit time.Duration
+	// IdleAppend is the interval of the empty appends to a follower that knows everything. Zero sends one at every Commit.
+	// It can delay a leadership transfer, so it must be well below Election.
+	IdleAppend time.Duration
 }
 
 // LAN is the default profile: centers within a few milliseconds.
@@ -56,13 +58,15 @@ func LAN() Timing {
 		Election:    500 * time.Millisecond,
 		LeaderLease: 500 * time.Millisecond,
 		Commit:      30 * time.Millisecond,
+		IdleAppend:  250 * time.Millisecond,
 	}
 }
 
 // WAN is LAN with every time-out four times as long.
 func WAN() Timing { return LAN().Scale(4) }
 
-// Fast is LAN with elections that take half as long.
+// Fast is LAN with elections that take half as long. The members' turns in an election are then so close that the
+// leader keeps sending empty appends, which align the followers' last contacts.
 func Fast() Timing {
 	t := LAN()
 	return Timing{Heartbeat: t.Heartbeat / 2, Election: t.Election / 2, LeaderLease: t.LeaderLease / 2, Commit: t.Commit}
@@ -71,7 +75,7 @@ func Fast() Timing {
 // Scale multiplies every time-out by factor.
 func (t Timing) Scale(factor int) Timing {
 	f := time.Duration(factor)
-	return Timing{Heartbeat: t.Heartbeat * f, Election: t.Election * f, LeaderLease: t.LeaderLease * f, Commit: t.Commit * f}
+	return Timing{Heartbeat: t.Heartbeat * f, Election: t.Election * f, LeaderLease: t.LeaderLease * f, Commit: t.Commit * f, IdleAppend: t.IdleAppend * f}
 }
 
 // Config describes one hub member's store.
