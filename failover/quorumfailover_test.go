@@ -50,6 +50,20 @@ func TestTheNearStandbyFetchesBeforeItIsPromoted(t *testing.T) {
 	}
 }
 
+func TestTheStandbysDetachRightAfterTheEpochIsCommitted(t *testing.T) {
+	w := quorumWorld(t, new(true))
+	w.pass(6*time.Second, "north-1")
+	for turns := 0; w.db().Status.Phase != v1alpha1.DatasetFencing; turns++ {
+		if w.turn(); turns == 10 {
+			t.Fatalf("the dataset is still %s", w.db().Status.Phase)
+		}
+	}
+	before := w.count(VerbDetach)
+	if w.turn(); before != 0 || w.count(VerbDetach) != 2 {
+		t.Errorf("%d standbys were detached before the commit and %d in the next turn, want 0 and 2", before, w.count(VerbDetach))
+	}
+}
+
 func TestAStandbyThatCannotBeComparedMakesTheRunAskUntilItReturns(t *testing.T) {
 	answers := false
 	w := quorumWorld(t, &answers)

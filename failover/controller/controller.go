@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -106,7 +107,7 @@ func New(cfg Config) (*Controller, error) {
 		return nil, fmt.Errorf("cannot create the failover controller's object cache: %w", err)
 	}
 	c = newController(cfg, cl, ca)
-	c.cache = ca
+	c.cache, c.objects.feeds = ca, cfg.Feeds
 	return c, nil
 }
 
@@ -240,10 +241,12 @@ func (c *Controller) prepare(ctx context.Context) error {
 		return nil
 	}
 	for ctx.Err() == nil {
-		err := c.objects.refreshAll(ctx)
-		if err == nil {
-			err = c.ensureNamespace(ctx)
-		}
+		var requests errgroup.Group
+		requests.Go(func() error { return c.objects.refreshAll(ctx) })
+		requests.Go(func() error { return c.ensureNamespace(ctx) })
+		// The API server sets up a kind at its first request, which must not be the creation of a failover.
+		requests.Go(func() error { return c.client.List(ctx, &v1alpha1.RecoveryRunList{}, client.Limit(1)) })
+		err := requests.Wait()
 		if err == nil {
 			return nil
 		}

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -22,6 +24,7 @@ import (
 type objects struct {
 	cached client.Reader // informers
 	direct client.Client // the API server
+	feeds  Feeds         // nil in tests that read directly
 
 	mu    sync.Mutex
 	newer map[objectKey]newer
@@ -97,25 +100,24 @@ func (o *objects) refresh(ctx context.Context, obj client.Object) error {
 	return nil
 }
 
-// refreshAll reads everything that a run's safety depends on from the API server, at the start of a term.
+// refreshAll reads everything that a run's safety depends on from the store, at the start of a term. If the former leader was
+// lost together with a primary, the failover waits for these reads, so they share one round trip to the other members.
 func (o *objects) refreshAll(ctx context.Context) error {
 	var datasets v1alpha1.DatasetList
 	var runs v1alpha1.RecoveryRunList
-	if err := o.direct.List(ctx, &datasets); err != nil {
-		return fmt.Errorf("cannot list datasets: %w", err)
-	}
-	if err := o.direct.List(ctx, &runs); err != nil {
-		return fmt.Errorf("cannot list recovery runs: %w", err)
-	}
 	var keySpaces v1alpha1.KeySpaceList
-	if err := o.direct.List(ctx, &keySpaces); err != nil {
-		return fmt.Errorf("cannot list key spaces: %w", err)
-	}
 	var orders v1alpha1.ReleaseOrderList
-	if len(keySpaces.Items) > 0 { // Only the migration of cells needs them.
-		if err := o.direct.List(ctx, &orders); err != nil {
-			return fmt.Errorf("cannot list release orders: %w", err)
+	var reads errgroup.Group
+	reads.Go(func() error { return o.listStored(ctx, &v1alpha1.Dataset{}, &datasets) })
+	reads.Go(func() error { return o.listStored(ctx, &v1alpha1.RecoveryRun{}, &runs) })
+	reads.Go(func() error {
+		if err := o.listStored(ctx, &v1alpha1.KeySpace{}, &keySpaces); err != nil || len(keySpaces.Items) == 0 {
+			return err
 		}
+		return o.listStored(ctx, &v1alpha1.ReleaseOrder{}, &orders) // Only the migration of cells needs them.
+	})
+	if err := reads.Wait(); err != nil {
+		return fmt.Errorf("cannot read the datasets, runs and key spaces: %w", err)
 	}
 	for i := range orders.Items {
 		if !orders.Items[i].Status.Finished() {
@@ -132,6 +134,19 @@ func (o *objects) refreshAll(ctx context.Context) error {
 		o.remember(&runs.Items[i], true)
 	}
 	return nil
+}
+
+// listStored reads a kind linearizably. It avoids the API's handlers, because the first list of a kind with a watch cache is
+// told to retry after a second.
+func (o *objects) listStored(ctx context.Context, kind client.Object, into client.ObjectList) error {
+	if o.feeds == nil {
+		return o.direct.List(ctx, into)
+	}
+	stored, err := toolscache.ToListerWatcherWithContext(source(o.feeds, kind)).ListWithContext(ctx, metav1.ListOptions{})
+	if err == nil {
+		reflect.ValueOf(into).Elem().Set(reflect.ValueOf(stored).Elem())
+	}
+	return err
 }
 
 // list returns the newest known state of every object of a kind.

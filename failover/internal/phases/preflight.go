@@ -106,6 +106,7 @@ func makeFirstChange(x *runstate.Step, moving []*v1alpha1.Dataset, target string
 	for _, d := range moving {
 		x.RevokeRole(x.Next.Dataset(d.Name), target)
 		x.Begin(snapshot.StepFence, d.Status.Primary, d.Name)
+		beginComparison(x, x.Next.Dataset(d.Name))
 	}
 }
 

@@ -62,6 +62,17 @@ func targetLeads(c *runstate.Case, d *v1alpha1.Dataset) bool {
 	})
 }
 
+// beginComparison records the steps of a comparison together with the new epoch, so that its commands need no further commit.
+func beginComparison(x *runstate.Step, d *v1alpha1.Dataset) {
+	if !comparable(x.Case, d) {
+		return
+	}
+	x.Begin(snapshot.StepCompare, d.Status.Primary, d.Name)
+	for _, name := range d.Status.Quorum.Members() {
+		x.Begin(snapshot.StepDetach+"."+name, name, d.Name)
+	}
+}
+
 // compare advances the comparison of a dataset's quorum by one step, and says what it waits for. The
 // result is empty when the comparison has succeeded, or when the run must continue without one and accept
 // data loss.
@@ -75,7 +86,7 @@ func (x fencing) compare(d *v1alpha1.Dataset) (waits string) {
 		}
 		return ""
 	case step == nil:
-		x.Begin(snapshot.StepCompare, target, d.Name)
+		beginComparison(x.Step, d)
 	case step.State == v1alpha1.StepFailed:
 		step.State, step.Attempt, step.StartedAt, step.FinishedAt = v1alpha1.StepRunning, step.Attempt+1, *x.Timestamp(), nil
 	}
