@@ -245,6 +245,7 @@ func (a *Agent) parts(made *assembled) (err error) {
 		return err
 	}
 	secrets := effector.NewClusterSecrets(a.datasets)
+	secrets.MaxAge = 500 * time.Millisecond
 	secrets.Offline = func() bool { return a.probe.unobservable() != "" }
 	acting, err := effector.New(effector.Config{
 		Cluster: config.Cluster, Replica: config.Replica, Listen: config.GuardListen,

@@ -2,10 +2,10 @@ package effector
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"sync"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -21,21 +21,39 @@ var madeByAgent = labels.Set{"app.kubernetes.io/managed-by": "tripod-agent"}
 type ClusterSecrets struct {
 	// Offline, if it is set, is true while the API server is known to be unavailable. Reads then do not wait for it.
 	Offline func() bool
+	// MaxAge is how long a read answers later reads of the same Secret. One maintenance round of a replica has about seven.
+	MaxAge time.Duration
 
 	client kubernetes.Interface
 
 	mu    sync.Mutex
-	known map[key]map[string][]byte
+	known map[key]knownSecret
+	// written is when this agent's last write ended. Only a later read is reused.
+	written time.Time
+}
+
+type knownSecret struct {
+	data map[string][]byte
+	// asked is when the read began.
+	asked time.Time
 }
 
 // NewClusterSecrets reads nothing yet.
 func NewClusterSecrets(client kubernetes.Interface) *ClusterSecrets {
-	return &ClusterSecrets{client: client, known: map[key]map[string][]byte{}}
+	return &ClusterSecrets{client: client, known: map[key]knownSecret{}}
 }
 
 // Secret returns nil data for a Secret that does not exist.
 func (c *ClusterSecrets) Secret(ctx context.Context, namespace, name string) (map[string][]byte, error) {
-	secret, err := c.get(ctx, namespace, name)
+	c.mu.Lock()
+	last, known := c.known[key{namespace, name}]
+	asked := time.Now()
+	recent := last.asked.After(c.written) && asked.Sub(last.asked) < c.MaxAge
+	c.mu.Unlock()
+	if known && (recent || c.Offline != nil && c.Offline()) {
+		return maps.Clone(last.data), nil
+	}
+	secret, err := c.client.CoreV1().Secrets(namespace).Get(ctx, name, metav1.GetOptions{})
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -43,27 +61,24 @@ func (c *ClusterSecrets) Secret(ctx context.Context, namespace, name string) (ma
 		delete(c.known, key{namespace, name})
 		return nil, nil
 	case err != nil:
-		if known, ok := c.known[key{namespace, name}]; ok {
-			return maps.Clone(known), nil
+		if last, known := c.known[key{namespace, name}]; known {
+			return maps.Clone(last.data), nil
 		}
 		return nil, fmt.Errorf("cannot read Secret %s/%s: %w", namespace, name, err)
 	}
-	c.known[key{namespace, name}] = secret.Data
+	c.known[key{namespace, name}] = knownSecret{secret.Data, asked}
 	return maps.Clone(secret.Data), nil
 }
 
-func (c *ClusterSecrets) get(ctx context.Context, namespace, name string) (*corev1.Secret, error) {
+func (c *ClusterSecrets) noteWrite() {
 	c.mu.Lock()
-	_, known := c.known[key{namespace, name}]
-	c.mu.Unlock()
-	if known && c.Offline != nil && c.Offline() {
-		return nil, errors.New("the API server is unavailable")
-	}
-	return c.client.CoreV1().Secrets(namespace).Get(ctx, name, metav1.GetOptions{})
+	defer c.mu.Unlock()
+	c.written = time.Now()
 }
 
 // PutSecret creates or replaces a Secret.
 func (c *ClusterSecrets) PutSecret(ctx context.Context, namespace, name string, data map[string][]byte) error {
+	defer c.noteWrite()
 	secrets := c.client.CoreV1().Secrets(namespace)
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: namespace,
 		Labels: maps.Clone(madeByAgent)}, Data: data}
@@ -88,6 +103,7 @@ func (c *ClusterSecrets) List(ctx context.Context) ([]corev1.Secret, error) {
 
 // Delete implements GuardSecrets.
 func (c *ClusterSecrets) Delete(ctx context.Context, secret *corev1.Secret) error {
+	defer c.noteWrite()
 	err := c.client.CoreV1().Secrets(secret.Namespace).Delete(ctx, secret.Name, *metav1.NewRVDeletionPrecondition(secret.ResourceVersion))
 	if err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("cannot delete Secret %s/%s: %w", secret.Namespace, secret.Name, err)

@@ -8,7 +8,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"tripod.dev/tripod/failover/driver"
-	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/failover/internal/pginspection"
@@ -110,24 +109,3 @@ func connectionsCheck(ctx context.Context, conn *pgx.Conn, set driver.Dataset) (
 }
 
 const noSenders = "too few walsenders are free for a standby to reconnect: stop backups or other clients listed in pg_stat_replication"
-
-// credentialsCheck asks whether the primary accepts the passwords of this cluster's Secret.
-func (d *dialer) credentialsCheck(ctx context.Context, set driver.Dataset, primary string) driver.Check {
-	c := driver.Check{Name: "Credentials"}
-	for _, as := range []login{asSender, asMonitor} {
-		passwords, err := d.passwords.Read(ctx, d.secrets, set, as.key)
-		if err != nil {
-			c.Problem = err.Error()
-			return c
-		}
-		conn, err := as.open(ctx, primary, guardclient.PeerCA(d.hosts, set, primary), passwords[0])
-		if wrongPassword(err) {
-			c.Problem = "the primary " + catalog.RefusesPassword(set, as.key)
-		}
-		if err != nil {
-			return c
-		}
-		hangUp(conn)
-	}
-	return c
-}

@@ -22,6 +22,7 @@ type record struct {
 	failure string // see noteOutcome
 	work    eta.Estimator
 	checks  []driver.Check
+	logins  acceptedLogins
 	// inspection is as of the last observation that reached the database.
 	inspection inspection
 	size       int64 // of the database, as of sized
