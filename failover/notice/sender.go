@@ -83,7 +83,7 @@ func (s *Sender) Run(ctx context.Context) error {
 	})
 	running.Go(func() { secrets.RunWithContext(ctx) })
 	couriers := map[*corev1.Secret]func(){} // the informer has a new object for each change
-	for retry.Sleep(ctx, lookEvery) == nil {
+	for retry.Sleep(ctx, retry.UntilTick(lookEvery)) == nil {
 		present := secrets.GetStore().List()
 		for secret, stop := range couriers {
 			if !slices.Contains(present, any(secret)) {

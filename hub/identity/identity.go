@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/hub/api/endpoint"
+	"tripod.dev/tripod/internal/retry"
 )
 
 // Identity is one hub member's. It is safe for concurrent use.
@@ -202,8 +203,6 @@ func (i *Identity) Require(level func() uint32) { i.level.Store(&level) }
 // this member belongs to another hub than they do.
 func (i *Identity) Run(ctx context.Context) error {
 	check := newPeerCheck(i)
-	retry := time.NewTicker(max(i.config.JoinRetry, time.Second))
-	defer retry.Stop()
 	for {
 		if err := check.round(ctx); err != nil {
 			return err
@@ -219,7 +218,7 @@ func (i *Identity) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-retry.C:
+		case <-retry.NextTick(max(i.config.JoinRetry, time.Second)):
 		}
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"tripod.dev/tripod/hub/store/election"
+	"tripod.dev/tripod/hub/store/fsm"
+	raftlogv1 "tripod.dev/tripod/proto/raftlog/v1"
 )
 
 // MemberInfo is one member of the Raft configuration.
@@ -90,17 +92,17 @@ func (m *Membership) servers() []raft.Server {
 func (m *Membership) List() []MemberInfo {
 	leader := election.LeaderOf(m.store.raft)
 	var out []MemberInfo
+	records := m.store.book.Records()
 	for _, server := range m.servers() {
 		info := MemberInfo{
 			Member: Member{Name: string(server.ID), RaftAddress: string(server.Address)},
 			Voter:  server.Suffrage == raft.Voter,
 			Leader: server.ID == leader,
 		}
-		if known, ok := m.store.book.Lookup(info.Name); ok {
+		if i := slices.IndexFunc(records, func(r *raftlogv1.MemberRecord) bool { return r.GetName() == info.Name }); i >= 0 {
+			info.Member, info.Replaces = info.Member.Better(fsm.MemberOf(records[i])), records[i].GetReplaces()
+		} else if known, ok := m.store.book.Lookup(info.Name); ok {
 			info.Member = info.Member.Better(known)
-		}
-		if record := m.store.book.Record(info.Name); record != nil {
-			info.Replaces = record.GetReplaces()
 		}
 		out = append(out, info)
 	}

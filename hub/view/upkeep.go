@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"tripod.dev/tripod/internal/retry"
 )
 
 // upkeepEvery is how much of the past a member loses when it is killed.
@@ -13,12 +15,10 @@ const upkeepEvery = 5 * time.Second
 // Run writes the view to its folder and bounds its past, until ctx ends; then it writes once
 // more. No failure of the disk ends it.
 func (v *View) Run(ctx context.Context) error {
-	ticker := time.NewTicker(upkeepEvery)
-	defer ticker.Stop()
 	defer v.closeFiles()
 	for {
 		select {
-		case <-ticker.C:
+		case <-retry.NextTick(upkeepEvery):
 			v.upkeep(ctx)
 		case <-ctx.Done():
 			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), upkeepEvery)

@@ -65,8 +65,7 @@ func (s *Sessions) Run(ctx context.Context) error {
 // beat sends one heartbeat to every member each tick.
 func (s *Sessions) beat(ctx context.Context) error {
 	interval := s.config.Tick
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
+	tick := retry.NextTick(interval)
 	for {
 		s.askAll()
 		asked := time.Now()
@@ -80,10 +79,10 @@ func (s *Sessions) beat(ctx context.Context) error {
 			}
 		case told := <-s.tick:
 			if told != interval {
-				interval = told
-				ticker.Reset(interval)
+				interval, tick = told, retry.NextTick(told)
 			}
-		case <-ticker.C:
+		case <-tick:
+			tick = retry.NextTick(interval)
 		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"k8s.io/client-go/transport"
 
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/member-agent/redial"
 	"tripod.dev/tripod/proto/agent/frames"
 )
@@ -223,10 +224,28 @@ func (t *Tunnel) serve(ctx context.Context, session *yamux.Session) error {
 	}
 	stop := context.AfterFunc(ctx, func() { _ = session.Close() })
 	defer stop()
+	var pinging sync.WaitGroup
+	defer pinging.Wait()
+	pinging.Go(func() { t.keepAlive(session) })
 	err := server.Serve(session)
 	_ = server.Close()
 	_ = session.Close()
 	return err
+}
+
+// keepAlive closes a session that does not answer a ping. Unlike yamux's own keepalive, it shares the process's ticks.
+func (t *Tunnel) keepAlive(session *yamux.Session) {
+	for {
+		select {
+		case <-session.CloseChan():
+			return
+		case <-retry.NextTick(t.config.KeepAlive):
+		}
+		if _, err := session.Ping(); err != nil && !session.IsClosed() {
+			t.config.Logger.Info("the hub member did not answer a ping, so its tunnel is closed", "member", session.RemoteAddr(), "error", err)
+			_ = session.Close()
+		}
+	}
 }
 
 // route relies on the gateway, which impersonates the user in every request that it forwards.
@@ -241,7 +260,7 @@ func (t *Tunnel) route(w http.ResponseWriter, r *http.Request) {
 func (t *Tunnel) yamuxConfig() *yamux.Config {
 	config := yamux.DefaultConfig()
 	config.AcceptBacklog = 1024
-	config.KeepAliveInterval = t.config.KeepAlive
+	config.EnableKeepAlive = false // see keepAlive
 	config.ConnectionWriteTimeout = 3 * t.config.KeepAlive
 	config.MaxStreamWindowSize = streamWindow
 	// A stream that the agent has ended is the hub's until its client has read it all,

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net"
 	"os"
@@ -375,12 +376,16 @@ const (
 // state reads the copy's own word from pg_control: after the system identifier
 // and two version numbers.
 func (p *volumeFiles) state() (uint32, error) {
-	b, err := nofollow.ReadFile(p.data("global", "pg_control"))
+	file, err := nofollow.Open(p.data("global", "pg_control"))
 	if err != nil {
 		return 0, err
 	}
-	if len(b) < 20 {
-		return 0, fmt.Errorf("the file pg_control is damaged (truncated to %d bytes)", len(b))
+	defer file.Close()
+	var b [20]byte
+	if n, err := file.ReadAt(b[:], 0); errors.Is(err, io.EOF) {
+		return 0, fmt.Errorf("the file pg_control is damaged (truncated to %d bytes)", n)
+	} else if err != nil {
+		return 0, err
 	}
 	return binary.LittleEndian.Uint32(b[16:20]), nil
 }

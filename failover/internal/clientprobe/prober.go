@@ -14,6 +14,7 @@ import (
 
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/retry"
 )
 
 const (
@@ -108,13 +109,11 @@ func (p *Prober) targets(app *v1alpha1.Application, g *v1alpha1.GlobalService) (
 
 // Run probes the targets until ctx ends, and then forgets all results.
 func (p *Prober) Run(ctx context.Context) {
-	ticker := time.NewTicker(tick)
-	defer ticker.Stop()
 	var attempts errgroup.Group
 	attempts.SetLimit(maxConcurrent)
 	for {
 		select {
-		case <-ticker.C:
+		case <-retry.NextTick(tick):
 			p.startRounds(ctx, &attempts)
 		case <-ctx.Done():
 			_ = attempts.Wait() // The functions return nil.

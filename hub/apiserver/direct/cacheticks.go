@@ -2,7 +2,6 @@ package direct
 
 import (
 	"sync"
-	"time"
 
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -12,12 +11,12 @@ import (
 	"k8s.io/apiserver/pkg/storage/storagebackend"
 	"k8s.io/apiserver/pkg/storage/storagebackend/factory"
 	"k8s.io/client-go/tools/cache"
-	"k8s.io/utils/clock"
 
-	"tripod.dev/tripod/internal/retry"
+	"tripod.dev/tripod/internal/controller/tickclock"
 )
 
-// AlignedCaches gives every resource a watch cache whose timers share the process's ticks.
+// AlignedCaches gives every resource a watch cache whose timers share the process's ticks. Each cache has a bookmark timer of about
+// a second with jitter, so an idle hub member would otherwise wake some fifty times per second for them.
 type AlignedCaches struct {
 	genericregistry.RESTOptionsGetter
 }
@@ -37,7 +36,7 @@ func openCached(config *storagebackend.ConfigForResource, prefix string, key fun
 		return nil, nil, err
 	}
 	watchCache, err := cacher.NewCacherFromConfig(cacher.Config{
-		Clock: tickClock{}, Storage: raw, Versioner: storage.APIObjectVersioner{},
+		Clock: tickclock.Clock{}, Storage: raw, Versioner: storage.APIObjectVersioner{},
 		GroupResource: config.GroupResource, Codec: config.Codec, EventsHistoryWindow: config.EventsHistoryWindow,
 		ResourcePrefix: prefix, KeyFunc: key, NewFunc: one, NewListFunc: many, GetAttrsFunc: attributes, IndexerFuncs: triggers, Indexers: indexers,
 	})
@@ -51,23 +50,4 @@ func openCached(config *storagebackend.ConfigForResource, prefix string, key fun
 		watchCache.Stop()
 		closeRaw()
 	}), nil
-}
-
-// tickClock moves timers of a second or more to the process's ticks. Each watch cache has a bookmark timer of about a second
-// with jitter, so an idle hub member would otherwise wake some fifty times per second for them.
-type tickClock struct{ clock.RealClock }
-
-func (c tickClock) NewTimer(d time.Duration) clock.Timer {
-	return tickTimer{c.RealClock.NewTimer(untilTick(d))}
-}
-
-type tickTimer struct{ clock.Timer }
-
-func (t tickTimer) Reset(d time.Duration) bool { return t.Timer.Reset(untilTick(d)) }
-
-func untilTick(d time.Duration) time.Duration {
-	if d < time.Second {
-		return d
-	}
-	return retry.UntilTick(d.Truncate(time.Second))
 }

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/retry"
 	"tripod.dev/tripod/proto/agent/delta"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -60,8 +61,6 @@ func NewPublisher(config Config) *Publisher {
 
 // Run keeps the directories current until ctx ends.
 func (p *Publisher) Run(ctx context.Context) error {
-	ticker := time.NewTicker(p.config.Interval)
-	defer ticker.Stop()
 	var published int64
 	for {
 		if incarnation, revision := p.config.Applied(); revision != published {
@@ -74,7 +73,7 @@ func (p *Publisher) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-ticker.C:
+		case <-retry.NextTick(p.config.Interval):
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/retry"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -57,11 +58,9 @@ func (c Config) Run(ctx context.Context) error {
 	term := newController(c)
 	defer term.jobs.Wait()
 	term.jobs.Go(func() { informer.RunWithContext(ctx) })
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
 	for {
 		select {
-		case now := <-tick.C:
+		case now := <-retry.NextTick(pollInterval):
 			term.reconcile(ctx, datasets.List(), now)
 		case <-ctx.Done():
 			return ctx.Err()

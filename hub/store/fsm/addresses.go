@@ -26,7 +26,7 @@ type Book struct {
 // Lookup finds a member by name.
 func (b *Book) Lookup(name string) (settings.Member, bool) {
 	if record := b.Record(name); record != nil {
-		return memberOf(record), true
+		return MemberOf(record), true
 	}
 	for _, m := range b.First {
 		if m.Name == name {
@@ -120,7 +120,8 @@ func (s *Machine) Values(key string, end []byte) [][]byte {
 	return out
 }
 
-func memberOf(r *raftlogv1.MemberRecord) settings.Member {
+// MemberOf returns the names and addresses in a record.
+func MemberOf(r *raftlogv1.MemberRecord) settings.Member {
 	return settings.Member{
 		Name: r.GetName(), Region: r.GetRegion(), Center: r.GetCenter(), Address: r.GetAddress(),
 		RaftAddress: r.GetRaftAddress(), PeerAddress: r.GetPeerAddress(),

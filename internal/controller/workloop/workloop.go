@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"tripod.dev/tripod/internal/controller/tickclock"
 	"tripod.dev/tripod/internal/retry/backoff"
 )
 
@@ -38,7 +39,8 @@ func New[K comparable](name string, retry backoff.Exponential) *Queue[K] {
 
 // NewOrdered is New with another order of the keys.
 func NewOrdered[K comparable](name string, retry backoff.Exponential, order workqueue.Queue[K]) *Queue[K] {
-	ready := workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[K]{Name: name, Queue: order})
+	// Each queue updates its metrics twice a second, and a hub leader has dozens of queues.
+	ready := workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[K]{Name: name, Queue: order, Clock: tickclock.Clock{}})
 	delaying := workqueue.NewTypedDelayingQueueWithConfig(workqueue.TypedDelayingQueueConfig[K]{Name: name, Queue: ready})
 	limiter := workqueue.NewTypedItemExponentialFailureRateLimiter[K](retry.Initial, retry.Max)
 	return &Queue[K]{workqueue.NewTypedRateLimitingQueueWithConfig(limiter, workqueue.TypedRateLimitingQueueConfig[K]{DelayingQueue: delaying}), name}
