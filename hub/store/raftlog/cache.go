@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+	"go.etcd.io/etcd/pkg/v3/wait"
 )
 
 // RecentBytes is how much of the log's end is kept in memory, for replication and
@@ -24,17 +25,16 @@ type RecentLog struct {
 	*GuardedLog
 	limit int
 	Early Early
+	// stored is triggered with the index of the newest entry.
+	stored wait.WaitTime
 
 	mu      sync.RWMutex
 	Entries []raft.Log // the end of the log, ascending and without gaps
 	Bytes   int
-	// newest is the index that was stored last. grown is closed when it changes, and is nil while nobody waits.
-	newest uint64
-	grown  chan struct{}
 }
 
 func NewRecentLog(log *GuardedLog, limit int) *RecentLog {
-	return &RecentLog{GuardedLog: log, limit: limit}
+	return &RecentLog{GuardedLog: log, limit: limit, stored: wait.NewTimeList()}
 }
 
 // GetLog implements raft.LogStore. Only a leader gets what is not on disk yet: what
@@ -91,29 +91,15 @@ func (r *RecentLog) remember(entries []*raft.Log) {
 		}
 		r.Entries = append(r.Entries, *e)
 		r.Bytes += size(e)
-		r.newest = e.Index
 	}
-	if r.grown != nil {
-		close(r.grown)
-		r.grown = nil
+	if n := len(entries); n > 0 {
+		r.stored.Trigger(entries[n-1].Index)
 	}
 	r.forget(func() bool { return r.Bytes > r.limit })
 }
 
 // EntryAfter returns a channel that is closed when an entry after index has been stored.
-func (r *RecentLog) EntryAfter(index uint64) <-chan struct{} {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.newest > index {
-		stored := make(chan struct{})
-		close(stored)
-		return stored
-	}
-	if r.grown == nil {
-		r.grown = make(chan struct{})
-	}
-	return r.grown
-}
+func (r *RecentLog) EntryAfter(index uint64) <-chan struct{} { return r.stored.Wait(index + 1) }
 
 // forget drops entries from the beginning as long as it is due, and none that is not
 // on disk.
