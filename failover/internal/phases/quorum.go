@@ -86,7 +86,7 @@ func (x fencing) compare(d *v1alpha1.Dataset) (waits string) {
 		}
 		return ""
 	case step == nil:
-		beginComparison(x.Step, d)
+		x.Begin(snapshot.StepCompare, target, d.Name)
 	case step.State == v1alpha1.StepFailed:
 		step.State, step.Attempt, step.StartedAt, step.FinishedAt = v1alpha1.StepRunning, step.Attempt+1, *x.Timestamp(), nil
 	}
