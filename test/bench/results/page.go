@@ -59,7 +59,7 @@ func render(source string, rows []report.Row) ([]byte, error) {
 
 // Header begins a table of results.
 func (*page) Header() string {
-	return "| Measurement | Tripod | Compared with | Goal | Rounds | Commit, date, machine |\n|---|---|---|---|---|---|"
+	return "| Measurement | Tripod | Compared with | Goal | Rounds | Commit, machine |\n|---|---|---|---|---|---|"
 }
 
 // Row returns the table row of a figure. Each figure may be shown only once.
@@ -87,8 +87,8 @@ func (p *page) Row(figure, description string) (string, error) {
 	if description != "" {
 		name = description + " (" + name + ")"
 	}
-	return fmt.Sprintf("| %s | %s | %s | %s | %s | %s, %s, %c |", name, result(first), strings.Join(peers, "; "), goal(first), rounds,
-		first.Commit, first.Date, 'A'+slices.Index(p.machines, first.Machine)), nil
+	return fmt.Sprintf("| %s | %s | %s | %s | %s | %s, %c |", name, result(first), strings.Join(peers, "; "), goal(first), rounds,
+		first.Commit, 'A'+slices.Index(p.machines, first.Machine)), nil
 }
 
 // RowIfRecorded returns a line break and the Row of a figure, or nothing if the figure has no result. A benchmark

@@ -64,11 +64,11 @@ func TestRender(t *testing.T) {
 		{Bench: "c", Goal: new(1.0), Met: new(false)},
 	}
 	for source, want := range map[string]string{
-		`{{.Row "a" "Rate"}}`:                                         "| Rate (`a`) | 12,300 op/s | p: -100 op/s; q: 1,234,567 op/s | ≥ 1,000.5: met | 3 | abc, 2026-01-02, A |",
-		`{{.Row "b" ""}}`:                                             "| `b` | 2 s; lost: 3 |  | ≤ 1: **missed** | unknown | abc, 2026-01-02, A |",
+		`{{.Row "a" "Rate"}}`:                                         "| Rate (`a`) | 12,300 op/s | p: -100 op/s; q: 1,234,567 op/s | ≥ 1,000.5: met | 3 | abc, A |",
+		`{{.Row "b" ""}}`:                                             "| `b` | 2 s; lost: 3 |  | ≤ 1: **missed** | unknown | abc, A |",
 		`{{$_ := .Row "b" ""}}{{.HiddenMisses}}`:                      "[c]",
 		`{{.Why "a" "met"}}{{.Why "b" "known"}}{{.Why "" "unknown"}}`: "\n| `b` | known |\n| `c` | unknown |",
-		`{{.RowIfRecorded "absent" ""}}{{.RowIfRecorded "b" ""}}`:     "\n| `b` | 2 s; lost: 3 |  | ≤ 1: **missed** | unknown | abc, 2026-01-02, A |",
+		`{{.RowIfRecorded "absent" ""}}{{.RowIfRecorded "b" ""}}`:     "\n| `b` | 2 s; lost: 3 |  | ≤ 1: **missed** | unknown | abc, A |",
 		`{{.Row "absent" ""}}`:                                        "",
 		`{{.Row "a" ""}}{{.Row "a" ""}}`:                              "",
 	} {
