@@ -17,6 +17,7 @@ import (
 	"tripod.dev/tripod/hub/api/jointoken"
 	"tripod.dev/tripod/hub/api/textfile"
 	"tripod.dev/tripod/internal/retry"
+	"tripod.dev/tripod/member-agent/effector"
 )
 
 // IdentitySecret holds the agent's key, its certificate and the hub's CA. It is
@@ -242,7 +243,7 @@ func (e *enrolment) renew(ctx context.Context, secret *corev1.Secret) error {
 	}
 	certificate, err := sign(ctx, hub, requestName(e.cluster, signerAgent, "renewal", key), signerAgent, request,
 		certificatesv1.UsageClientAuth, certificatesv1.UsageServerAuth)
-	if errors.Is(err, errDenied) {
+	if errors.Is(err, effector.ErrCertificateDenied) {
 		// A request that was refused stays refused: the next one has a new key.
 		delete(secret.Data, entryNextKey)
 		_, dropped := e.local.CoreV1().Secrets(e.namespace).Update(ctx, secret, metav1.UpdateOptions{})

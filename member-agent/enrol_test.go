@@ -23,6 +23,7 @@ import (
 	clienttesting "k8s.io/client-go/testing"
 
 	"tripod.dev/tripod/hub/api/jointoken"
+	"tripod.dev/tripod/member-agent/effector"
 	"tripod.dev/tripod/test/authority"
 )
 
@@ -197,7 +198,7 @@ func TestARefusedTokenIsFollowedByANewOne(t *testing.T) {
 	h := newHub(t)
 	local := fake.NewClientset()
 	h.deny = "expired"
-	if err := h.enrol(local, h.token.String()).attempt(within(t)); !errors.Is(err, errDenied) {
+	if err := h.enrol(local, h.token.String()).attempt(within(t)); !errors.Is(err, effector.ErrCertificateDenied) {
 		t.Fatal(err)
 	}
 	h.deny = ""

@@ -25,6 +25,7 @@ import (
 	"tripod.dev/tripod/hub/api/endpoint"
 	"tripod.dev/tripod/hub/api/jointoken"
 	"tripod.dev/tripod/internal/retry"
+	"tripod.dev/tripod/member-agent/effector"
 )
 
 // Signers and names that the hub's policy for signing requests knows.
@@ -39,9 +40,6 @@ const (
 
 // pollInterval is how often a signing request is looked at.
 const pollInterval = 300 * time.Millisecond
-
-// errDenied: the hub has refused the request for good.
-var errDenied = errors.New("the hub refused the certificate signing request")
 
 // serverNames are the names under which guards reach the agents of a cluster.
 func serverNames(cluster string) []string {
@@ -127,7 +125,7 @@ func sign(ctx context.Context, hub kubernetes.Interface, name, signer string, re
 		}
 		for _, c := range posted.Status.Conditions {
 			if c.Type == certificatesv1.CertificateDenied || c.Type == certificatesv1.CertificateFailed {
-				return nil, fmt.Errorf("%w: %s", errDenied, c.Message)
+				return nil, fmt.Errorf("%w: %s", effector.ErrCertificateDenied, c.Message)
 			}
 		}
 		if len(posted.Status.Certificate) > 0 {

@@ -30,6 +30,10 @@ const AnnotationAgentRequest = "tripod.dev/agent-request"
 // usedTokenLife is how long a consumed token may still read its certificate.
 const usedTokenLife = 5 * time.Minute
 
+// signerWorkers overlap the round trips of the reads and commits that each request needs. A rotation of the CA makes
+// every guard of the fleet send one.
+const signerWorkers = 8
+
 // Reasons of the conditions that the signer sets on requests.
 const (
 	reasonSigned  = "TripodSigned"
@@ -85,7 +89,7 @@ func (s *Signer) Run(ctx context.Context) error {
 	stopped := make(chan struct{})
 	go func() { defer close(stopped); informer.RunWithContext(ctx) }()
 	defer func() { <-stopped }()
-	return queue.Run(ctx, 1, func(ctx context.Context, name string) error {
+	return queue.Run(ctx, signerWorkers, func(ctx context.Context, name string) error {
 		err := s.handle(ctx, name)
 		if err != nil && ctx.Err() == nil {
 			s.logger.Warn("cannot process a certificate signing request yet", "request", name, "error", err)

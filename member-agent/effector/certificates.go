@@ -62,7 +62,6 @@ func tlsRequirements(role *agentv1.RoleGrant) string {
 func (e certifier) refresh(ctx context.Context, s *replica, role *agentv1.RoleGrant, now time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	identity := guard.Identity{Cluster: e.cfg.Cluster, Namespace: s.key.namespace, Dataset: s.key.name}
 	stored, err := e.cfg.Secrets.Secret(ctx, s.key.namespace, GuardSecret(s.key.name))
 	if err != nil {
 		return s.recordCertification("", err)
@@ -72,11 +71,11 @@ func (e certifier) refresh(ctx context.Context, s *replica, role *agentv1.RoleGr
 	}
 	data := map[string][]byte{}
 	maps.Copy(data, stored)
-	behind, err := e.updateGuardFiles(ctx, identity, data, now)
+	behind, err := e.updateGuardFiles(ctx, s, data, now)
 	if err != nil {
 		return s.recordCertification("", err)
 	}
-	material, materialErr := e.databaseMaterial(ctx, identity, role, stored[dbtls.MaterialKey], now)
+	material, materialErr := e.databaseMaterial(ctx, s, role, stored[dbtls.MaterialKey], now)
 	if material != nil {
 		data[dbtls.MaterialKey] = material
 	}
@@ -85,6 +84,8 @@ func (e certifier) refresh(ctx context.Context, s *replica, role *agentv1.RoleGr
 			return s.recordCertification("", err)
 		}
 	}
+	s.guardRequest.forgetIfSigned()
+	s.databaseRequest.forgetIfSigned()
 	if stored != nil && e.cfg.Pods != nil && !bytes.Equal(data[dbtls.MaterialKey], stored[dbtls.MaterialKey]) {
 		_ = e.cfg.Pods.Remount(ctx, statefulSet(role)) // without it, the kubelet updates the mount within about a minute
 	}
@@ -92,6 +93,10 @@ func (e certifier) refresh(ctx context.Context, s *replica, role *agentv1.RoleGr
 	s.certified, s.certifiedFor = now, tlsRequirements(role)
 	s.mu.Unlock()
 	return errors.Join(s.recordCertification(behind, nil), materialErr)
+}
+
+func (e certifier) guardIdentity(s *replica) guard.Identity {
+	return guard.Identity{Cluster: e.cfg.Cluster, Namespace: s.key.namespace, Dataset: s.key.name}
 }
 
 // awaitsCA delays a new pod for up to firstCATimeout, so that the replica's first clone already verifies its source.
@@ -116,7 +121,8 @@ func (s *replica) recordCertification(behind string, err error) error {
 }
 
 // updateGuardFiles updates the guard's own credentials in data. behind says why the guard does not follow the hub's CAs yet.
-func (e certifier) updateGuardFiles(ctx context.Context, identity guard.Identity, data map[string][]byte, now time.Time) (behind string, _ error) {
+func (e certifier) updateGuardFiles(ctx context.Context, s *replica, data map[string][]byte, now time.Time) (behind string, err error) {
+	identity := e.guardIdentity(s)
 	good := usable(data, identity, e.cfg.Identity.Authority(), now)
 	outdated, due := false, false
 	if good {
@@ -127,11 +133,10 @@ func (e certifier) updateGuardFiles(ctx context.Context, identity guard.Identity
 	}
 	switch authority := e.cfg.Identity.AuthorityPEM(); {
 	case !good || due:
-		request, key, err := newSigningRequest(identity)
-		if err == nil {
-			data["tls.key"] = key
+		data["tls.key"], err = s.guardRequest.submit(identity, string(authority)+string(data["tls.crt"]), func(request []byte) (err error) {
 			data["tls.crt"], data["ca.crt"], err = e.cfg.Certificates.GuardCertificate(ctx, identity.Namespace, identity.Dataset, request)
-		}
+			return err
+		})
 		return "", err
 	case !bytes.Equal(data["ca.crt"], authority):
 		data["ca.crt"] = authority

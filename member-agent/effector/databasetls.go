@@ -3,18 +3,14 @@ package effector
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/json"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
-	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/internal/dbtls"
 	"tripod.dev/tripod/member-agent/drill"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -35,7 +31,7 @@ type DatabaseCertificateSource interface {
 
 // databaseMaterial returns the encoded dbtls.Material that a grant requires, given the stored one. The result is usable after an
 // error too, so that the verification can be turned off while the hub signs nothing.
-func (e certifier) databaseMaterial(ctx context.Context, identity guard.Identity, role *agentv1.RoleGrant, stored []byte, now time.Time) ([]byte, error) {
+func (e certifier) databaseMaterial(ctx context.Context, s *replica, role *agentv1.RoleGrant, stored []byte, now time.Time) ([]byte, error) {
 	var m dbtls.Material
 	_ = json.Unmarshal(stored, &m) // missing or damaged material is replaced
 	wanted := role.GetTls()
@@ -45,7 +41,7 @@ func (e certifier) databaseMaterial(ctx context.Context, identity guard.Identity
 	case wanted.GetRevision() == "":
 		err = errCAPending
 	case m.Revision != wanted.GetRevision() || needsRenewal(m, now):
-		err = e.renewMaterial(ctx, identity, wanted, &m)
+		err = e.renewMaterial(ctx, s, wanted, &m)
 	}
 	if m.Chain == "" {
 		return nil, err
@@ -68,18 +64,18 @@ func needsRenewal(m dbtls.Material, now time.Time) bool {
 }
 
 // renewMaterial leaves m unchanged after an error.
-func (e certifier) renewMaterial(ctx context.Context, identity guard.Identity, wanted *agentv1.DatasetTLS, m *dbtls.Material) error {
+func (e certifier) renewMaterial(ctx context.Context, s *replica, wanted *agentv1.DatasetTLS, m *dbtls.Material) error {
 	source, can := e.cfg.Certificates.(DatabaseCertificateSource)
 	if !can {
 		return errors.New("the agent was started without a client for database certificates. This is a bug in Tripod; please report it")
 	}
-	request, key, err := newSigningRequest(identity)
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(ctx, databaseSigningTimeout)
 	defer cancel()
-	response, err := source.DatabaseCertificate(ctx, identity.Namespace, identity.Dataset, request)
+	var response []byte
+	key, err := s.databaseRequest.submit(e.guardIdentity(s), wanted.GetRevision()+wanted.GetIssuer()+m.Chain, func(request []byte) (err error) {
+		response, err = source.DatabaseCertificate(ctx, s.key.namespace, s.key.name, request)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -98,18 +94,6 @@ func (e certifier) renewMaterial(ctx context.Context, identity guard.Identity, w
 	}
 	m.Revision, m.CABundle = wanted.GetRevision(), dbtls.Encode(bundle...)
 	return nil
-}
-
-// newSigningRequest returns a request with a guard's subject and its new key, both in PEM.
-func newSigningRequest(identity guard.Identity) (request, key []byte, _ error) {
-	signer, key, err := dbtls.NewKey()
-	if err != nil {
-		return nil, nil, err
-	}
-	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{
-		Subject: pkix.Name{CommonName: identity.CommonName(), Organization: []string{guard.GuardsOrganization}},
-	}, signer)
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: der}), key, err
 }
 
 // drillMaterial returns the standby's material, or nil. Only a drill that serves the application gets the certificate and its key.

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/internal/dbtls"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -54,7 +53,7 @@ func TestTheDatabasesCertificateOutlastsALongHubOutage(t *testing.T) {
 		s.now = s.now.Add(24 * time.Hour)
 		var m dbtls.Material
 		var err error
-		stored, err = e.databaseMaterial(t.Context(), guard.Identity{}, role, stored, s.now)
+		stored, err = e.databaseMaterial(t.Context(), &replica{}, role, stored, s.now)
 		if err := errors.Join(err, json.Unmarshal(stored, &m)); err != nil {
 			t.Fatal(err)
 		}

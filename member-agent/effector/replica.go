@@ -33,6 +33,8 @@ type replica struct {
 	faults      faultHistory // only examine uses it
 	pod         atomic.Pointer[podState]
 
+	guardRequest, databaseRequest signingRequest
+
 	mu              sync.Mutex
 	uid             string                      // of the Dataset in the newest grant
 	latest          *agentv1.DatasetObservation // the same message while nothing changes
