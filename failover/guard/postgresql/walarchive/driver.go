@@ -5,6 +5,7 @@ import (
 	"context"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"tripod.dev/tripod/failover/guard/archiver"
@@ -15,6 +16,8 @@ type driver struct {
 	place   archiver.Place
 	started time.Time
 	cleaned sync.Once
+	// retained is the string of retainInputs for which the last Retain has succeeded.
+	retained atomic.Value
 	// slotChanges serializes changes of replication slots, because PostgreSQL refuses a slot that another session uses.
 	slotChanges sync.Mutex
 	// stores maps a storeKey to its *storeState.

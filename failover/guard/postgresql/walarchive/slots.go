@@ -36,6 +36,15 @@ func (d *driver) slot(db *database, store string) slot {
 // Retain succeeds while PostgreSQL is stopped, because no WAL is written or removed then.
 func (d *driver) Retain(ctx context.Context, config archive.Config) error {
 	d.cleaned.Do(d.removeStaleDirectories)
+	var space syscall.Statfs_t
+	spaceErr := syscall.Statfs(d.data("pg_wal"), &space)
+	// A slot never holds more than is still free, whatever the budget and max_slot_wal_keep_size allow.
+	limit := min(wal.LSN(config.LogBudget), wal.LSN(space.Bavail)*wal.LSN(space.Bsize))
+	inputs := d.retainInputs(config, int64(limit))
+	if inputs != "" && d.retained.Load() == inputs {
+		return nil
+	}
+	d.retained.Store("")
 	db, err := d.connect(ctx)
 	if errors.Is(err, errNotRunning) {
 		return nil
@@ -43,12 +52,17 @@ func (d *driver) Retain(ctx context.Context, config archive.Config) error {
 		return err
 	}
 	defer db.close(ctx)
-	var space syscall.Statfs_t
-	if err := syscall.Statfs(d.data("pg_wal"), &space); err != nil {
-		return fmt.Errorf("the archiver cannot read %s. Mount the WAL volume in its container: %w", d.data("pg_wal"), err)
+	if spaceErr != nil {
+		return fmt.Errorf("the archiver cannot read %s. Mount the WAL volume in its container: %w", d.data("pg_wal"), spaceErr)
 	}
-	// A slot never holds more than is still free, whatever the budget and max_slot_wal_keep_size allow.
-	limit := min(wal.LSN(config.LogBudget), wal.LSN(space.Bavail)*wal.LSN(space.Bsize))
+	// The inputs are kept only if this call has not changed them, so that a later return to them counts as a change.
+	if err = d.retainSlots(ctx, db, config, limit); err == nil && d.retainInputs(config, int64(limit)) == inputs {
+		d.retained.Store(inputs)
+	}
+	return err
+}
+
+func (d *driver) retainSlots(ctx context.Context, db *database, config archive.Config, limit wal.LSN) (err error) {
 	var wanted []string
 	for _, store := range config.Stores {
 		s := d.slot(db, store.Name)
