@@ -33,7 +33,7 @@ tolerations: []  # added to the agent's own
 podLabels: {}  # for example, {sidecar.istio.io/inject: "false"}
 podAnnotations: {}
 resources:
-  requests: {cpu: 50m, memory: 64Mi}
+  requests: {cpu: 200m, memory: 64Mi}
   limits: {memory: 1Gi}
 priorityClassName: system-cluster-critical
 priorityQuota: true  # a ResourceQuota for the priority class, which GKE requires
