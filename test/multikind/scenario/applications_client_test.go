@@ -3,6 +3,7 @@ package scenario
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -78,7 +79,7 @@ func (c *webClient) call(ctx context.Context, methodAndPath, body string, result
 	defer func() { _ = response.Body.Close() }()
 	text, err := io.ReadAll(response.Body)
 	if err != nil || response.StatusCode/100 != 2 {
-		return fmt.Errorf("%s: %s: %.500s (%w)", methodAndPath, response.Status, text, err)
+		return errors.Join(fmt.Errorf("%s: %s: %.500s", methodAndPath, response.Status, text), err)
 	}
 	if plain, is := result.(*string); is {
 		*plain = string(text)

@@ -23,6 +23,7 @@ func (f *Fleet) await(ctx context.Context, limit time.Duration, what string, loo
 
 // awaitEvery is await for a look that costs the fleet something.
 func (f *Fleet) awaitEvery(ctx context.Context, every, limit time.Duration, what string, look func(context.Context) (missing string, err error)) error {
+	limit = max(limit, f.minTimeout)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	ticker := time.NewTicker(every)

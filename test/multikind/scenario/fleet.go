@@ -34,6 +34,8 @@ type Fleet struct {
 	tell   func(string)
 	// released is true for a fleet that was born on a release, whose guards form no quorum.
 	released bool
+	// minTimeout extends every shorter wait for a condition.
+	minTimeout time.Duration
 
 	mu sync.Mutex
 	// doors holds the open clients by the centers they avoid.

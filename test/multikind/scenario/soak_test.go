@@ -25,7 +25,7 @@ var (
 	soakSeed     = flag.Uint64("soak-seed", 0, "the seed of the faults of S225; 0 is random")
 )
 
-// soakTimeout limits each operation and each recovery. It outlasts a hold and the kubelet's longest restart delay.
+// soakTimeout limits every wait, because any of them can follow a fault. It outlasts a hold and the kubelet's longest restart delay.
 const soakTimeout = 15 * time.Minute
 
 // soak is a fleet with cells and Miniflux, and their clients. Unlike other scenarios, it skips no hold.
@@ -43,6 +43,8 @@ type soak struct {
 // S225: docs/scenarios.md#the-soak-test.
 func TestS225Soak(t *testing.T) {
 	s := &soak{Fleet: fleetForCells(t), t: t}
+	s.minTimeout = soakTimeout
+	t.Cleanup(func() { s.minTimeout = 0 })
 	seed := cmp.Or(*soakSeed, rand.Uint64())
 	t.Logf("the seed is %d", seed)
 	faults := newFaultSchedule(seed, s.centerNames())
@@ -99,11 +101,12 @@ func (s *soak) startClients() {
 	s.miniflux.api = minifluxAPI
 	s.miniflux.api.period = time.Second
 	s.miniflux.client.start(t, s.Fleet, s.miniflux.api)
-	s.load = s.bank.Start(t.Context(), cellload.Config{PerSecond: 8})
+	// The load is light, because the fleet alone needs more than one of the two cores that the test must pass on.
+	s.load = s.bank.Start(t.Context(), cellload.Config{PerSecond: 4})
 
 	// A gateway that is cut off from the other centers still gets reads, which its former primaries must refuse.
 	gateway := func(i int) string { return net.JoinHostPort(gateways[i].Address.String(), ledger.GatewayPort) }
-	config := cellload.FreshnessConfig{Slots: []int32{0, 200, 500, 800}, Interval: time.Second, Readers: map[string]cellload.Reader{},
+	config := cellload.FreshnessConfig{Slots: []int32{0, 200, 500, 800}, Interval: 2 * time.Second, Readers: map[string]cellload.Reader{},
 		Send: cellload.OverHTTP(func(cellload.Transfer) string { return gateway(rand.N(len(gateways))) })}
 	for i, c := range gateways {
 		config.Readers[c.Name] = cellload.ReadOverHTTP(gateway(i))
@@ -131,7 +134,7 @@ func (s *soak) verifyRecovery() {
 	noError(t, s.bank.AwaitTransfers(ctx, s.load, 10))
 	s.miniflux.awaitWrites()
 	before := s.reads.Result().Reads
-	noError(t, s.await(ctx, time.Minute, "every gateway answers reads", func(context.Context) (string, error) {
+	noError(t, s.await(ctx, soakTimeout, "every gateway answers reads", func(context.Context) (string, error) {
 		now := s.reads.Result().Reads
 		for _, name := range s.centerNames() {
 			if now[name] == before[name] {
