@@ -76,7 +76,11 @@ func (s *soak) injectAndRepair(ctx context.Context, o overlappingFaults) error {
 		if err := s.outlive(ctx, o.delays[i]); err != nil {
 			return err
 		}
-		if _, err := s.Inject(ctx, f); err != nil {
+		// The process may be restarting because of the first fault.
+		if err := s.retry(ctx, "the fault is injected", func(ctx context.Context) error {
+			_, err := s.Inject(ctx, f)
+			return err
+		}); err != nil {
 			return err
 		}
 	}
@@ -92,7 +96,7 @@ func (s *soak) injectAndRepair(ctx context.Context, o overlappingFaults) error {
 			s.tell(err.Error()) // A guard or a kubelet has killed the stopped process.
 		}
 	}
-	return s.repairMachines(ctx)
+	return s.retry(ctx, "the machines are repaired", s.repairMachines)
 }
 
 // repairMachines also copies the hub's current admin.kubeconfig, as a rotation of the CA requires.

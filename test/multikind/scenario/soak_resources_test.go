@@ -1,6 +1,8 @@
 package scenario
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -63,24 +65,23 @@ func (h resourceHistory) String() string {
 }
 
 // measureResources samples the spared center. Its hub member becomes the leader first, so that the samples are comparable.
-func (s *soak) measureResources() map[string]float64 {
-	t, ctx := s.t, s.t.Context()
-	noError(t, s.LeadFrom(ctx, s.spared))
-	hub, err := s.metrics(ctx, s.spared)
-	noError(t, err)
+func (s *soak) measureResources(ctx context.Context, history resourceHistory) error {
+	if err := s.LeadFrom(ctx, s.spared); err != nil {
+		return err
+	}
+	hub, hubErr := s.metrics(ctx, s.spared)
+	agentGoroutines, agentErr := s.agentGoroutines(ctx)
+	status, statusErr := s.Lab.Status(ctx)
+	if err := errors.Join(hubErr, agentErr, statusErr); err != nil {
+		return err
+	}
 	disk := filepath.Join(s.Lab.Folder(s.spared), "disk", "lib")
 	sample := map[string]float64{
+		"agent goroutines":        agentGoroutines,
 		"hub goroutines":          hub["go_goroutines"],
 		"hub database, MiB":       hub["tripod_store_db_bytes"] / mebibyte,
 		"hub data directory, MiB": directoryMiB(filepath.Join(disk, "tripod-hub")),
 	}
-	for pod := range strings.FieldsSeq(s.kubectlIn(t, s.spared, "", "-n", "tripod-system", "get", "pods", "-o", "jsonpath={.items[*].metadata.name}")) {
-		agent, err := parseMetrics(s.kubectlIn(t, s.spared, "", "get", "--raw", "/api/v1/namespaces/tripod-system/pods/"+pod+":7080/proxy/metrics"))
-		noError(t, err)
-		sample["agent goroutines"] += agent["go_goroutines"]
-	}
-	status, err := s.Lab.Status(ctx)
-	noError(t, err)
 	for _, c := range status.Centers {
 		for _, p := range c.Processes {
 			if c.Name == s.spared && slices.Contains([]string{"hub", "agent", "guard"}, p.Name) {
@@ -90,20 +91,40 @@ func (s *soak) measureResources() map[string]float64 {
 			}
 		}
 	}
-	directories, err := filepath.Glob(filepath.Join(disk, "bank", "*", "*", "pg_wal"))
-	noError(t, err)
+	directories, _ := filepath.Glob(filepath.Join(disk, "bank", "*", "*", "pg_wal")) // The pattern is valid.
 	for _, wal := range directories {
 		sample["WAL of the cells, MiB"] += directoryMiB(wal)
 	}
 	const resources = 11
 	if len(sample) != resources || slices.Contains(slices.Collect(maps.Values(sample)), 0) {
-		t.Errorf("some of the %d resources could not be measured: %v", resources, sample)
+		return fmt.Errorf("some of the %d resources could not be measured: %v", resources, sample)
 	}
 	for name, value := range sample {
 		sample[name] = math.Round(value)
 	}
 	s.tell(fmt.Sprintf("%s uses %v", s.spared, sample))
-	return sample
+	history.add(sample)
+	return nil
+}
+
+// agentGoroutines returns the sum over the agents of the spared center.
+func (s *soak) agentGoroutines(ctx context.Context) (sum float64, _ error) {
+	kubectl := func(arguments ...string) (string, error) {
+		return s.Kubectl(ctx, nil, append([]string{"--context", "direct-" + s.spared, "--request-timeout", "10s"}, arguments...)...)
+	}
+	pods, err := kubectl("-n", "tripod-system", "get", "pods", "-o", "jsonpath={.items[*].metadata.name}")
+	if err != nil {
+		return 0, err
+	}
+	for pod := range strings.FieldsSeq(pods) {
+		text, getErr := kubectl("get", "--raw", "/api/v1/namespaces/tripod-system/pods/"+pod+":7080/proxy/metrics")
+		metrics, parseErr := parseMetrics(text)
+		if err := errors.Join(getErr, parseErr); err != nil {
+			return 0, err
+		}
+		sum += metrics["go_goroutines"]
+	}
+	return sum, nil
 }
 
 // processUsage returns the resident memory without mapped files, and the number of open files. Both are 0 if the process has ended.

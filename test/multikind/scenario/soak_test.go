@@ -58,7 +58,7 @@ func TestS225Soak(t *testing.T) {
 		operation, next := operations[round%len(operations)], faults.next()
 		s.tell(fmt.Sprintf("round %d: %s, while %s", round+1, operation.what, next))
 		s.runRound(operation.what, operation.prepare(round), next)
-		usage.add(s.measureResources())
+		noError(t, s.retry(t.Context(), "the resources are measured", func(ctx context.Context) error { return s.measureResources(ctx, usage) }))
 	}
 	s.tell("the faults have ended")
 	if s.finishRotation() == firstCA {
@@ -116,6 +116,11 @@ func (s *soak) startClients() {
 	s.verifyRecovery()
 }
 
+// retry repeats one of the test's own steps, which can fail while the fleet recovers.
+func (s *soak) retry(ctx context.Context, what string, step func(context.Context) error) error {
+	return s.awaitEvery(ctx, 3*time.Second, soakTimeout, what, func(ctx context.Context) (string, error) { return "", step(ctx) })
+}
+
 // runRound repeats an operation until it has succeeded, while faults begin and end.
 func (s *soak) runRound(what string, operation look, faults overlappingFaults) {
 	group, ctx := errgroup.WithContext(s.t.Context())
@@ -130,7 +135,7 @@ func (s *soak) verifyRecovery() {
 	t, ctx := s.t, s.t.Context()
 	noError(t, s.AwaitClusters(ctx))
 	noError(t, s.awaitEvery(ctx, 2*time.Second, soakTimeout, "the fleet has recovered", s.checkRecovered))
-	noError(t, s.bank.get(ctx, cells.KeySpace, s.bank.keySpace))
+	noError(t, s.retry(ctx, "the KeySpace is read", func(ctx context.Context) error { return s.bank.get(ctx, cells.KeySpace, s.bank.keySpace) }))
 	noError(t, s.bank.AwaitTransfers(ctx, s.load, 10))
 	s.miniflux.awaitWrites()
 	before := s.reads.Result().Reads
