@@ -184,6 +184,7 @@ spec:
         livenessProbe:
           httpGet: {path: /healthz, port: health}
           periodSeconds: 10
+          timeoutSeconds: 8
           failureThreshold: 6
         readinessProbe:
           httpGet: {path: /readyz, port: health}
