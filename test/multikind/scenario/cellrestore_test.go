@@ -85,8 +85,30 @@ func archiveCells(t *testing.T, b *Bank) {
 func awaitCellArchives(t *testing.T, b *Bank, at time.Time) {
 	t.Helper()
 	noError(t, b.fleet.awaitEvery(t.Context(), time.Second, 8*time.Minute, "every cell is archived", func(ctx context.Context) (string, error) {
+		if err := b.resumeAbortedRollouts(ctx); err != nil {
+			return "", err
+		}
 		return b.checkArchives(ctx, at)
 	}))
+}
+
+// resumeAbortedRollouts switches over by hand, as docs/databases.md requires after a rollout's own switchover was aborted.
+// All cells get their archivers at once, so a switchover can exceed its pause limit on a busy machine.
+func (b *Bank) resumeAbortedRollouts(ctx context.Context) error {
+	for _, c := range b.keySpace.Spec.Cells {
+		var app v1alpha1.Application
+		if err := b.get(ctx, c.Name, &app); err != nil {
+			return err
+		}
+		if last := app.Status.LastRun; last != nil && last.Phase == string(v1alpha1.RunAborted) &&
+			meta.IsStatusConditionFalse(app.Status.Conditions, v1alpha1.ConditionUpToDate) {
+			b.fleet.tell("run " + last.Name + " was aborted, so the test switches over")
+			if _, err := b.fleet.Tripodctl(ctx, "switchover", cells.Namespace+"/"+c.Name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func (b *Bank) checkArchives(ctx context.Context, at time.Time) (missing string, _ error) {
