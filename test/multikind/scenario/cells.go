@@ -46,7 +46,8 @@ func (b *Bank) createCells(ctx context.Context) error {
 	if err := b.apply(ctx, manifest); err != nil {
 		return err
 	}
-	b.fleet.tell("the hub creates three cells from the KeySpace " + keySpaceName + ", each with a database replica in every center")
+	b.fleet.tell(fmt.Sprintf("the hub creates %d cells from the KeySpace %s, each with a database replica in every center",
+		len(b.keySpace.Spec.Cells), keySpaceName))
 	return b.ReturnHome(ctx)
 }
 

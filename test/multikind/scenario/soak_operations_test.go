@@ -45,9 +45,9 @@ func (s *soak) succeeds(arguments ...string) look {
 	}
 }
 
-// moveSlots passes the first slots on to the next cell. They include an account that is checked for stale reads.
+// moveSlots passes the first slots to the other cell. They include an account that is checked for stale reads.
 func (s *soak) moveSlots(int) look {
-	next := map[string]string{"ledger-a": "ledger-b", "ledger-b": "ledger-c", "ledger-c": "ledger-a"}
+	next := map[string]string{"ledger-a": "ledger-c", "ledger-c": "ledger-a"}
 	return s.succeeds("cells", "move", keySpaceName, "--slots", "0-49", "--to", next[s.bank.Owner(0)])
 }
 
@@ -64,7 +64,7 @@ func (s *soak) release(round int) look {
 		for _, center := range s.centerNames() {
 			versions, err := s.Kubectl(ctx, nil, "--context", "direct-"+center, "--request-timeout", "5s", "-n", cells.Namespace,
 				"get", "pods", "-l", "app=ledger-api", "-o", "jsonpath={.items[*].metadata.annotations.version}")
-			if versions != fmt.Sprintf("%[1]s %[1]s %[1]s", version) {
+			if versions != version+" "+version {
 				return fmt.Sprintf("the pods in %s have the versions %q", center, versions), err
 			}
 		}

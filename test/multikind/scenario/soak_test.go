@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,6 +28,9 @@ var (
 
 // soakTimeout limits every wait, because any of them can follow a fault. It outlasts a hold and the kubelet's longest restart delay.
 const soakTimeout = 15 * time.Minute
+
+// soakPoll is long, because most attempts start several processes, and compete with the recovery that they wait for.
+const soakPoll = 10 * time.Second
 
 // soak is a fleet with cells and Miniflux, and their clients. Unlike other scenarios, it skips no hold.
 type soak struct {
@@ -88,9 +92,12 @@ func (s *soak) deploy() {
 	s.miniflux = newLifecycleIn(t, s.Fleet, "miniflux", "feeds", 0, "/healthcheck")
 	s.miniflux.follows(t, "protect-an-application", "1. Deploy Miniflux", "make miniflux", "")
 	s.miniflux.follows(t, "protect-an-application", "2. Protect it")
-	var err error
-	s.bank, err = s.DeployCells(t.Context(), true)
-	noError(t, err)
+	s.bank = &Bank{fleet: s.Fleet, gateways: true}
+	noError(t, s.bank.applyShared(t.Context()))
+	// Each region is the home of one cell. With a third cell, two cores cannot absorb the work of a recovery.
+	spec := &s.bank.keySpace.Spec
+	spec.Cells = slices.DeleteFunc(spec.Cells, func(c v1alpha1.Cell) bool { return c.Name == "ledger-b" })
+	noError(t, s.bank.createCells(t.Context()))
 	stageReleases(t, s.bank, `{"trigger": "Automatic"}`)
 	archiveCells(t, s.bank)
 	s.inject(t, fault.Fault{Kind: fault.Distances, Preset: fault.RealDistances})
@@ -118,14 +125,14 @@ func (s *soak) startClients() {
 
 // retry repeats one of the test's own steps, which can fail while the fleet recovers.
 func (s *soak) retry(ctx context.Context, what string, step func(context.Context) error) error {
-	return s.awaitEvery(ctx, 3*time.Second, soakTimeout, what, func(ctx context.Context) (string, error) { return "", step(ctx) })
+	return s.awaitEvery(ctx, soakPoll, soakTimeout, what, func(ctx context.Context) (string, error) { return "", step(ctx) })
 }
 
 // runRound repeats an operation until it has succeeded, while faults begin and end.
 func (s *soak) runRound(what string, operation look, faults overlappingFaults) {
 	group, ctx := errgroup.WithContext(s.t.Context())
 	group.Go(func() error { return s.injectAndRepair(ctx, faults) })
-	group.Go(func() error { return s.awaitEvery(ctx, 3*time.Second, soakTimeout, what, operation) })
+	group.Go(func() error { return s.awaitEvery(ctx, soakPoll, soakTimeout, what, operation) })
 	noError(s.t, group.Wait())
 	s.verifyRecovery()
 }
@@ -134,7 +141,7 @@ func (s *soak) runRound(what string, operation look, faults overlappingFaults) {
 func (s *soak) verifyRecovery() {
 	t, ctx := s.t, s.t.Context()
 	noError(t, s.AwaitClusters(ctx))
-	noError(t, s.awaitEvery(ctx, 2*time.Second, soakTimeout, "the fleet has recovered", s.checkRecovered))
+	noError(t, s.awaitEvery(ctx, soakPoll, soakTimeout, "the fleet has recovered", s.checkRecovered))
 	noError(t, s.retry(ctx, "the KeySpace is read", func(ctx context.Context) error { return s.bank.get(ctx, cells.KeySpace, s.bank.keySpace) }))
 	noError(t, s.bank.AwaitTransfers(ctx, s.load, 10))
 	s.miniflux.awaitWrites()
