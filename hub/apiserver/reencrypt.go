@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/dynamic"
@@ -15,6 +17,9 @@ import (
 
 // rewritePage is how many objects are read at a time.
 const rewritePage = 250
+
+// concurrentRewrites lets updates share Raft commits. One at a time, each would wait for its own round trips between the members.
+const concurrentRewrites = 16
 
 // RewriteAll writes every object again without a change. The server skips those
 // that are stored as it would store them now; the others, encrypted with an older
@@ -61,19 +66,24 @@ func rewriteKind(ctx context.Context, kind dynamic.NamespaceableResourceInterfac
 		if err != nil {
 			return fmt.Errorf("cannot list objects to re-encrypt: %w", err)
 		}
+		var updates errgroup.Group
+		updates.SetLimit(concurrentRewrites)
 		for i := range page.Items {
-			object := &page.Items[i]
-			var to dynamic.ResourceInterface = kind
-			if object.GetNamespace() != "" {
-				to = kind.Namespace(object.GetNamespace())
-			}
-			_, err := to.Update(ctx, object, metav1.UpdateOptions{})
-			if err != nil && !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
-				return fmt.Errorf("cannot re-encrypt %s %s/%s: %w", object.GetKind(), object.GetNamespace(), object.GetName(), err)
-			}
+			updates.Go(func() error { return rewriteObject(ctx, kind, &page.Items[i]) })
+		}
+		if err := updates.Wait(); err != nil {
+			return err
 		}
 		if options.Continue = page.GetContinue(); options.Continue == "" {
 			return nil
 		}
 	}
+}
+
+func rewriteObject(ctx context.Context, kind dynamic.NamespaceableResourceInterface, object *unstructured.Unstructured) error {
+	_, err := kind.Namespace(object.GetNamespace()).Update(ctx, object, metav1.UpdateOptions{})
+	if err != nil && !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
+		return fmt.Errorf("cannot re-encrypt %s %s/%s: %w", object.GetKind(), object.GetNamespace(), object.GetName(), err)
+	}
+	return nil
 }
