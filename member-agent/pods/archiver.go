@@ -196,11 +196,7 @@ func (s *archiverSync) replaceUnavailableImage(ctx context.Context) error {
 		return nil
 	}
 	database := guardpod.ContainerWith("run", s.pod.Spec.Containers)
-	if database == nil || !slices.ContainsFunc(s.pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
-		reason := cmp.Or(c.State.Waiting, &corev1.ContainerStateWaiting{}).Reason
-		return c.Name == sidecar.Name && (strings.Contains(reason, "Image") || reason == "RegistryUnavailable" || reason == "SignatureValidationFailed" ||
-			reason == "CrashLoopBackOff")
-	}) {
+	if database == nil || !slices.ContainsFunc(s.pod.Status.ContainerStatuses, archiverCannotRun) {
 		return nil
 	}
 	patch := fmt.Appendf(nil, `{"metadata":{"uid":%q},"spec":{"containers":[{"name":%q,"image":%q}]}}`, s.pod.UID, sidecar.Name, database.Image)
@@ -211,6 +207,21 @@ func (s *archiverSync) replaceUnavailableImage(ctx context.Context) error {
 	}
 	s.pod = pod
 	return nil
+}
+
+// archiverCannotRun is true for the status of a sidecar whose image cannot be pulled, or which keeps failing.
+func archiverCannotRun(c corev1.ContainerStatus) bool {
+	reason := cmp.Or(c.State.Waiting, &corev1.ContainerStateWaiting{}).Reason
+	return c.Name == sidecar.Name && (strings.Contains(reason, "Image") || reason == "RegistryUnavailable" || reason == "SignatureValidationFailed" ||
+		reason == "CrashLoopBackOff" && !endedFromOutside(c.LastTerminationState.Terminated))
+}
+
+// endedFromOutside is true for a container that a signal or a restart of its node has ended. The kubelet delays its restart
+// as it does after a crash, but it will run again.
+func endedFromOutside(end *corev1.ContainerStateTerminated) bool {
+	const killed, terminated = 128 + 9, 128 + 15
+	return end != nil && end.Reason != "OOMKilled" &&
+		(end.Reason == "Unknown" || end.ExitCode == 0 || end.ExitCode == killed || end.ExitCode == terminated)
 }
 
 func runsDatabaseImage(pod *corev1.PodSpec) bool {

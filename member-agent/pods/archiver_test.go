@@ -201,6 +201,23 @@ func (d *database) survivesAMissingImage() {
 	}
 }
 
+func TestOnlyAnArchiverThatFailsByItselfLosesItsImage(t *testing.T) {
+	for _, c := range []struct {
+		reason   string
+		exitCode int32
+		want     bool
+	}{
+		{"StartError", 128, true}, {"Error", 2, true}, {"OOMKilled", 137, true},
+		{"Error", 137, false}, {"Error", 143, false}, {"Completed", 0, false}, {"Unknown", 255, false}, {"ContainerStatusUnknown", 137, false},
+	} {
+		status := corev1.ContainerStatus{Name: sidecar.Name, State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}},
+			LastTerminationState: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{Reason: c.reason, ExitCode: c.exitCode}}}
+		if got := archiverCannotRun(status); got != c.want {
+			t.Errorf("after %s with the exit code %d, the image is replaced: %t, want %t", c.reason, c.exitCode, got, c.want)
+		}
+	}
+}
+
 func (d *database) needsANewGuardAndOnDelete() {
 	d.wanted.GuardAttached, d.wanted.GuardSupported = false, false
 	d.settles(sidecar.StatePending, "")
