@@ -23,7 +23,9 @@ const (
 	levelingTime = 2 * time.Hour
 	// allowedGrowth is the limit for the last third of a soak, relative to the second. Steady growth from zero gives 1.67.
 	allowedGrowth = 1.2
-	mebibyte      = 1 << 20
+	// snapshotThreshold is the number of Raft entries after which a hub member takes a snapshot.
+	snapshotThreshold = 50_000
+	mebibyte          = 1 << 20
 )
 
 // resourceHistory has one sample of each resource for each round.
@@ -75,12 +77,13 @@ func (s *soak) measureResources(ctx context.Context, history resourceHistory) er
 	if err := errors.Join(hubErr, agentErr, statusErr); err != nil {
 		return err
 	}
-	disk := filepath.Join(s.Lab.Folder(s.spared), "disk", "lib")
+	// The Raft log and the audit log reach their limits too late to level off within a soak; see checkRaftLog.
+	logs := directoryMiB(s.hubDirectory("store", "raft")) + directoryMiB(s.hubDirectory("apiserver", "audit"))
 	sample := map[string]float64{
-		"agent goroutines":        agentGoroutines,
-		"hub goroutines":          hub["go_goroutines"],
-		"hub database, MiB":       hub["tripod_store_db_bytes"] / mebibyte,
-		"hub data directory, MiB": directoryMiB(filepath.Join(disk, "tripod-hub")),
+		"agent goroutines":           agentGoroutines,
+		"hub goroutines":             hub["go_goroutines"],
+		"hub database, MiB":          hub["tripod_store_db_bytes"] / mebibyte,
+		"hub files except logs, MiB": directoryMiB(s.hubDirectory()) - logs,
 	}
 	for _, c := range status.Centers {
 		for _, p := range c.Processes {
@@ -91,7 +94,7 @@ func (s *soak) measureResources(ctx context.Context, history resourceHistory) er
 			}
 		}
 	}
-	directories, _ := filepath.Glob(filepath.Join(disk, "bank", "*", "*", "pg_wal")) // The pattern is valid.
+	directories, _ := filepath.Glob(filepath.Join(s.Lab.Folder(s.spared), "disk", "lib", "bank", "*", "*", "pg_wal")) // The pattern is valid.
 	for _, wal := range directories {
 		sample["WAL of the cells, MiB"] += directoryMiB(wal)
 	}
@@ -104,6 +107,30 @@ func (s *soak) measureResources(ctx context.Context, history resourceHistory) er
 	}
 	s.tell(fmt.Sprintf("%s uses %v", s.spared, sample))
 	history.add(sample)
+	return nil
+}
+
+// hubDirectory returns a path in the data directory of the spared center's hub member.
+func (s *soak) hubDirectory(names ...string) string {
+	return filepath.Join(s.Lab.Folder(s.spared), "disk", "lib", "tripod-hub", "data", filepath.Join(names...))
+}
+
+// checkRaftLog requires that a snapshot has truncated the Raft log, if one was due. That takes about 100 minutes.
+func (s *soak) checkRaftLog(ctx context.Context) error {
+	hub, err := s.metrics(ctx, s.spared)
+	if err != nil {
+		return err
+	}
+	segments, _ := filepath.Glob(s.hubDirectory("store", "raft", "log", "*.wal")) // The pattern is valid.
+	var first uint64
+	if len(segments) > 0 {
+		_, _ = fmt.Sscanf(filepath.Base(segments[0]), "%d-", &first) // A segment is named after its first index.
+	}
+	last := hub["tripod_store_commit_index"]
+	s.tell(fmt.Sprintf("the Raft log has the entries %d to %.0f", first, last))
+	if first == 0 || first == 1 && last > snapshotThreshold {
+		return fmt.Errorf("the log has %.0f entries in the segments %v", last, segments)
+	}
 	return nil
 }
 

@@ -74,6 +74,7 @@ func TestS225Soak(t *testing.T) {
 	t.Logf("the gateways have answered %v reads", s.reads.Result().Reads)
 	auditCells(t, s.bank)
 
+	noError(t, s.retry(t.Context(), "the Raft log is truncated", s.checkRaftLog))
 	t.Log("\n" + usage.String())
 	if growing := usage.growing(); *soakDuration >= levelingTime && len(growing) > 0 {
 		t.Errorf("these resources of %s still grow: %s", s.spared, strings.Join(growing, ", "))
