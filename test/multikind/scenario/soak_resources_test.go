@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"text/tabwriter"
 	"time"
@@ -163,11 +164,11 @@ func processUsage(pid int) (mebibytes, files float64) {
 	return (resident - shared) * float64(os.Getpagesize()) / mebibyte, float64(len(descriptors))
 }
 
-// directoryMiB ignores the files that are deleted while it counts.
+// directoryMiB counts allocated blocks, because the hub's database doubles its sparse file. It ignores files that are deleted meanwhile.
 func directoryMiB(directory string) (size float64) {
 	_ = filepath.Walk(directory, func(_ string, info fs.FileInfo, err error) error {
 		if err == nil {
-			size += float64(info.Size()) / mebibyte
+			size += float64(info.Sys().(*syscall.Stat_t).Blocks) * 512 / mebibyte
 		}
 		return nil
 	})
