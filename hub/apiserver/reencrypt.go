@@ -66,10 +66,10 @@ func rewriteKind(ctx context.Context, kind dynamic.NamespaceableResourceInterfac
 		if err != nil {
 			return fmt.Errorf("cannot list objects to re-encrypt: %w", err)
 		}
-		var updates errgroup.Group
+		updates, untilFailure := errgroup.WithContext(ctx)
 		updates.SetLimit(concurrentRewrites)
 		for i := range page.Items {
-			updates.Go(func() error { return rewriteObject(ctx, kind, &page.Items[i]) })
+			updates.Go(func() error { return rewriteObject(untilFailure, kind, &page.Items[i]) })
 		}
 		if err := updates.Wait(); err != nil {
 			return err
