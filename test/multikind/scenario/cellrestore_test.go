@@ -70,6 +70,8 @@ func TestS212CellsAreRestoredToOnePoint(t *testing.T) {
 	auditCells(t, b)
 }
 
+const cellArchiveTimeout = 8 * time.Minute
+
 func archiveCells(t *testing.T, b *Bank) {
 	f := b.fleet
 	f.addArchiveStores(t, cells.Namespace, northernCenters[0])
@@ -77,17 +79,19 @@ func archiveCells(t *testing.T, b *Bank) {
 	for _, c := range b.keySpace.Spec.Cells {
 		noError(t, b.apply(t.Context(), fmt.Appendf(nil, cellArchivePolicy, c.Name)))
 	}
-	awaitCellArchives(t, b, time.Time{})
+	noError(t, f.awaitEvery(t.Context(), time.Second, cellArchiveTimeout, "every cell is archived", func(ctx context.Context) (string, error) {
+		if err := b.resumeAbortedRollouts(ctx); err != nil {
+			return "", err
+		}
+		return b.checkArchives(ctx, time.Time{})
+	}))
 	noError(t, b.AwaitReady(t.Context()))
 }
 
 // awaitCellArchives waits until both stores can restore every cell to a time.
 func awaitCellArchives(t *testing.T, b *Bank, at time.Time) {
 	t.Helper()
-	noError(t, b.fleet.awaitEvery(t.Context(), time.Second, 8*time.Minute, "every cell is archived", func(ctx context.Context) (string, error) {
-		if err := b.resumeAbortedRollouts(ctx); err != nil {
-			return "", err
-		}
+	noError(t, b.fleet.awaitEvery(t.Context(), time.Second, cellArchiveTimeout, "every cell is archived", func(ctx context.Context) (string, error) {
 		return b.checkArchives(ctx, at)
 	}))
 }
