@@ -43,6 +43,10 @@ func Enter[K Key, Result any](ctx context.Context, exec func(context.Context, st
 	return err
 }
 
+// RequirePrimary is a statement that does nothing on a primary, and fails on a standby as a write does. Run it in a
+// transaction that only reads, but must see every acknowledged write: an outdated route can lead to a standby.
+const RequirePrimary = "SELECT pg_current_xact_id() WHERE pg_is_in_recovery()"
+
 // Refusal says why a cell's database has aborted a transaction.
 type Refusal struct {
 	// Code is CodeWrongCell or CodeSlotClosed.

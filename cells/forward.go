@@ -50,7 +50,7 @@ type Forwarder struct {
 	// Host is the host that all cells share. The default is the request's host, which the client has chosen.
 	Host string
 	// Cell is the name of this cell. Set it if the service can be connected to a standby. A request that tries to write
-	// there is then forwarded to the cell's active cluster.
+	// there, or runs RequirePrimary, is then forwarded to the cell's active cluster.
 	Cell string
 	// Transport connects to the gateway. It is optional.
 	Transport http.RoundTripper

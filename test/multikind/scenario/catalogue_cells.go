@@ -3,8 +3,8 @@ package scenario
 func cellScenarios() []Scenario {
 	return []Scenario{
 		{ID: "S107", Disaster: "Three cells accept writes in three centers; slots move to the southern cell, whose center then loses power",
-			Passes: "The move fails no request. The southern cell fails over across regions automatically, and the users of the other cells see no " +
-				"error. No transfer is lost, duplicated or misplaced.",
+			Passes: "The move fails no request, and no standby answers a read. The southern cell fails over across regions automatically, and the " +
+				"users of the other cells see no error. No transfer is lost, duplicated or misplaced.",
 			Proofs: []Proof{sometimes("TestS107CellsSurviveAMoveAndALostCenter")}},
 		{ID: "S108", Disaster: "An operator splits one database into three cells under load, adds a global cell, and drains a cell",
 			Passes: "The guide's commands work as written. No request fails, and no transfer is lost, duplicated or misplaced.",

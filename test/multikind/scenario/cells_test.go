@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -72,11 +73,24 @@ func moveSlotsSouth(t *testing.T, b *Bank) {
 	}
 }
 
+// wantReadsFromPrimary bypasses the routes, as an outdated route does, and requires that no standby answers a read of a cell's account.
+func wantReadsFromPrimary(t *testing.T, b *Bank, account int32, primary string) {
+	t.Helper()
+	withoutGateways := Bank{}
+	for _, c := range b.fleet.Lab.Centers() {
+		read := cellload.ReadOverHTTP(net.JoinHostPort(c.Address.String(), withoutGateways.entryPort(b.keySpace, account)))
+		if _, node, err := read(t.Context(), int64(account)); err != nil || node != primary {
+			t.Errorf("a read that the pod in %s received was answered by %q, want %s: %v", c.Name, node, primary, err)
+		}
+	}
+}
+
 func TestS107CellsSurviveAMoveAndALostCenter(t *testing.T) {
 	f, ctx := fleetForCells(t), t.Context()
 	b, err := f.DeployCells(ctx, true)
 	noError(t, err)
 	moveSlotsSouth(t, b)
+	wantReadsFromPrimary(t, b, 1, "north-1")
 
 	result, seen, err := b.LoseCenter(ctx, "south-1", "north-1")
 	noError(t, err)

@@ -1,6 +1,6 @@
 // Package cellapi is the HTTP service of the ledger in deploy/cells. It is an example, and authenticates nobody.
 //
-//	GET  /accounts/N                                returns the balance
+//	GET  /accounts/N                                returns the balance, always from the primary
 //	POST /accounts/N/transfers?id=ID&to=M&amount=A  pays M; repeating an ID has no effect
 //	POST /accounts/N/credits?id=ID&from=M&amount=A  books a credit from another cell's outbox, also only once
 //	GET  /rates/CURRENCY                            reads the global cell's nearest replica
@@ -72,6 +72,9 @@ func (s *Service) transact(r *http.Request, result any, query string, arguments 
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
 	var batch pgx.Batch // A batch is one transaction and one round trip.
+	if r.Method != http.MethodPost {
+		batch.Queue(cells.RequirePrimary)
+	}
 	if !s.Standalone || s.joined.Load() {
 		batch.Queue(`SELECT tripod.enter($1::bigint)`, account)
 	}

@@ -13,8 +13,8 @@ import (
 	"tripod.dev/tripod/deploy/cells"
 )
 
-// Reader returns the balance of an account.
-type Reader func(ctx context.Context, account int64) (int64, error)
+// Reader returns the balance of an account, and the node that has answered.
+type Reader func(ctx context.Context, account int64) (balance int64, node string, _ error)
 
 // FreshnessConfig describes a search for stale reads.
 type FreshnessConfig struct {
@@ -47,9 +47,9 @@ type FreshnessResult struct {
 
 // Read is one successful read of an account.
 type Read struct {
-	Reader  string
-	Began   time.Time
-	Account int64
+	Reader, Node string
+	Began        time.Time
+	Account      int64
 	// Seen is the number of transfers that the read showed, and Acknowledged the number that had been acknowledged when it began.
 	Seen, Acknowledged int64
 }
@@ -71,8 +71,8 @@ func StartFreshness(ctx context.Context, config FreshnessConfig) *Freshness {
 		for name, read := range config.Readers {
 			f.repeat(ctx, func(ctx context.Context) {
 				began, want := time.Now(), acknowledged.Load()
-				if balance, err := read(ctx, account); err == nil && want > 0 {
-					f.record(Read{Reader: name, Began: began, Account: account, Seen: -balance, Acknowledged: want})
+				if balance, node, err := read(ctx, account); err == nil && want > 0 {
+					f.record(Read{Reader: name, Node: node, Began: began, Account: account, Seen: -balance, Acknowledged: want})
 				}
 			})
 		}

@@ -36,14 +36,14 @@ func TestFreshnessFindsOnlyStaleReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		account := &fakeAccount{booked: map[string]bool{}}
 		f := StartFreshness(t.Context(), FreshnessConfig{Send: account.send, Slots: []int32{7}, Interval: time.Second, Readers: map[string]Reader{
-			"primary": func(context.Context, int64) (int64, error) { return account.balance(), nil },
-			"slow": func(context.Context, int64) (int64, error) {
+			"primary": func(context.Context, int64) (int64, string, error) { return account.balance(), "new", nil },
+			"slow": func(context.Context, int64) (int64, string, error) {
 				balance := account.balance()
 				<-time.After(3 * time.Second) // Transfers that are acknowledged meanwhile may be missing.
-				return balance, nil
+				return balance, "new", nil
 			},
-			"fenced":   func(context.Context, int64) (int64, error) { return 0, errors.New("connection refused") },
-			"unfenced": func(context.Context, int64) (int64, error) { return max(account.balance(), -10), nil },
+			"fenced":   func(context.Context, int64) (int64, string, error) { return 0, "", errors.New("connection refused") },
+			"unfenced": func(context.Context, int64) (int64, string, error) { return max(account.balance(), -10), "old", nil },
 		}})
 		<-time.After(time.Minute)
 		f.Stop()
@@ -52,7 +52,7 @@ func TestFreshnessFindsOnlyStaleReads(t *testing.T) {
 			t.Errorf("the reads are %v, and %d of them are stale", result.Reads, len(result.Stale))
 		}
 		for _, stale := range result.Stale {
-			if stale.Reader != "unfenced" || stale.Seen != 10 || stale.Account != Accounts+7 {
+			if stale.Reader != "unfenced" || stale.Node != "old" || stale.Seen != 10 || stale.Account != Accounts+7 {
 				t.Errorf("a fresh read was reported: %+v", stale)
 			}
 		}

@@ -25,9 +25,9 @@ func OverHTTP(address func(Transfer) string) Sender {
 // ReadOverHTTP returns a Reader that calls the ledger's API at an IP:PORT.
 func ReadOverHTTP(address string) Reader {
 	transport := newTransport()
-	return func(ctx context.Context, account int64) (int64, error) {
+	return func(ctx context.Context, account int64) (int64, string, error) {
 		answer, err := call(ctx, transport, http.MethodGet, fmt.Sprintf("http://%s/accounts/%d", address, account))
-		return answer.Balance, err
+		return answer.Balance, answer.Node, err
 	}
 }
 
