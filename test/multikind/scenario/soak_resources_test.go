@@ -16,6 +16,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"tripod.dev/tripod/deploy/cells"
 	"tripod.dev/tripod/test/bench/report/stats"
 )
 
@@ -108,6 +109,21 @@ func (s *soak) measureResources(ctx context.Context, history resourceHistory) er
 	}
 	s.tell(fmt.Sprintf("%s uses %v", s.spared, sample))
 	history.add(sample)
+	return nil
+}
+
+// switchWAL begins a new WAL segment in each cell, as archive_timeout would. The light load alone would not fill wal_keep_size within a soak,
+// so the WAL would neither level off nor show a replication slot that is stuck.
+func (s *soak) switchWAL(ctx context.Context) error {
+	if err := s.bank.get(ctx, cells.KeySpace, s.bank.keySpace); err != nil {
+		return err
+	}
+	for _, c := range s.bank.keySpace.Status.Cells {
+		if _, err := s.Kubectl(ctx, nil, "--context", "direct-"+c.Primary, "-n", cells.Namespace, "exec", c.Name+"-db-0", "--",
+			"psql", "-h", "/var/lib/tripod-db/run", "-U", "postgres", "-c", "SELECT pg_switch_wal()"); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

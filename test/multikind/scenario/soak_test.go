@@ -63,6 +63,7 @@ func TestS225Soak(t *testing.T) {
 		s.tell(fmt.Sprintf("round %d: %s, while %s", round+1, operation.what, next))
 		s.runRound(operation.what, operation.prepare(round), next)
 		noError(t, s.retry(t.Context(), "the resources are measured", func(ctx context.Context) error { return s.measureResources(ctx, usage) }))
+		noError(t, s.retry(t.Context(), "the cells begin new WAL segments", s.switchWAL))
 	}
 	s.tell("the faults have ended")
 	if s.finishRotation() == firstCA {
