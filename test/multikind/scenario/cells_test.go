@@ -76,9 +76,8 @@ func moveSlotsSouth(t *testing.T, b *Bank) {
 // wantReadsFromPrimary bypasses the routes, as an outdated route does, and requires that no standby answers a read of a cell's account.
 func wantReadsFromPrimary(t *testing.T, b *Bank, account int32, primary string) {
 	t.Helper()
-	withoutGateways := Bank{}
 	for _, c := range b.fleet.Lab.Centers() {
-		read := cellload.ReadOverHTTP(net.JoinHostPort(c.Address.String(), withoutGateways.entryPort(b.keySpace, account)))
+		read := cellload.ReadOverHTTP(net.JoinHostPort(c.Address.String(), cellNodePort(b.keySpace, account)))
 		if _, node, err := read(t.Context(), int64(account)); err != nil || node != primary {
 			t.Errorf("a read that the pod in %s received was answered by %q, want %s: %v", c.Name, node, primary, err)
 		}

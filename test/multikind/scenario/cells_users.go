@@ -55,8 +55,16 @@ func (b *Bank) Start(ctx context.Context, config cellload.Config, avoid ...strin
 
 // entryPort is the gateways' node port or, without gateways, that of the slot's cell.
 func (b *Bank) entryPort(k *v1alpha1.KeySpace, slot int32) string {
+	if b.gateways {
+		return ledger.GatewayPort
+	}
+	return cellNodePort(k, slot)
+}
+
+// cellNodePort is the node port of the cell that owns the slot, or the gateways' port while the slot has no cell.
+func cellNodePort(k *v1alpha1.KeySpace, slot int32) string {
 	for _, c := range k.Status.Instances {
-		if !b.gateways && c.Name == ownerOf(k, slot) {
+		if c.Name == ownerOf(k, slot) {
 			return strconv.Itoa(int(k.Spec.Template.Counters["apiPort"] + c.Index))
 		}
 	}
