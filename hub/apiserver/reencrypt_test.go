@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -12,10 +13,11 @@ import (
 	"k8s.io/client-go/dynamic"
 )
 
-// distantKind has one page of objects, and needs a second for each update.
+// distantKind has one page of objects, and needs a second for each update. Like a client, it sends nothing once the context has ended.
 type distantKind struct {
 	dynamic.NamespaceableResourceInterface
 	objects int
+	failure error
 	updated atomic.Int64
 }
 
@@ -25,10 +27,13 @@ func (k *distantKind) List(context.Context, metav1.ListOptions) (*unstructured.U
 	return &unstructured.UnstructuredList{Items: make([]unstructured.Unstructured, k.objects)}, nil
 }
 
-func (k *distantKind) Update(_ context.Context, o *unstructured.Unstructured, _ metav1.UpdateOptions, _ ...string) (*unstructured.Unstructured, error) {
+func (k *distantKind) Update(ctx context.Context, o *unstructured.Unstructured, _ metav1.UpdateOptions, _ ...string) (*unstructured.Unstructured, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	<-time.After(time.Second)
 	k.updated.Add(1)
-	return o, nil
+	return o, k.failure
 }
 
 func TestALimitedNumberOfRewritesOverlap(t *testing.T) {
@@ -37,6 +42,15 @@ func TestALimitedNumberOfRewritesOverlap(t *testing.T) {
 		err := rewriteKind(t.Context(), kind)
 		if took := time.Since(began); err != nil || kind.updated.Load() != int64(kind.objects) || took != 3*time.Second {
 			t.Errorf("%d of %d objects were rewritten in %v, with the error %v", kind.updated.Load(), kind.objects, took, err)
+		}
+	})
+}
+
+func TestRewritesStopAtTheFirstError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		kind := &distantKind{objects: 3 * concurrentRewrites, failure: errors.New("the disk is full")}
+		if err := rewriteKind(t.Context(), kind); !errors.Is(err, kind.failure) || kind.updated.Load() != concurrentRewrites {
+			t.Errorf("%d updates were sent and the error is %v, want %d and %v", kind.updated.Load(), err, concurrentRewrites, kind.failure)
 		}
 	})
 }
