@@ -168,6 +168,7 @@ func (n tenant) keepsTheReleaseReady() {
 		n.has(center, "configmap/banner {.data.text}", "")
 		n.has(center, podsOfShop, "")
 	}
+	n.awaitReason("storefront", v1alpha1.ConditionReady, "True", "TargetReady") // The standbys join the sync set after they have the objects.
 	n.tell(must(n.t)(n.Tripodctl(n.t.Context(), "preflight", n.namespace+"/storefront")))
 }
 
