@@ -39,6 +39,12 @@ func TestS196MediaWiki(t *testing.T) {
 	database := strings.NewReplacer("NAMESPACE", a.namespace, "type: NodePort, ", "", ", nodePort: PORT", "").
 		Replace(fmt.Sprintf(plainMySQL, "tripod.dev/mariadb:10.11", "official", "mariadb", "/var/lib/mysql", "/var/lib/mysql"))
 	a.deploy(database + "---\n" + a.kubectl(t, "direct-north-1", "create configmap entrypoint --dry-run=client -o yaml --from-file "+folder+"/test/mysql/entrypoint.sh"))
+	// The installer connects only once, and kube-proxy programs the Service after the database's pod is ready.
+	noError(t, a.awaitEvery(t.Context(), 5*poll, time.Minute, "MediaWiki reaches its database's Service", func(ctx context.Context) (string, error) {
+		_, err := a.Kubectl(ctx, nil, "--context", "direct-north-1", "-n", a.namespace, "exec", "deployment/mediawiki", "--",
+			"php", "-r", "exit(fsockopen('db', 3306) ? 0 : 1);")
+		return "", err
+	}))
 	a.kubectl(t, "direct-north-1", "exec deployment/mediawiki -- env -u MW_CONFIG_FILE php /usr/share/mediawiki/maintenance/install.php "+
 		"--dbserver db --dbname shop --dbuser shop --dbpass shop --pass for-tests-only --confpath /tmp Wiki Admin")
 	a.run(mediaWikiAPI)

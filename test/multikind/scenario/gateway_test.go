@@ -398,7 +398,7 @@ func must(t *testing.T) func(out string, err error) string {
 	return func(out string, err error) string {
 		t.Helper()
 		if err != nil {
-			t.Fatal(err)
+			t.Fatalf("%v\n%s", err, out)
 		}
 		return out
 	}
