@@ -188,3 +188,25 @@ func TestMariaDBUpgradesToANewerSeriesAndRefusesToGoBack(t *testing.T) {
 	f.comeBack("south-1")
 	f.until("south-1", "the older binaries are refused", func(o *agentv1.DatasetObservation) bool { return strings.Contains(o.GetWaits(), "cannot downgrade") })
 }
+
+// A damaged record of the version makes the guard upgrade the system tables. MariaDB does not flush the help tables itself.
+func TestMariaDBFlushesUpgradedSystemTables(t *testing.T) {
+	f := newMariaDBs(t, "north-1", "north-2")
+	f.form()
+	f.powerOff("north-2")
+	records, _ := filepath.Glob(f.volume("north-2", "data", "m*_upgrade_info"))
+	if len(records) != 1 {
+		t.Fatalf("the version is recorded in %q, want one file", records)
+	}
+	must(t, os.Truncate(records[0], 0))
+	f.comeBack("north-2")
+	f.waitState("north-2", "Streaming")
+	if text, err := os.ReadFile(records[0]); len(text) == 0 {
+		t.Fatalf("the guard has not upgraded the system tables: %v", err)
+	}
+	for _, name := range []string{"help_topic.MAI", "help_topic.MAD", "table_stats.MAI"} {
+		if unflushedPages(t, f.volume("north-2", "data", "mysql", name)) > 0 {
+			t.Errorf("the upgrade counts as complete, but a power loss would damage %s", name)
+		}
+	}
+}

@@ -71,10 +71,14 @@ func testTakeover(f takeoverRig, statements ...string) {
 	must(t, err)
 	f.plan(original)
 	f.crashUnderLoad(original)
+	must(t, os.WriteFile(f.volume("north-1", f.directory, "unflushed"), []byte("as an installer writes"), 0o600))
 
 	f.comeBack("north-1")
 	f.must("north-1", agentv1.Verb_VERB_PROMOTE, nil)
 	requireSettings("north-1")
+	if unflushedPages(t, f.volume("north-1", "data", "unflushed")) > 0 {
+		t.Error("a power loss would damage a file that the original server had not flushed")
+	}
 	if moved, err := os.Stat(f.volume("north-1", "data", "ledger", "transfer.ibd")); err != nil || !os.SameFile(table, moved) {
 		t.Fatalf("the table is not the same file: %v", err)
 	}

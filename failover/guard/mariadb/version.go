@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"tripod.dev/tripod/failover/guard/internal/datadir"
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/server"
@@ -70,6 +71,10 @@ func (p *place) upgrade(ctx context.Context, db *server.Client) error {
 	}
 	if err := errors.Join(err, db.Exec(ctx, "DROP USER IF EXISTS "+account)); err != nil {
 		return fmt.Errorf("cannot upgrade the system tables to MariaDB %s: %w", installed, err)
+	}
+	// MariaDB does not flush the non-transactional tables that it has rebuilt, such as the help tables.
+	if err := datadir.Flush(p.Data()); err != nil {
+		return err
 	}
 	return p.recordVersion(p.Data(), installed)
 }

@@ -33,8 +33,11 @@ type Layout struct {
 	Aside string
 }
 
-// MoveIn moves the database to Data.
+// MoveIn moves the database to Data. It first flushes what the database's installer and server have left unflushed.
 func (l Layout) MoveIn() error {
+	if err := Flush(l.Root); err != nil {
+		return err
+	}
 	switch l.Original {
 	case l.Data:
 		return nil
