@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"tripod.dev/tripod/failover/guard/internal/datadir"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/mysql/server"
@@ -76,7 +77,7 @@ func (c copies) build(ctx context.Context, domain uint32, options map[string]str
 		err = c.apart(ctx, append(args, skipFlush, "--max-allowed-packet=1G"), fill)
 	}
 	if err == nil {
-		err = mysqlfamily.SyncTree(directory)
+		err = datadir.FlushEachFile(directory)
 	}
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(directory))

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"tripod.dev/tripod/failover/guard/internal/datadir"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/failover/internal/mysqlserver"
@@ -100,7 +101,7 @@ func (c copier) complete(ctx context.Context, options map[string]string, prepare
 		return err
 	}
 	err = nofollow.WriteFile(filepath.Join(directory, initialGTIDs), []byte(state.Executed.String()), 0o600)
-	if err := errors.Join(err, mysqlfamily.SyncTree(directory)); err != nil {
+	if err := errors.Join(err, datadir.FlushEachFile(directory)); err != nil {
 		return err
 	}
 	return durable.WriteFile(filepath.Join(directory, mysqlfamily.UnusedMarker), nil, 0o600)

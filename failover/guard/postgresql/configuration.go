@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+	"tripod.dev/tripod/failover/guard/internal/datadir"
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/durable"
 	"tripod.dev/tripod/internal/sqlquote"
@@ -43,7 +44,7 @@ func (p *configFiles) ownSettings(s *agentv1.DatabaseSettings, replica bool) (ma
 		"data_directory": p.data(), "hba_file": p.clients(), "ident_file": p.volume.Path("tripod", "pg_ident.conf"),
 		"listen_addresses": "*", "port": strconv.Itoa(p.cfg.Port), "unix_socket_directories": p.volume.Path("run"),
 		"ssl": "on", "ssl_cert_file": p.served(), "ssl_key_file": p.served(),
-		"fsync": "on", "full_page_writes": "on", "wal_log_hints": "on", "recovery_init_sync_method": initSync(kernelRelease()),
+		"fsync": "on", "full_page_writes": "on", "wal_log_hints": "on", "recovery_init_sync_method": string(datadir.KernelSyncMethod()),
 		"cluster_name": s.GetCluster(), "hot_standby": "on", "recovery_target_timeline": "latest",
 		"synchronous_commit": "on", "synchronous_standby_names": synchronous(s),
 		"log_destination": "stderr", "logging_collector": "off", "log_line_prefix": "%m [%p] %a ",

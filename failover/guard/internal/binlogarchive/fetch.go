@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"tripod.dev/tripod/failover/guard/internal/datadir"
 	"tripod.dev/tripod/failover/guard/internal/mysqlfamily"
 	"tripod.dev/tripod/failover/guard/internal/nofollow"
 	"tripod.dev/tripod/internal/archive"
@@ -88,7 +89,7 @@ func (d *Driver) Fetch(ctx context.Context, store bucket.Bucket, target archive.
 	if err := f.writeRelayLog(ctx, segments, filepath.Join(d.place.Volume, relayDirectory)); err != nil {
 		return err
 	}
-	if err := errors.Join(mysqlfamily.SyncTree(d.data()), mysqlfamily.SyncTree(filepath.Join(d.place.Volume, restoreDirectory))); err != nil {
+	if err := errors.Join(datadir.FlushEachFile(d.data()), datadir.FlushEachFile(filepath.Join(d.place.Volume, restoreDirectory))); err != nil {
 		return err
 	}
 	return plan{Target: target, Backup: f.backup.AtLeast, End: f.format.FormatSet(f.end), LastCommit: f.lastCommit,

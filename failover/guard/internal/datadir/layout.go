@@ -19,8 +19,11 @@ const (
 	signpostText = "tripod-guard moved this database to the directory \"data\" on this volume. `tripodctl remove protection` moves it back here.\n"
 )
 
+// fileSystemEntries belong to the file system, and the database's user often cannot read them.
+var fileSystemEntries = []string{"lost+found", ".snapshot"}
+
 // reserved are the entries of a volume's root that belong to the guard or to the file system.
-var reserved = []string{"tripod", "data", "run", "lost+found", ".snapshot"}
+var reserved = append([]string{"tripod", "data", "run"}, fileSystemEntries...)
 
 // Layout describes where a volume holds its database.
 type Layout struct {

@@ -51,16 +51,6 @@ func (p *Place) RetiredPath(epoch int64, keepAside bool) (string, error) {
 	return old, nil
 }
 
-// SyncTree makes durable what the database writes without a sync of its own.
-func SyncTree(folder string) error {
-	return filepath.WalkDir(folder, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		return durable.SyncDir(path) // a file as well
-	})
-}
-
 // Swap moves the present copy to old, and the new one into its place.
 func (p *Place) Swap(old string) error {
 	if err := errors.Join(os.MkdirAll(filepath.Dir(old), 0o700), os.RemoveAll(p.Volume.Path(OldData))); err != nil {
