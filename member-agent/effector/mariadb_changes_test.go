@@ -10,6 +10,7 @@ import (
 
 	"tripod.dev/tripod/internal/mysql/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/pagecache"
 )
 
 // newPasswords changes every password in one cluster's Secret, for its agent and for its guard.
@@ -205,7 +206,7 @@ func TestMariaDBFlushesUpgradedSystemTables(t *testing.T) {
 		t.Fatalf("the guard has not upgraded the system tables: %v", err)
 	}
 	for _, name := range []string{"help_topic.MAI", "help_topic.MAD", "table_stats.MAI"} {
-		if unflushedPages(t, f.volume("north-2", "data", "mysql", name)) > 0 {
+		if pagecache.Unflushed(t, f.volume("north-2", "data", "mysql", name)) > 0 {
 			t.Errorf("the upgrade counts as complete, but a power loss would damage %s", name)
 		}
 	}

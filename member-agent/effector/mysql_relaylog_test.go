@@ -1,12 +1,10 @@
 package effector_test
 
 import (
-	"errors"
-	"os"
 	"path/filepath"
 	"testing"
 
-	"golang.org/x/sys/unix"
+	"tripod.dev/tripod/test/pagecache"
 )
 
 // A killed process loses no write, so this test asks the kernel which pages a power loss would take.
@@ -18,7 +16,7 @@ func TestMySQLStandbyFlushesBeforeItAcknowledges(t *testing.T) {
 		before, _ := filepath.Glob(f.volume("north-2", "data", "relay.0*"))
 		must(t, f.transfer(t.Context(), client, ""))
 		for _, path := range before {
-			if checked[path] = true; unflushedPages(t, path) > 0 {
+			if checked[path] = true; pagecache.Unflushed(t, path) > 0 {
 				t.Fatalf("transfer %d was acknowledged before %s was flushed", n, filepath.Base(path))
 			}
 		}
@@ -26,16 +24,4 @@ func TestMySQLStandbyFlushesBeforeItAcknowledges(t *testing.T) {
 	if len(checked) < 5 {
 		t.Errorf("the relay log had only %d files, so too few rotations were tested", len(checked))
 	}
-}
-
-func unflushedPages(t *testing.T, path string) uint64 {
-	file, err := os.Open(path)
-	must(t, err)
-	defer file.Close()
-	var pages unix.Cachestat_t
-	if err = unix.Cachestat(uint(file.Fd()), &unix.CachestatRange{}, &pages, 0); errors.Is(err, unix.ENOSYS) {
-		t.Skip("the system call cachestat needs Linux 6.5")
-	}
-	must(t, err)
-	return pages.Dirty + pages.Writeback
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/pagecache"
 )
 
 func TestTakeoverOfOfficialMySQL(t *testing.T) {
@@ -76,7 +77,7 @@ func testTakeover(f takeoverRig, statements ...string) {
 	f.comeBack("north-1")
 	f.must("north-1", agentv1.Verb_VERB_PROMOTE, nil)
 	requireSettings("north-1")
-	if unflushedPages(t, f.volume("north-1", "data", "unflushed")) > 0 {
+	if pagecache.Unflushed(t, f.volume("north-1", "data", "unflushed")) > 0 {
 		t.Error("a power loss would damage a file that the original server had not flushed")
 	}
 	if moved, err := os.Stat(f.volume("north-1", "data", "ledger", "transfer.ibd")); err != nil || !os.SameFile(table, moved) {

@@ -8,23 +8,9 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
-)
 
-func dirtyPages(t *testing.T, path string) uint64 {
-	t.Helper()
-	file, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	var pages unix.Cachestat_t
-	if err := unix.Cachestat(uint(file.Fd()), &unix.CachestatRange{}, &pages, 0); errors.Is(err, unix.ENOSYS) {
-		t.Skip("the system call cachestat needs Linux 6.5")
-	} else if err != nil {
-		t.Fatal(err)
-	}
-	return pages.Dirty
-}
+	"tripod.dev/tripod/test/pagecache"
+)
 
 func TestFlushEachFileLeavesNoDirtyPages(t *testing.T) {
 	volume, link := t.TempDir(), filepath.Join(t.TempDir(), "link")
@@ -37,8 +23,8 @@ func TestFlushEachFileLeavesNoDirtyPages(t *testing.T) {
 	if err := FlushEachFile(link); err != nil {
 		t.Fatal(err)
 	}
-	if pages := dirtyPages(t, table); pages != 0 {
-		t.Errorf("%s has %d dirty pages after the flush", table, pages)
+	if pages := pagecache.Unflushed(t, table); pages != 0 {
+		t.Errorf("%s has %d unflushed pages after the flush", table, pages)
 	}
 }
 
