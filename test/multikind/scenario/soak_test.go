@@ -53,6 +53,8 @@ func TestS225Soak(t *testing.T) {
 	t.Logf("the seed is %d", seed)
 	faults := newFaultSchedule(seed, s.centerNames())
 	s.spared = faults.spared
+	cpu := sampleCPU()
+	t.Cleanup(func() { s.explainSoak(cpu) })
 	s.deploy()
 	s.startClients()
 
@@ -61,7 +63,9 @@ func TestS225Soak(t *testing.T) {
 	for round := 0; round < len(operations) || time.Since(began) < *soakDuration; round++ {
 		operation, next := operations[round%len(operations)], faults.next()
 		s.tell(fmt.Sprintf("round %d: %s, while %s", round+1, operation.what, next))
+		cpu = sampleCPU()
 		s.runRound(operation.what, operation.prepare(round), next)
+		s.tell("the round has used " + sampleCPU().since(cpu))
 		noError(t, s.retry(t.Context(), "the resources are measured", func(ctx context.Context) error { return s.measureResources(ctx, usage) }))
 		noError(t, s.retry(t.Context(), "the cells begin new WAL segments", s.switchWAL))
 	}
