@@ -149,45 +149,9 @@ func (c *comparison) describe(ctx context.Context, s *tableScan, read chunks) Fi
 	case s.sequential:
 		f.KeyRange, f.Message = wholeTable, "row contents differ"
 	default:
-		f.KeyRange, f.Message = c.firstDifferentRow(ctx, s)
+		f.KeyRange, f.Message = rowSearch{c, s}.locate(ctx)
 	}
 	return f
 }
 
 const wholeTable = "whole table (no usable primary key)"
-
-// firstDifferentRow bisects the chunk at the scan's cursor. The difference is proven already, so
-// a failure only makes the description less precise.
-func (c *comparison) firstDifferentRow(ctx context.Context, s *tableScan) (keyRange, message string) {
-	cursor := s.cursor
-	for remaining := max(1, s.GetChunkSize()); remaining > 0; {
-		limit := max(1, remaining/2)
-		read, err := c.read(ctx, s.table, cursor, limit, false)
-		switch {
-		case err != nil || !read.comparable() || c.throttle(ctx) != nil:
-			remaining = 0
-		case read.equal():
-			cursor, remaining = read.primary.GetNextCursor(), remaining-limit
-		case limit > 1:
-			remaining = limit
-		default:
-			return describeRows(read.primary.GetLastKey(), read.replica.GetLastKey())
-		}
-	}
-	return "", "some rows differ"
-}
-
-// describeRows takes the keys of the first rows at which the copies disagree. A key is empty if
-// that copy has no row there.
-func describeRows(primary, replica string) (keyRange, message string) {
-	switch {
-	case primary == replica:
-		return primary, "the row's contents differ"
-	case replica == "":
-		return primary, "the row is missing on the replica"
-	case primary == "":
-		return replica, "the row exists only on the replica"
-	}
-	return fmt.Sprintf("between (%s) and (%s)", primary, replica),
-		"a row in this range exists on only one of the two servers"
-}

@@ -94,6 +94,50 @@ func TestEveryRowIsLocatedExactly(t *testing.T) {
 	})
 }
 
+// failSearch fails the given reads of the search for a row, and ends the snapshot as a guard does.
+func (m *memoryCopy) failSearch(fails func(read int) bool) {
+	reads := 0
+	m.before = func(r *agentv1.VerifyRequest) error {
+		if r.GetStep() != agentv1.VerifyStep_VERIFY_STEP_READ {
+			return nil
+		}
+		if r.GetLimit() < chunkRows {
+			reads++
+			m.open = m.open && !fails(reads)
+		}
+		if !m.open {
+			return errors.New("the snapshot was released")
+		}
+		return nil
+	}
+}
+
+func TestARowIsLocatedAlthoughItsSnapshotEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for failing := 1; failing <= 7; failing++ {
+			primary, replica := newCopies()
+			replica.tables["b"][199] = 1
+			replica.failSearch(func(read int) bool { return read == failing })
+			report := Compare(t.Context(), primary.serve, replica.serve, Options{})
+			if len(report.Differences) != 1 || report.Differences[0].KeyRange != "id = 199" || primary.open || replica.open {
+				t.Errorf("after read %d failed: %+v", failing, report)
+			}
+		}
+	})
+}
+
+func TestADifferenceIsReportedAlthoughItsRowCannotBeLocated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		primary, replica := newCopies()
+		replica.tables["a"][199] = 1
+		replica.failSearch(func(int) bool { return true })
+		report := Compare(t.Context(), primary.serve, replica.serve, Options{})
+		if len(report.Differences) != 1 || report.Differences[0].KeyRange != "" || report.EqualTables != 1 || report.Err != nil || primary.open {
+			t.Errorf("%+v", report)
+		}
+	})
+}
+
 func TestReadsTakeTheirShareOfTheTimeAndSnapshotsAreRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		primary, replica := newCopies()

@@ -44,6 +44,20 @@ func (r *verifyRig) startWorkload(more ...string) (stop func()) {
 	return stop
 }
 
+// losingOneSnapshot releases the snapshot before the first read of a single row, as any other command to the guard would.
+func losingOneSnapshot(next verify.Copy) verify.Copy {
+	lost := false
+	return func(ctx context.Context, request *agentv1.VerifyRequest) (*agentv1.VerifyResponse, error) {
+		if request.GetLimit() == 1 && !lost {
+			lost = true
+			if _, err := next(ctx, &agentv1.VerifyRequest{Step: agentv1.VerifyStep_VERIFY_STEP_CLOSE, Snapshot: request.GetSnapshot()}); err != nil {
+				return nil, err
+			}
+		}
+		return next(ctx, request)
+	}
+}
+
 func TestVerifyFindsAChangedRowAndARecloneRepairsIt(t *testing.T) {
 	t.Parallel()
 	forBothFamilies(t, func(t *testing.T, r *verifyRig) {
@@ -56,7 +70,7 @@ func TestVerifyFindsAChangedRowAndARecloneRepairsIt(t *testing.T) {
 		r.run(r.db, "CREATE TABLE tail AS SELECT * FROM keyed WHERE id > 500 ORDER BY id", "ALTER TABLE tail ADD PRIMARY KEY (id)")
 		r.changeOnReplica(map[string]string{"keyed": "note-3217.", "keyless": "note-4321.", "tail": "note-5000."}, false)
 		stop = r.startWorkload()
-		report := r.compare()
+		report := verify.Compare(t.Context(), smallChunks(r.guardOf("north-1")), losingOneSnapshot(r.guardOf("north-2")), unthrottled)
 		r.requireDifferences(report, map[string]string{"keyed": "id = 3217", "keyless": "contents differ", "tail": "id = 5000"})
 		stop()
 
