@@ -231,9 +231,15 @@ func (r *verifyRig) changeOnReplica(markers map[string]string, keepPageChecksums
 	files := map[string]string{}
 	for table, marker := range markers {
 		var file string
-		must(r.t, r.db.QueryRow("SELECT pg_relation_filepath($1)", table).Scan(&file))
+		var userTable bool
+		must(r.t, r.db.QueryRow("SELECT pg_relation_filepath(oid), relkind = 'r' AND relnamespace = 'public'::regnamespace FROM pg_class WHERE oid = $1::regclass",
+			table).Scan(&file, &userTable))
 		files[file] = marker
-		r.run(r.db, "VACUUM FREEZE "+table) // otherwise a full-page image for hint bits would repair the page
+		// A full-page image would repair the page. PostgreSQL logs one when it sets hint bits, and when autovacuum marks the page
+		// all-visible, which this VACUUM cannot do until the replica's feedback has passed the page's rows.
+		if r.run(r.db, "VACUUM FREEZE "+table); userTable {
+			r.run(r.db, "ALTER TABLE "+table+" SET (autovacuum_enabled = false)")
+		}
 	}
 	r.run(r.db, "CHECKPOINT")
 	r.awaitReplay()
