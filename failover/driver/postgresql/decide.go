@@ -172,6 +172,7 @@ func (e evidence) namesake() string {
 	}
 	end := d.GetEndTimeline()
 	switch {
+	case end == 0: // nothing was measured, and decide has a reason for that
 	case d.GetForkTimeline() != end || e.kin == kinSame:
 	case e.kin == kinOther:
 		return fmt.Sprintf("the replica and the primary both have a timeline %d, but the two timelines begin with different WAL", end)

@@ -74,6 +74,8 @@ func TestDecide(t *testing.T) {
 	}
 	rewritten, ahead := promoted(follower(zeroLoss, "north-1", "north-2"), none), promoted(follower(zeroLoss, "north-1", "north-2"), past(3))
 	rewritten.rewritten, ahead.timeline = true, 1
+	stranded := replica(map[int64]string{1: "north-1@1"})
+	stranded.found = &agentv1.Divergence{LacksWal: true}
 	lossless := func(e evidence) evidence { e.lossless = true; return e }
 	lowered, cancelled := &driver.Answers{Lowered: []string{"role ledger"}}, &driver.Answers{Early: 7}
 	tests := map[string]struct {
@@ -98,6 +100,7 @@ func TestDecide(t *testing.T) {
 		"once approved, it is cloned and kept aside":                         {e: approved(rewritten), want: driver.MethodCopy, aside: true},
 		"a replica that is ahead on the primary's timeline needs approval":   {e: ahead, refusal: "restored"},
 		"a replica that cannot become consistent needs approval":             {e: promoted(former(), &agentv1.Divergence{LacksWal: true}), refusal: "consistent"},
+		"so does one that knows who began its timelines":                     {e: stranded, refusal: "consistent"},
 		"an empty volume is copied": {e: promoted(former(), &agentv1.Divergence{Measured: true, Empty: true}),
 			want: driver.MethodCopy},
 		"nothing past the fork is attached":                               {e: promoted(former(), none), want: driver.MethodAttach},
