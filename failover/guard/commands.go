@@ -104,6 +104,9 @@ func (g worker) do(ctx context.Context, cmd *agentv1.GuardCommand) *agentv1.Guar
 		g.transfer = cmd
 	}
 	err := g.core.Admit(cmd, g.cfg.Clock())
+	if err == nil {
+		g.lastChange, err = nextChange(g.lastChange, g.core.Mode(), cmd)
+	}
 	g.mu.Unlock()
 	wake(g.rearm) // the command may have a newer epoch
 

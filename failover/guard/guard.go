@@ -2,6 +2,7 @@ package guard
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -108,6 +109,8 @@ type Guard struct {
 	archiver   []byte // the last result of Parts.ArchiverStatus
 	health     health
 	pledges    pledgeWindow
+	// lastChange is GuardStatus.last_change.
+	lastChange string
 	// suspendedSince is zero unless the guard has suspended the primary.
 	suspendedSince time.Time
 	// cancelVerify is set while a snapshot is open, and releases it.
@@ -131,7 +134,7 @@ func New(cfg Config, parts Parts) (*Guard, error) {
 	return &Guard{
 		cfg: cfg, parts: parts.withDefaults(), work: make(chan job, 16), verifyJobs: make(chan job, 4), cellJobs: make(chan job, 16),
 		rearm: make(chan struct{}, 1), crashed: make(chan struct{}, 1), restart: restartCheck{comparer: parts.LogComparer},
-		withholdJobs: make(chan job, 4), pledges: pledgeWindow{guardStarted: cfg.Clock()},
+		withholdJobs: make(chan job, 4), pledges: pledgeWindow{guardStarted: cfg.Clock()}, lastChange: rand.Text(),
 		core: NewCore(memory, cfg.Margin), askEvery: cfg.Tick, results: map[string]*agentv1.GuardResult{},
 		lastStop: "the database has not run since its container started", changed: make(chan struct{}), ended: make(chan struct{}, 1),
 	}, nil
@@ -322,6 +325,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 		Health: g.health.report(g.cfg.Clock(), g.cfg.Tick), SupportsQuorum: true, CanOwnSlots: g.parts.Cell != nil,
 		SupportsSemisyncQuorum: g.parts.SemisyncQuorum, CrashCheck: crashCheck, UnqueryableStandby: unqueryable, ConfirmsPledges: true,
 		Certificate: certificate, PeerCa: peerCA, Staging: withFreeSpace(staging, g.free), ClientAddresses: ptr.Deref(g.clients.Load(), nil),
+		LastChange: g.lastChange,
 	}
 	if len(m.Alternates) > 0 {
 		status.WaitsFor, status.Quorum = nil, slices.Concat(m.WaitsFor, m.Alternates)

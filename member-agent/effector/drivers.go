@@ -7,6 +7,7 @@ import (
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/catalog"
+	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/failover/guard"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -24,7 +25,7 @@ func withoutTaken(list catalog.List, sockets map[string]string) catalog.List {
 }
 
 // newDrivers makes the drivers of the catalog.
-func newDrivers(cfg Config, guards *guardSessions) (map[string]driver.Driver, error) {
+func newDrivers(cfg Config, guards guardclient.Hosts) (map[string]driver.Driver, error) {
 	if cfg.Drivers != nil {
 		return cfg.Drivers, nil
 	}

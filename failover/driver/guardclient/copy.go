@@ -51,6 +51,8 @@ type Copy struct {
 
 	host  Host
 	began time.Time
+	// lastChange is the guard's at Begin, or this call's own last change. Unlike Status, it never includes a change by another call.
+	lastChange string
 }
 
 // Begin finds the guard, and refuses an older call before anything happens. The guard refuses
@@ -67,7 +69,7 @@ func Begin(hosts Hosts, c driver.Call) (*Copy, error) {
 	if c.Epoch < status.GetEpoch() {
 		return nil, fmt.Errorf("dataset %s: the hub reassigned the primary role in the meantime: %w", c.Dataset.Key(), driver.ErrOlder)
 	}
-	return &Copy{Call: c, Status: status, Address: address, host: host, began: time.Now()}, nil
+	return &Copy{Call: c, Status: status, Address: address, host: host, began: time.Now(), lastChange: status.GetLastChange()}, nil
 }
 
 // BeginIdle is Begin, once the guard has ended the work of an earlier call. That work goes on
@@ -90,7 +92,8 @@ func BeginIdle(ctx context.Context, hosts Hosts, c driver.Call) (*Copy, error) {
 }
 
 // Do sends one command at the call's incarnation, epoch and revision. A refusal of the guard's
-// is driver.ErrRefused.
+// is driver.ErrRefused. A measurement, a rewind and a clone fail if another call has changed the
+// database since Begin, because they rest on what this call has read from the database and its source.
 func (g *Copy) Do(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.GuardResult, error) {
 	key := g.Call.Dataset.Key()
 	cmd.Incarnation, cmd.Epoch, cmd.Revision = g.Call.Incarnation, g.Call.Epoch, g.Call.Revision
@@ -102,12 +105,18 @@ func (g *Copy) Do(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.Guar
 	if deadline, ok := ctx.Deadline(); ok {
 		cmd.DeadlineMillis = max(1, time.Until(deadline).Milliseconds())
 	}
+	if cmd.GetMeasure() != nil || cmd.GetRewind() != nil || cmd.GetCopy() != nil {
+		cmd.IfLastChange = g.lastChange
+	}
 	r, err := g.host.Do(ctx, cmd)
 	if err != nil {
 		return nil, fmt.Errorf("dataset %s: %w", key, err)
 	}
 	if s := r.GetStatus(); s != nil {
 		g.Status = s
+	}
+	if r.GetStatus().GetLastChange() == r.GetId() {
+		g.lastChange = r.GetId()
 	}
 	switch r.GetOutcome() {
 	case agentv1.Outcome_OUTCOME_DONE:

@@ -46,6 +46,9 @@ func (e *Copies) connect(ctx context.Context, source *agentv1.SourceFacts, more 
 
 // Rewind keeps the log after the fork aside and runs pg_rewind.
 func (e *Copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch int64) (torn bool, err error) {
+	if err := e.checkRewindable(ctx, source); err != nil {
+		return false, err
+	}
 	conninfo, err := e.connect(ctx, source)
 	if err != nil {
 		return false, err
@@ -72,6 +75,24 @@ func (e *Copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch 
 	default:
 		return true, fmt.Errorf("cannot rewind the replica: %w", err)
 	}
+}
+
+// checkRewindable rejects a replica on the source's current timeline, such as one that has just been rewound. pg_rewind
+// would run crash recovery, which writes the replica's own checkpoint on that timeline, and would then take nothing back.
+func (e *Copies) checkRewindable(ctx context.Context, source *agentv1.SourceFacts) error {
+	c, err := e.control(ctx)
+	if err != nil {
+		return err
+	}
+	own, err := e.history(ctx, c)
+	if err != nil {
+		return err
+	}
+	theirs, _, err := sourceHistory(source)
+	if timeline, _, shared := wal.Fork(own, theirs); err == nil && shared && timeline == own.Current && timeline == theirs.Current {
+		return fmt.Errorf("the replica was not rewound, because it is already on the primary's timeline %d. Tripod compares the two again", timeline)
+	}
+	return err
 }
 
 // rewind runs pg_rewind. That cannot come in as a log sender, so it is tried again for a

@@ -676,8 +676,11 @@ type GuardStatus struct {
 	Staging *RestoreStaging `protobuf:"bytes,93,opt,name=staging,proto3" json:"staging,omitempty"`
 	// client_addresses are up to 64 IP addresses that were connected to the database within the last 15 seconds.
 	ClientAddresses []string `protobuf:"bytes,94,rep,name=client_addresses,json=clientAddresses,proto3" json:"client_addresses,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// last_change is the ID of the last command that started, rewound or replaced the stopped database. It is random after
+	// the guard's start, and empty for a guard that ignores GuardCommand.if_last_change.
+	LastChange    string `protobuf:"bytes,95,opt,name=last_change,json=lastChange,proto3" json:"last_change,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GuardStatus) Reset() {
@@ -1016,6 +1019,13 @@ func (x *GuardStatus) GetClientAddresses() []string {
 		return x.ClientAddresses
 	}
 	return nil
+}
+
+func (x *GuardStatus) GetLastChange() string {
+	if x != nil {
+		return x.LastChange
+	}
+	return ""
 }
 
 // UnqueryableStandby is what the guard sees of a standby that accepts no connections. A guard that
@@ -1636,7 +1646,10 @@ type GuardCommand struct {
 	// revision of the committed Dataset that justified the directive behind the
 	// command; 0 when there is none. At one epoch a lower one than was carried
 	// out is refused.
-	Revision      int64 `protobuf:"varint,14,opt,name=revision,proto3" json:"revision,omitempty"`
+	Revision int64 `protobuf:"varint,14,opt,name=revision,proto3" json:"revision,omitempty"`
+	// if_last_change makes the command fail without effect unless GuardStatus.last_change has this value. Empty is unconditional.
+	// Two agents can resynchronize one replica at once, and neither may act on what it learned before the other's change.
+	IfLastChange  string `protobuf:"bytes,17,opt,name=if_last_change,json=ifLastChange,proto3" json:"if_last_change,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1873,6 +1886,13 @@ func (x *GuardCommand) GetRevision() int64 {
 		return x.Revision
 	}
 	return 0
+}
+
+func (x *GuardCommand) GetIfLastChange() string {
+	if x != nil {
+		return x.IfLastChange
+	}
+	return ""
 }
 
 type isGuardCommand_Work interface {
@@ -3282,7 +3302,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12.\n" +
 	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\x12)\n" +
-	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\xff\r\n" +
+	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\xa0\x0e\n" +
 	"\vGuardStatus\x121\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x1d.tripod.agent.v1.DatabaseModeR\x04mode\x12\x16\n" +
 	"\x06formed\x18\x02 \x01(\bR\x06formed\x12\x12\n" +
@@ -3332,7 +3352,9 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\apeer_ca\x18[ \x01(\tR\x06peerCa\x12;\n" +
 	"\barchiver\x18\\ \x01(\v2\x1f.tripod.agent.v1.ArchiverReportR\barchiver\x129\n" +
 	"\astaging\x18] \x01(\v2\x1f.tripod.agent.v1.RestoreStagingR\astaging\x12)\n" +
-	"\x10client_addresses\x18^ \x03(\tR\x0fclientAddresses\x1a:\n" +
+	"\x10client_addresses\x18^ \x03(\tR\x0fclientAddresses\x12\x1f\n" +
+	"\vlast_change\x18_ \x01(\tR\n" +
+	"lastChange\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8b\x01\n" +
@@ -3391,7 +3413,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\n" +
 	"protection\x18\x04 \x01(\x0e2\x1b.tripod.agent.v1.ProtectionR\n" +
 	"protection\x12\x18\n" +
-	"\aversion\x18\x05 \x01(\x03R\aversion\"\xc4\t\n" +
+	"\aversion\x18\x05 \x01(\x03R\aversion\"\xea\t\n" +
 	"\fGuardCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
@@ -3417,7 +3439,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x04cell\x18\x1f \x01(\fH\x00R\x04cell\x12G\n" +
 	"\x0econfirm_pledge\x18P \x01(\v2\x1e.tripod.agent.v1.ConfirmPledgeH\x00R\rconfirmPledge\x12M\n" +
 	"\x10withhold_pledges\x18Q \x01(\v2 .tripod.agent.v1.WithholdPledgesH\x00R\x0fwithholdPledges\x12\x1a\n" +
-	"\brevision\x18\x0e \x01(\x03R\brevisionB\x06\n" +
+	"\brevision\x18\x0e \x01(\x03R\brevision\x12$\n" +
+	"\x0eif_last_change\x18\x11 \x01(\tR\fifLastChangeB\x06\n" +
 	"\x04work\"0\n" +
 	"\rConfirmPledge\x12\x1f\n" +
 	"\vhold_millis\x18\x01 \x01(\x03R\n" +
