@@ -64,7 +64,7 @@ func TestLeaseExpiresAcrossAChangeOfLeader(t *testing.T) {
 }
 
 func TestLeaseErrorsAreEtcds(t *testing.T) {
-	c := storetest.Start(t, 3, nil)
+	c := storetest.Start(t, 3, storetest.SteadyLeader)
 	c.Leader()
 	ctx := patience(t)
 	for _, m := range c.Members {

@@ -82,7 +82,7 @@ func TestReadsOfAStoppedStoreAreRefused(t *testing.T) {
 }
 
 func TestEveryMemberServesReadsAndWrites(t *testing.T) {
-	c := storetest.Start(t, 3, nil)
+	c := storetest.Start(t, 3, storetest.SteadyLeader)
 	c.Leader()
 	ctx, cancel := context.WithTimeout(context.Background(), storetest.Patience)
 	defer cancel()

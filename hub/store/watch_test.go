@@ -71,7 +71,7 @@ func TestWatchIsOrderedAndCompleteAcrossRestarts(t *testing.T) {
 }
 
 func TestWatchOfCompactedRevisionSaysSo(t *testing.T) {
-	c := storetest.Start(t, 3, nil)
+	c := storetest.Start(t, 3, storetest.SteadyLeader)
 	c.Leader()
 	ctx := patience(t)
 	client := c.Client()
@@ -109,7 +109,7 @@ func TestWatchOfCompactedRevisionSaysSo(t *testing.T) {
 // writes: after a notification at revision r no event at or under r may come.
 // Kubernetes' consistent reads from its cache rest on it.
 func TestProgressIsNeverAheadOfEvents(t *testing.T) {
-	c := storetest.Start(t, 3, nil)
+	c := storetest.Start(t, 3, storetest.SteadyLeader)
 	leader := c.Leader()
 	ctx := patience(t)
 	watcher := c.Client(c.Follower())

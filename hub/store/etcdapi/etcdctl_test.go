@@ -85,7 +85,7 @@ func (e *etcdctl) expect(want string, args ...string) {
 }
 
 func TestEtcdctlWorks(t *testing.T) {
-	c := storetest.Start(t, 3, nil)
+	c := storetest.Start(t, 3, storetest.SteadyLeader)
 	c.Leader()
 	e := newEtcdctl(t, c)
 	e.expect("OK", "put", "fruit/apple", "red")
@@ -194,7 +194,7 @@ func TestEtcdctlWatches(t *testing.T) {
 // TestEtcdctlSnapshotIsARealDatabase takes a backup from a follower and checks it
 // with etcdctl's own check of the hash.
 func TestEtcdctlSnapshotIsARealDatabase(t *testing.T) {
-	c := storetest.Start(t, 3, nil)
+	c := storetest.Start(t, 3, storetest.SteadyLeader)
 	c.Leader()
 	e := newEtcdctl(t, c)
 	for range 20 {

@@ -19,6 +19,7 @@ import (
 
 	"tripod.dev/tripod/hub/store"
 	"tripod.dev/tripod/hub/store/etcdapi"
+	"tripod.dev/tripod/hub/store/settings"
 	"tripod.dev/tripod/test/freeport"
 )
 
@@ -51,6 +52,10 @@ type Member struct {
 	done    chan struct{}
 	err     error
 }
+
+// SteadyLeader configures a test that injects no fault and does not retry. With the default timeouts, a machine that stalls
+// for half a second makes the leader step down and fail the requests in flight.
+func SteadyLeader(s *store.Config, _ *etcdapi.Config) { s.Timing = settings.WAN() }
 
 // Start runs n members (m0 bootstraps) until the test ends. configure may adjust
 // each member's configuration; it is also called at a restart.
