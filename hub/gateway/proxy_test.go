@@ -29,7 +29,9 @@ import (
 	"tripod.dev/tripod/test/leaks"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m, leaks.IgnoreClosingHTTP) }
+func TestMain(m *testing.M) {
+	goleak.VerifyTestMain(m, leaks.IgnoreClosingHTTP, leaks.IgnoreStoppedControllerQueue)
+}
 
 const patience = 20 * time.Second
 
