@@ -46,7 +46,8 @@ func (e *Copies) connect(ctx context.Context, source *agentv1.SourceFacts, more 
 
 // Rewind keeps the log after the fork aside and runs pg_rewind.
 func (e *Copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch int64) (torn bool, err error) {
-	if err := e.checkRewindable(ctx, source); err != nil {
+	fork, err := e.findRewindPoint(ctx, source)
+	if err != nil {
 		return false, err
 	}
 	conninfo, err := e.connect(ctx, source)
@@ -57,7 +58,7 @@ func (e *Copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch 
 	if err != nil {
 		return false, err
 	}
-	if err := e.keepLog(ctx, source, epoch, folder); err != nil {
+	if err := e.keepLog(fork, source, epoch, folder); err != nil {
 		return false, fmt.Errorf("cannot save a copy of the diverged WAL: %w", errors.Join(err, os.RemoveAll(folder)))
 	}
 	if err := errors.Join(unarchivedWAL{e.place}.save(ctx, source), e.removeLockFile()); err != nil {
@@ -77,22 +78,37 @@ func (e *Copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch 
 	}
 }
 
-// checkRewindable rejects a replica on the source's current timeline, such as one that has just been rewound. pg_rewind
+// rewindPoint is the last position that the replica shares with its source.
+type rewindPoint struct {
+	timeline int64
+	at       wal.LSN
+	// ownTimeline is the replica's current timeline.
+	ownTimeline int64
+}
+
+// findRewindPoint rejects a replica on the source's current timeline, such as one that has just been rewound. pg_rewind
 // would run crash recovery, which writes the replica's own checkpoint on that timeline, and would then take nothing back.
-func (e *Copies) checkRewindable(ctx context.Context, source *agentv1.SourceFacts) error {
+func (e *Copies) findRewindPoint(ctx context.Context, source *agentv1.SourceFacts) (rewindPoint, error) {
 	c, err := e.control(ctx)
 	if err != nil {
-		return err
+		return rewindPoint{}, err
 	}
 	own, err := e.history(ctx, c)
 	if err != nil {
-		return err
+		return rewindPoint{}, err
 	}
-	theirs, _, err := sourceHistory(source)
-	if timeline, _, shared := wal.Fork(own, theirs); err == nil && shared && timeline == own.Current && timeline == theirs.Current {
-		return fmt.Errorf("the replica was not rewound, because it is already on the primary's timeline %d. Tripod compares the two again", timeline)
+	theirs, reached, err := sourceHistory(source)
+	if err != nil {
+		return rewindPoint{}, err
 	}
-	return err
+	timeline, at, shared := wal.Fork(own, theirs)
+	switch {
+	case !shared:
+		return rewindPoint{}, errors.New("the replica shares no timeline history with the primary")
+	case timeline == own.Current && timeline == theirs.Current:
+		return rewindPoint{}, fmt.Errorf("the replica was not rewound, because it is already on the primary's timeline %d. Tripod compares the two again", timeline)
+	}
+	return rewindPoint{timeline: timeline, at: min(at, reached), ownTimeline: own.Current}, nil
 }
 
 // rewind runs pg_rewind. That cannot come in as a log sender, so it is tried again for a
@@ -119,24 +135,7 @@ func noConnectionLeft(message string) bool {
 }
 
 // keepLog copies every segment that holds log after the fork to folder.
-func (e *Copies) keepLog(ctx context.Context, source *agentv1.SourceFacts, epoch int64, folder string) error {
-	c, err := e.control(ctx)
-	if err != nil {
-		return err
-	}
-	own, err := e.history(ctx, c)
-	if err != nil {
-		return err
-	}
-	theirs, reached, err := sourceHistory(source)
-	if err != nil {
-		return err
-	}
-	timeline, at, shared := wal.Fork(own, theirs)
-	if !shared {
-		return errors.New("the replica shares no timeline history with the primary")
-	}
-	at = min(at, reached)
+func (e *Copies) keepLog(fork rewindPoint, source *agentv1.SourceFacts, epoch int64, folder string) error {
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return err
 	}
@@ -145,7 +144,7 @@ func (e *Copies) keepLog(ctx context.Context, source *agentv1.SourceFacts, epoch
 		return err
 	}
 	for _, s := range segments {
-		if s.timeline < timeline || s.start(size)+size <= int64(at) || !e.holdsLog(s, size) {
+		if s.timeline < fork.timeline || s.start(size)+size <= int64(fork.at) || !e.holdsLog(s, size) {
 			continue
 		}
 		if err := copyFile(e.data("pg_wal", s.name), filepath.Join(folder, s.name)); err != nil {
@@ -153,7 +152,7 @@ func (e *Copies) keepLog(ctx context.Context, source *agentv1.SourceFacts, epoch
 		}
 	}
 	note := fmt.Sprintf("fork: timeline %d at %v\nown timeline: %d\nsource: %s timeline %d\nepoch: %d\n",
-		timeline, at, own.Current, source.GetAddress(), source.GetTimeline(), epoch)
+		fork.timeline, fork.at, fork.ownTimeline, source.GetAddress(), source.GetTimeline(), epoch)
 	if err := durable.WriteFile(filepath.Join(folder, "fork.txt"), []byte(note), 0o600); err != nil {
 		return err
 	}
