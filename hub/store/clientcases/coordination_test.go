@@ -20,7 +20,7 @@ import (
 // that blocks ends with the time of the whole package.
 func TestCoordination(t *testing.T) {
 	t.Parallel()
-	c := storetest.Start(t, 3, steady)
+	c := storetest.Start(t, 3, storetest.SteadyLeader)
 	for name, run := range map[string]func(*testing.T, *session){
 		"a barrier":                          coordinateBarrier,
 		"a double barrier":                   coordinateDoubleBarrier,

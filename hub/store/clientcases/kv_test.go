@@ -18,7 +18,7 @@ import (
 
 func TestKV(t *testing.T) {
 	t.Parallel()
-	c := storetest.Start(t, 3, steady)
+	c := storetest.Start(t, 3, storetest.SteadyLeader)
 	for name, run := range map[string]func(*testing.T, *session){
 		"ranges":                            kvRanges,
 		"versions of a key":                 kvVersions,

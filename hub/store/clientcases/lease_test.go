@@ -21,7 +21,7 @@ import (
 
 func TestLease(t *testing.T) {
 	t.Parallel()
-	c := storetest.Start(t, 3, steady)
+	c := storetest.Start(t, 3, storetest.SteadyLeader)
 	for name, run := range map[string]func(*testing.T, *session){
 		"granted with an ID of its own":       leaseIDs,
 		"requests that are refused":           leaseRefused,
@@ -41,7 +41,7 @@ func TestLease(t *testing.T) {
 // TestLeaseEnds is of what takes the time of a lease.
 func TestLeaseEnds(t *testing.T) {
 	t.Parallel()
-	c := storetest.Start(t, 3, steady)
+	c := storetest.Start(t, 3, storetest.SteadyLeader)
 	t.Run("together", func(t *testing.T) {
 		for _, m := range []*storetest.Member{c.Leader(), c.Follower()} {
 			t.Run("the end of what is kept alive, "+m.Name, func(t *testing.T) {
@@ -424,7 +424,7 @@ func TestLeasesSurviveARestart(t *testing.T) {
 func TestLeaseCheckpoint(t *testing.T) {
 	t.Parallel()
 	c := storetest.Start(t, 3, func(s *store.Config, a *etcdapi.Config) {
-		steady(s, a)
+		storetest.SteadyLeader(s, a)
 		// etcd's lessor commits nothing of a lease's first second, nor ever if asked
 		// to then.
 		s.LeaseCheckpoint = 2 * time.Second

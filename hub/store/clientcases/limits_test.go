@@ -29,7 +29,7 @@ func TestLimits(t *testing.T) {
 	t.Parallel()
 	const limit = 1 << 20
 	c := storetest.Start(t, 3, func(s *store.Config, a *etcdapi.Config) {
-		steady(s, a)
+		storetest.SteadyLeader(s, a)
 		s.MaxRequestBytes, a.MaxRequestBytes, a.MaxTxnOps = limit, limit, 8
 	})
 	for name, run := range map[string]func(*testing.T, *session){

@@ -26,7 +26,7 @@ import (
 
 func TestMaintenance(t *testing.T) {
 	t.Parallel()
-	c := storetest.Start(t, 3, steady)
+	c := storetest.Start(t, 3, storetest.SteadyLeader)
 	for name, run := range map[string]func(*testing.T, *session){
 		"status":                       maintenanceStatus,
 		"hash":                         maintenanceHash,

@@ -15,7 +15,7 @@ import (
 // with the first when that has caught up.
 func TestOrdering(t *testing.T) {
 	t.Parallel()
-	c := storetest.Start(t, 3, steady)
+	c := storetest.Start(t, 3, storetest.SteadyLeader)
 	behind := c.Follower()
 	others, names := except(c, behind)
 	writer := join(t, c, others...)

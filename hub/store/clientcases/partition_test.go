@@ -19,7 +19,7 @@ import (
 func TestPartition(t *testing.T) {
 	t.Parallel()
 	c := storetest.Start(t, 3, func(s *store.Config, a *etcdapi.Config) {
-		steady(s, a)
+		storetest.SteadyLeader(s, a)
 		s.RequestTimeout, a.LeaderLoss = 2*time.Second, time.Second
 	})
 	for name, choose := range map[string]func() *storetest.Member{"the leader": c.Leader, "a follower": c.Follower} {

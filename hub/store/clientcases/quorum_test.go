@@ -22,7 +22,7 @@ import (
 func TestWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	c := storetest.Start(t, 3, func(s *store.Config, a *etcdapi.Config) {
-		steady(s, a)
+		storetest.SteadyLeader(s, a)
 		s.RequestTimeout, a.LeaderLoss = 2*time.Second, time.Second
 	})
 	alone := c.Follower()

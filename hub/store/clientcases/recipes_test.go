@@ -20,7 +20,7 @@ import (
 // TestRecipes runs what etcd's client builds on the API.
 func TestRecipes(t *testing.T) {
 	t.Parallel()
-	c := storetest.Start(t, 3, steady)
+	c := storetest.Start(t, 3, storetest.SteadyLeader)
 	for name, run := range map[string]func(*testing.T, *session){
 		"sessions":                          recipeSession,
 		"a mutex":                           recipeMutex,

@@ -17,9 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
-	"tripod.dev/tripod/hub/store"
 	"tripod.dev/tripod/hub/store/etcdapi"
-	"tripod.dev/tripod/hub/store/settings"
 	"tripod.dev/tripod/hub/store/storetest"
 )
 
@@ -29,13 +27,6 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	goleak.VerifyTestMain(m)
-}
-
-// steady gives members more time than a LAN before they elect, so that a machine
-// that is short of CPU does not change leaders.
-func steady(s *store.Config, _ *etcdapi.Config) {
-	s.Timing = settings.WAN()
-	s.Timing.Commit = settings.LAN().Commit
 }
 
 // except gives the members of a cluster but one, and their names.

@@ -13,7 +13,7 @@ import (
 
 func TestTxn(t *testing.T) {
 	t.Parallel()
-	c := storetest.Start(t, 3, steady)
+	c := storetest.Start(t, 3, storetest.SteadyLeader)
 	for name, run := range map[string]func(*testing.T, *session){
 		"comparisons":                                   txnCompares,
 		"comparisons of ranges":                         txnComparesRanges,

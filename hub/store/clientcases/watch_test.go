@@ -20,7 +20,7 @@ import (
 
 func TestWatch(t *testing.T) {
 	c := storetest.Start(t, 3, func(s *store.Config, a *etcdapi.Config) {
-		steady(s, a)
+		storetest.SteadyLeader(s, a)
 		a.ProgressInterval = 100 * time.Millisecond
 	})
 	for name, run := range map[string]func(*testing.T, *session){

@@ -53,9 +53,12 @@ type Member struct {
 	err     error
 }
 
-// SteadyLeader configures a test that injects no fault and does not retry. With the default timeouts, a machine that stalls
-// for half a second makes the leader step down and fail the requests in flight.
-func SteadyLeader(s *store.Config, _ *etcdapi.Config) { s.Timing = settings.WAN() }
+// SteadyLeader lengthens the election timeouts. With the default ones, a machine that stalls for half a second makes the
+// leader step down and fail the requests in flight.
+func SteadyLeader(s *store.Config, _ *etcdapi.Config) {
+	s.Timing = settings.WAN()
+	s.Timing.Commit = settings.LAN().Commit
+}
 
 // Start runs n members (m0 bootstraps) until the test ends. configure may adjust
 // each member's configuration; it is also called at a restart.
