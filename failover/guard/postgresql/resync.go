@@ -105,7 +105,7 @@ func (e *Copies) findRewindPoint(ctx context.Context, source *agentv1.SourceFact
 	switch {
 	case !shared:
 		return rewindPoint{}, errors.New("the replica shares no timeline history with the primary")
-	case timeline == own.Current && timeline == theirs.Current:
+	case timeline == own.Current && own.Current == theirs.Current:
 		return rewindPoint{}, fmt.Errorf("the replica was not rewound, because it is already on the primary's timeline %d. Tripod compares the two again", timeline)
 	}
 	return rewindPoint{timeline: timeline, at: min(at, reached), ownTimeline: own.Current}, nil
